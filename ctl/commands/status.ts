@@ -24,12 +24,12 @@ export const printDifferingPlugins = (differences: readonly string[]): string =>
     ? ''
     : `\nPlug-ins differ between the servers:\n${differences.map((line) => `  ${escapeControls(line)}\n`).join('')}`;
 
-/** A count, and a table of those that do not run or have been restarted. */
+/** A count, and a table of those that do not run, have been restarted or have something to say. */
 function printComponents(components: readonly OfServer<Component>[]): string {
   if (components.length === 0) return '';
   const running = components.filter(({ state }) => state === 'running').length;
   const rows = components
-    .filter(({ state, restarts, name }) => state !== 'running' || restarts > 0 || name.startsWith('helm/'))
+    .filter(({ state, restarts, message }) => state !== 'running' || restarts > 0 || message !== '')
     .map(({ server, name, state, restarts, message }) => [server, name, state, String(restarts), message]);
   const table = rows.length === 0 ? '' : formatColumns(['server', 'component', 'state', 'restarts', 'message'], rows);
   return `\nComponents: ${running} of ${components.length} running\n${table}`;

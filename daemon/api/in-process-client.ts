@@ -30,17 +30,10 @@ import { ignoreWarning, type WriteRequest } from './registry/write-request.ts';
 import type { ResourceApi } from './resource-api.ts';
 import type { ResourceDescriptor } from './resources/resource-descriptor.ts';
 import { noSuchResource } from './status-errors.ts';
-import { objectOverheadBytes } from './watchcache/cache-usage.ts';
-import { costOf } from './watchcache/resource-cache.ts';
 
 interface Authorized {
   readonly verb: string;
   readonly resource: AuthorizedResource;
-}
-
-function metadataOf(object: KubernetesObject): KubernetesObject {
-  const { annotations: _annotations, managedFields: _managedFields, ...metadata } = object.metadata ?? {};
-  return { metadata };
 }
 
 /** An `ApiClient` straight on the registry: no sockets and no JSON text, the same authorization, flow control and admission. */
@@ -86,13 +79,12 @@ export class InProcessClient implements ApiClient {
     const page = await this.#api.registry.reads.list({ ...options, selection: selectionOf(row, options) });
     const items: T[] = [];
     const isWhole = options.metadataOnly !== true;
-    const bytes = page.items.reduce((sum, stored) => sum + (isWhole ? costOf(stored) : objectOverheadBytes), 0);
-    this.#api.registry.limit.checkDecodedList(row, bytes);
+    this.#api.registry.limit.checkDecodedList(row, page.items, isWhole);
     const { usage } = this.#api.registry.hub;
     await inTimeSlices(page.items, (stored) => {
       // There is room again: all informers share one decoded object.
       if (!usage.isOverloaded) stored.unpack();
-      items.push((isWhole ? stored.object : metadataOf(stored.peek())) as T);
+      items.push((isWhole ? stored.object : stored.metadataOnly) as T);
     });
     return {
       kind: listKindOf(row.handle),
@@ -116,7 +108,8 @@ export class InProcessClient implements ApiClient {
     const row = this.#row(resource);
     const { signal } = options;
     if (signal?.aborted) return;
-    let pending: WatchEvent<T>[] = [];
+    /** A function: the object is packed, and is decoded when its event is taken. */
+    let pending: (WatchEvent<T> | (() => WatchEvent<T>))[] = [];
     let over = false;
     let wake: (() => void) | undefined;
     const notify = (): void => {
@@ -138,7 +131,11 @@ export class InProcessClient implements ApiClient {
       },
       {
         onBatch: (batch) => {
-          for (const event of batch.events) pending.push({ type: event.type, object: event.object.object as T });
+          for (const { type, object } of batch.events) {
+            if (!object.isPacked) pending.push({ type, object: object.object as T });
+            else
+              pending.push(() => ({ type, object: (options.metadataOnly ? object.metadataOnly : object.object) as T }));
+          }
           notify();
         },
         onBookmark: (object) => {
@@ -157,7 +154,7 @@ export class InProcessClient implements ApiClient {
         while (pending.length > 0 && !signal?.aborted) {
           const events = pending;
           pending = [];
-          for (const event of events) yield event;
+          for (const event of events) yield typeof event === 'function' ? event() : event;
         }
         if (over || signal?.aborted) return;
         await new Promise<void>((resolve) => {

@@ -12,6 +12,10 @@ export const memoryBudget = {
   history: heapBytes / 12,
   /** Objects that are kept encoded as protobuf. */
   protobuf: Math.min(heapBytes / 24, 128 * mebibyte),
+  /** Texts of packed objects that were just written or read. */
+  unpacked: heapBytes / 64,
+  /** Values that are read from the store at once, outside the heap. */
+  storePage: heapBytes / 4,
   /** Buffers of responses that clients have not taken yet. They are outside the heap, which stands for the machine's size here. */
   responses: heapBytes / 8,
   /** Large request bodies, by their length. Decoded, a body of many tiny elements takes over twenty times that. */

@@ -30,7 +30,7 @@ export interface ListOptions {
    * nothing from an absence. Over HTTPS the request fails all the same.
    */
   readonly skipUnreadable?: boolean;
-  /** The items of a list may lack all but `metadata`, and that its annotations and managed fields. */
+  /** The objects of a list or watch may lack all but `metadata`, and that its annotations and managed fields. */
   readonly metadataOnly?: boolean;
 }
 

@@ -66,7 +66,7 @@ export class MetadataFeed {
     return listAndWatch<KubernetesObject>({
       list: () => this.#list(),
       watch: (resourceVersion) =>
-        this.#client.watch(this.#resource, { resourceVersion, allowWatchBookmarks: true, signal }),
+        this.#client.watch(this.#resource, { resourceVersion, allowWatchBookmarks: true, metadataOnly: true, signal }),
       onSet: (object) => this.#seen(object),
       onDelete: (object) => this.#gone(object.metadata?.uid ?? '', true),
       onError: (error) => {

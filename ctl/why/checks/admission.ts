@@ -75,6 +75,17 @@ function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }
 /** By the API's answer to the controller that tried to create a pod. */
 const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   [
+    /(the cluster's storage limit .*?); (.*)/s,
+    ({ parts: [reached = '', remedy] }) =>
+      fault({
+        id: 'CreateFailed',
+        summary: "the cluster's storage limit leaves no room for more of its pods",
+        evidence: [reached],
+        next: remedy,
+        command: 'balsactl status',
+      }),
+  ],
+  [
     /exceeded quota: ([^,]+), (.*)/s,
     ({ owner, parts: [name, figures = ''] }) =>
       fault({

@@ -39,6 +39,14 @@ export class CompressedText {
   }
 }
 
+/** Compresses one text into a buffer. `bytes`: the buffer's length. */
+export function compressOutsideHeap(text: ByteText): { readonly bytes: number; readonly read: () => ByteText } {
+  // A copy: zlib may return a view of a much larger buffer.
+  const compressed = Buffer.from(brotliCompressSync(bytesOf(text), fastest));
+  const options = { chunkSize: Math.max(text.length + 1, constants.Z_MIN_CHUNK) };
+  return { bytes: compressed.length, read: () => byteTextOf(brotliDecompressSync(compressed, options)) };
+}
+
 /** Compresses texts as one block, which stores what they have in common once. */
 export function compressTogether(texts: readonly ByteText[]): CompressedText[] {
   const length = texts.reduce((sum, text) => sum + text.length, 0);

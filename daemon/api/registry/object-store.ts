@@ -7,7 +7,8 @@ import type { OwnWrite } from '../watchcache/own-writes.ts';
 import { readable, type UnreadableObject } from '../watchcache/unreadable-object.ts';
 import { decodeKeyValue, storeKey, type WatchCaches } from '../watchcache/watch-caches.ts';
 import { checkFence, holding, whoHolds } from './fence.ts';
-import type { Growth, StorageLimit } from './storage-limit.ts';
+import type { StorageLimit } from './storage-limit.ts';
+import type { Growth } from './storage-reserve.ts';
 import { encodeForStore, type StoredObject, viewOf } from './stored-object.ts';
 import type { WriteRequest } from './write-request.ts';
 
@@ -48,7 +49,7 @@ export class ObjectStore {
 
   /** Fails with 403 when not even the smallest such object would fit: before admission is asked, and charges a quota. */
   requireRoom(row: ResourceDescriptor, key: string, object: KubernetesObject, { identity }: Writer): void {
-    const growth = { row, object, identity, isCreate: true, bytes: objectOverheadBytes };
+    const growth = { row, object, identity, isCreate: true, bytes: objectOverheadBytes, writtenBytes: 0 };
     if (!this.#exists(row, key)) this.#limit.check(growth);
   }
 
@@ -83,10 +84,10 @@ export class ObjectStore {
     const write = await this.#begin(row, key, object);
     const storedKey = storeKey(write.row, key);
     // A name that is taken is the better answer.
-    const bytes = this.#exists(row, key) ? 0 : write.value.length + objectOverheadBytes;
+    const bytes = this.#exists(row, key) ? 0 : write.cost;
     const result = await this.#commit(
       write,
-      { row, object, identity, isCreate: true, bytes },
+      { row, object, identity, isCreate: true, bytes, writtenBytes: write.value.length },
       {
         compare: [{ key: storedKey, result: 'equal', target: { modRevision: 0 } }, ...holding(fence)],
         success: [{ put: { key: storedKey, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
@@ -109,12 +110,13 @@ export class ObjectStore {
   ): Promise<{ written: StoredObject } | { newer: StoredObject | undefined }> {
     const write = await this.#begin(row, current.key, object);
     const key = storeKey(write.row, current.key);
-    const growth = write.value.length - current.size;
     // The mark of a deletion is never refused.
-    const isMark = object.metadata?.deletionTimestamp !== undefined && growth <= deletionMarkBytes;
+    const isMark =
+      object.metadata?.deletionTimestamp !== undefined && write.value.length - current.size <= deletionMarkBytes;
+    const [bytes, writtenBytes] = isMark ? [0, 0] : [write.cost - current.cost, write.value.length];
     const result = await this.#commit(
       write,
-      { row, object, identity, isCreate: false, bytes: isMark ? 0 : growth },
+      { row, object, identity, isCreate: false, bytes, writtenBytes },
       {
         compare: [{ key, result: 'equal', target: { modRevision: current.revision } }, ...holding(fence)],
         success: [{ put: { key, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
@@ -166,10 +168,9 @@ export class ObjectStore {
   }
 
   async #commit(write: OwnWrite, growth: Growth, request: TxnRequest): Promise<TxnResult> {
-    let isReserved = false;
+    let release: (() => void) | undefined;
     try {
-      this.#limit.reserve(growth);
-      isReserved = true;
+      release = this.#limit.reserve(growth);
       const result = await this.#store.txn(request);
       if (!result.succeeded) this.#hub.ownWrites.withdraw(write);
       return result;
@@ -177,7 +178,7 @@ export class ObjectStore {
       this.#hub.ownWrites.withdraw(write);
       throw asApiError(error);
     } finally {
-      if (isReserved) this.#limit.release(growth);
+      release?.();
     }
   }
 

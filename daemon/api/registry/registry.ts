@@ -16,6 +16,7 @@ import { ObjectStore } from './object-store.ts';
 import { type ListPage, type ListQuery, Reads } from './reads.ts';
 import { Reservations } from './reservations.ts';
 import { StorageLimit } from './storage-limit.ts';
+import { StoreQuota } from './store-quota.ts';
 import type { TrackFields, WriteRequest } from './write-request.ts';
 import { Writes } from './writes.ts';
 
@@ -56,7 +57,7 @@ export class Registry {
       logger,
       new CacheUsage(Math.max(memoryBudget.overload, 2 * maxStoredBytes)),
     );
-    this.limit = new StorageLimit(this.hub, maxStoredBytes, logger);
+    this.limit = new StorageLimit(this.hub, maxStoredBytes, new StoreQuota(store, logger), logger);
     this.objects = new ObjectStore(store, this.hub, this.limit);
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));
     this.watches = new Watches(this.hub, this.reads, logger);

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { memoryBudget } from '../memory-budget.ts';
@@ -6,12 +7,14 @@ import { startTestingServer } from '../testing/server.ts';
 import { parseMaxStoredBytes } from './storage-limit.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
-const configMap = (name: string, bytes = 0) => ({ metadata: { name }, data: { a: 'x'.repeat(bytes) } });
+/** Half of a random text's length remains when it is compressed, so a large one counts as an eighth. */
+const noise = (bytes: number) => randomBytes(bytes / 2).toString('hex');
+const configMap = (name: string, bytes = 0) => ({ metadata: { name }, data: { a: noise(bytes) } });
 
 async function serve(store: MemoryStore, maxStoredBytes: string) {
   const server = await startTestingServer({ store, logLevel: 'silent', settings: { maxStoredBytes } });
   const http = new TestingHttp(server);
-  return { http, stop: () => http.close().then(server.stop) };
+  return { http, api: server.api, stop: () => http.close().then(server.stop) };
 }
 
 t.test('--max-stored-bytes is a quantity', async (t) => {
@@ -24,7 +27,7 @@ t.test('--max-stored-bytes is a quantity', async (t) => {
 t.test('past the limit creates are refused, and what keeps the cluster going is not', async (t) => {
   const { http, stop } = await serve(new MemoryStore(), '2Mi');
   t.teardown(stop);
-  const burst = await Promise.all(Array.from({ length: 40 }, (_, i) => http.post(path, configMap(`big-${i}`, 1e5))));
+  const burst = await Promise.all(Array.from({ length: 40 }, (_, i) => http.post(path, configMap(`big-${i}`, 8e5))));
   const created = burst.filter(({ code }) => code === 201).map(({ body }) => body.metadata.name);
   t.ok(created.length > 5 && created.length <= 20, `writes in flight count: ${created.length} fit`);
   t.match(
@@ -45,13 +48,14 @@ t.test('past the limit creates are refused, and what keeps the cluster going is 
   const one = `${path}/${created[0]}`;
   const patch = async (body: object) => (await http.patch(one, 'merge-patch+json', body)).code;
   t.equal((await http.post(path, configMap(created[0]))).code, 409);
-  t.equal(await patch({ data: { b: 'x'.repeat(1e4) } }), 403);
+  t.equal(await patch({ data: { b: noise(8e4) } }), 403);
   t.equal(await patch({ metadata: { labels: { a: 'b' }, finalizers: ['example.com/a'] } }), 200);
   const lease = (namespace: string) =>
     http.post(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`, { metadata: { name: 'n' } });
   t.equal((await http.post('/api/v1/nodes', { metadata: { name: 'n' } })).code, 201);
   t.equal((await lease('kube-node-lease')).code, 201);
-  t.equal((await lease('default')).code, 403);
+  t.equal((await lease('default')).code, 201);
+  t.equal((await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'n' } })).code, 403);
   t.equal((await http.get('/readyz')).code, 200);
   t.equal((await http.delete(one)).code, 200);
   t.equal(await patch({ metadata: { finalizers: null } }), 200);
@@ -62,14 +66,40 @@ t.test('past the limit creates are refused, and what keeps the cluster going is 
 t.test('a server starts far above its limit, and the reserve has an end', async (t) => {
   const store = new MemoryStore();
   const roomy = await serve(store, '');
-  for (let i = 0; i < 20; i++) await roomy.http.post(path, configMap(`big-${i}`, 1e6));
+  for (let i = 0; i < 80; i++) await roomy.http.post(path, configMap(`big-${i}`, 1e6));
   await roomy.stop();
   const { http, stop } = await serve(store, '1Mi');
   t.teardown(stop);
   t.match((await http.post(path, configMap('a'))).body.message, /configmaps take the most/);
   let fitted = 0;
-  while ((await http.post('/api/v1/namespaces/kube-system/configmaps', configMap(`c-${fitted}`, 6e4))).code === 201)
+  while ((await http.post('/api/v1/namespaces/kube-system/configmaps', configMap(`c-${fitted}`, 1e4))).code === 201)
     fitted++;
-  t.ok(fitted > 100 && fitted < 150, `8Mi hold ${fitted}`);
+  t.ok(fitted > 100 && fitted < 130, `a sixth of 8Mi holds ${fitted}`);
+  t.equal((await http.post('/api/v1/nodes', { metadata: { name: 'n' } })).code, 201, 'the rest is for others');
   t.equal((await http.delete(path)).code, 200);
+});
+
+t.test('the status warns from 80%, and is unhealthy while creates are refused', async (t) => {
+  const { http, api, stop } = await serve(new MemoryStore(), '2Mi');
+  t.teardown(stop);
+  const status = () => api.components().find(({ name }) => name === 'storage-limit')!;
+  const metric = async (name: string) =>
+    Number(new RegExp(`^${name} (.*)`, 'm').exec((await http.get('/metrics')).text)![1]);
+  let count = 0;
+  const add = async () => (await http.post(path, configMap(`c-${count++}`, 4e5))).code === 201;
+  while ((await metric('balsa_stored_bytes')) < 0.8 * 2 * 2 ** 20) {
+    t.equal(status().message, '');
+    await add();
+  }
+  t.match(status(), {
+    state: 'running',
+    message: /^warning: 8\d% of .* limit of 2Mi is used, and configmaps take the most/,
+  });
+  t.equal(await metric('balsa_storage_full'), 0);
+  while (await add());
+  t.match(status(), { state: 'unhealthy', message: /^creates are refused: .* configmaps take the most/ });
+  t.equal(await metric('balsa_storage_full'), 1);
+  t.ok((await metric('balsa_resource_stored_bytes{resource="configmaps"}')) > 2 ** 20);
+  await http.delete(`${path}/c-0`);
+  t.equal(status().state, 'running');
 });

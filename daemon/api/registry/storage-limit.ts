@@ -1,13 +1,15 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import type { Identity } from '../../apimachinery/identity.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { storageLimitCause } from '../../apimachinery/storage-limit-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
+import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
 import type { WatchCaches } from '../watchcache/watch-caches.ts';
+import { type Account, accountOf, type Growth, mayUseReserve, StorageReserve } from './storage-reserve.ts';
+import type { StoreQuota } from './store-quota.ts';
+import type { StoredObject } from './stored-object.ts';
 
 /** The value of `--max-stored-bytes`. Throws when it is no size. */
 export function parseMaxStoredBytes(text: string | undefined): number {
@@ -17,110 +19,136 @@ export function parseMaxStoredBytes(text: string | undefined): number {
   throw new Error(`--max-stored-bytes: ${JSON.stringify(text)} is not a size of at least 1Mi, such as 200Mi or 2Gi`);
 }
 
-/** How many reserves beyond the limit a write may use. */
-const reservesFor = { ordinary: 0, progress: 1, essential: 2 } as const;
-export type WritePriority = keyof typeof reservesFor;
-
-/** An update that adds no more is a status, a binding, a finalizer or a label. */
-const smallGrowthBytes = 4096;
-const largestEssentialBytes = 64 * 1024;
-/** What nodes, joins, heartbeats and the cluster's own settings are made of, by storage: anywhere, or in `systemNamespaces`. */
-const essentialAnywhere: ReadonlySet<string> = new Set(['nodes', 'csinodes', 'certificatesigningrequests']);
-const essentialInSystem: ReadonlySet<string> = new Set(['leases', 'secrets', 'configmaps']);
-const systemNamespaces: ReadonlySet<string> = new Set(['kube-system', 'kube-node-lease', 'kube-public']);
 /** Short lists are given to controllers however much is stored. */
 const shortListBytes = 8 * mebibyte;
-const warnEveryMs = 60_000;
+const warnFromShare = 0.8;
+/** How long a refusal is reported, and how often one is logged. */
+const refusalMs = 60_000;
+const leastReserveBytes = 8 * mebibyte;
 
-/** A write as the limit sees it. */
-export interface Growth {
-  readonly row: ResourceDescriptor;
-  readonly object: KubernetesObject;
-  readonly identity: Identity;
-  readonly isCreate: boolean;
-  /** By how much the stored objects grow. */
-  readonly bytes: number;
-}
+const writerOf = ({ row, object }: Growth): string => `${object.metadata?.namespace}/${row.storage}`;
 
-export function priorityOf({ row, object, identity, isCreate, bytes }: Growth): WritePriority {
-  const { namespace = '', deletionTimestamp } = object.metadata ?? {};
-  const { resource } = row.handle;
-  const isEssential =
-    identity.name === 'system:apiserver' ||
-    deletionTimestamp !== undefined ||
-    essentialAnywhere.has(resource) ||
-    (essentialInSystem.has(resource) && systemNamespaces.has(namespace));
-  if (isEssential && bytes <= largestEssentialBytes) return 'essential';
-  if (bytes > smallGrowthBytes) return 'ordinary';
-  // Where `kubectl describe` shows why a workload has no pods.
-  const tellsOfRefusal = resource === 'events' && (object as { reason?: string }).reason === 'FailedCreate';
-  return !isCreate || tellsOfRefusal ? 'progress' : 'ordinary';
-}
-
-/** Keeps what is stored within what the server can hold in memory. */
+/** Keeps what is stored within what the server can hold in memory, and within the store's quota. */
 export class StorageLimit {
   readonly maxBytes: number;
+  readonly quota: StoreQuota;
   readonly #hub: WatchCaches;
   readonly #logger: Logger;
-  readonly #reserveBytes: number;
-  /** Where the reserves begin: at the limit, or at the least that was stored since a start above it. */
-  #base = Number.POSITIVE_INFINITY;
+  readonly #reserve: StorageReserve;
   /** Of writes that the store has not answered yet. */
   #inFlightBytes = 0;
+  #refused = { bytes: 0, at: Number.NEGATIVE_INFINITY };
   #warnedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(hub: WatchCaches, maxBytes: number, logger: Logger) {
+  constructor(hub: WatchCaches, maxBytes: number, quota: StoreQuota, logger: Logger) {
     this.#hub = hub;
     this.maxBytes = maxBytes;
+    this.quota = quota;
     this.#logger = logger;
-    this.#reserveBytes = Math.max(maxBytes / 4, 4 * mebibyte);
+    this.#reserve = new StorageReserve(this.#reserveBytes);
+    hub.usage.onChange = (object, bytes) => this.#record(object, bytes);
   }
 
-  /** Fails with 403, as an exceeded quota does: clients do not repeat the request, and controllers back off. */
-  check(growth: Growth): void {
-    if (growth.bytes <= 0) return;
+  /** For credits, and as much again for debts: together with the limit, `memoryBudget.overload`. */
+  get #reserveBytes(): number {
+    return Math.max(this.maxBytes / 2, leastReserveBytes);
+  }
+
+  /**
+   * Fails with 403, as an exceeded quota does: clients do not repeat the request, and controllers back off. Returns the account, if the
+   * write needs the reserve.
+   */
+  check(growth: Growth): Account | undefined {
+    const { quota } = this;
+    const { row, object, bytes, writtenBytes } = growth;
+    if (quota.isFull && writtenBytes > 0 && !quota.hasAllowance(writerOf(growth))) throw this.#refusal(growth);
+    if (bytes <= 0) return undefined;
+    if (!quota.isFull && this.#hub.usage.storedBytes + this.#inFlightBytes + bytes <= this.maxBytes) return undefined;
+    if (!mayUseReserve(growth)) throw this.#refusal(growth);
+    const account = accountOf(row, object.metadata?.namespace ?? '', () => object);
+    const sharedBytes = Math.min(this.#reserveBytes, quota.isFull ? quota.quotaBytes / 16 : Number.POSITIVE_INFINITY);
+    if (!this.#reserve.hasRoom(account, growth, sharedBytes)) throw this.#refusal(growth);
+    return account;
+  }
+
+  /** As `check`; the bytes count as stored until the returned function is called. */
+  reserve(growth: Growth): () => void {
+    const account = this.check(growth);
+    const bytes = Math.max(growth.bytes, 0);
+    const release = account && this.#reserve.hold(account, bytes);
+    this.quota.written(() => writerOf(growth), growth.writtenBytes);
+    this.#inFlightBytes += bytes;
+    return () => {
+      this.#inFlightBytes -= bytes;
+      release?.();
+    };
+  }
+
+  /** Says so while creates are refused: even the smallest, or one as large as was refused a moment ago. */
+  problem(): string | undefined {
     const { storedBytes } = this.#hub.usage;
-    this.#base = Math.min(this.#base, Math.max(this.maxBytes, storedBytes));
-    const wanted = storedBytes + this.#inFlightBytes + growth.bytes;
-    if (wanted <= this.maxBytes) return;
-    const reserves = reservesFor[priorityOf(growth)];
-    if (reserves > 0 && wanted <= this.#base + reserves * this.#reserveBytes) return;
-    // Without figures that change: controllers copy the message into a status, and each new status wakes them.
-    const message =
-      `the cluster's storage limit of ${formatMebibytes(this.maxBytes)} is reached, and ${this.#largest()} take the most; ` +
-      'delete objects, or give the servers more memory and raise --max-stored-bytes';
-    if (performance.now() - this.#warnedAt >= warnEveryMs) {
-      this.#warnedAt = performance.now();
-      this.#logger.warn({ storedBytes }, `writes are refused: ${message}`);
-    }
-    const error = forbidden(growth.row.handle, '', message);
-    error.status.details = { ...error.status.details, causes: [{ reason: storageLimitCause, message }] };
-    throw error;
+    const isRecent = performance.now() - this.#refused.at < refusalMs && storedBytes > warnFromShare * this.maxBytes;
+    const wanted = storedBytes + Math.max(2 * objectOverheadBytes, isRecent ? this.#refused.bytes : 0);
+    return this.quota.isFull || wanted > this.maxBytes ? `creates are refused: ${this.#reached()}` : undefined;
   }
 
-  /** As `check`; the bytes count as stored until `release` is called with them. */
-  reserve(growth: Growth): void {
-    this.check(growth);
-    this.#inFlightBytes += Math.max(growth.bytes, 0);
+  warning(): string | undefined {
+    const share = this.#hub.usage.storedBytes / this.maxBytes;
+    const isQuota = this.quota.usedShare > share;
+    const used = Math.max(share, this.quota.usedShare);
+    if (used < warnFromShare) return undefined;
+    return `warning: ${Math.floor(used * 100)}% of ${this.#describe(isQuota, 'is used')}`;
   }
 
-  release({ bytes }: Growth): void {
-    this.#inFlightBytes -= Math.max(bytes, 0);
-  }
-
-  /** Fails with 429 when a component of this process could not hold so many bytes of objects decoded. */
-  checkDecodedList(row: ResourceDescriptor, bytes: number): void {
+  /** Fails with 429 when a component of this process could not hold these objects, whole or their metadata. */
+  checkDecodedList(row: ResourceDescriptor, objects: readonly StoredObject[], isWhole: boolean): void {
     const { isOverloaded, overloadBytes } = this.#hub.usage;
-    if (!isOverloaded || bytes <= shortListBytes) return;
+    const bytes = objects.reduce((sum, { size }) => sum + (isWhole ? size : 0) + objectOverheadBytes, 0);
+    // Only packed objects can be longer than all that is stored.
+    if (bytes <= (isOverloaded ? shortListBytes : overloadBytes)) return;
+    const remedy = isOverloaded
+      ? `components that need them wait until less than ${formatMebibytes(overloadBytes)} is stored; delete some`
+      : 'list them in pages';
     throw apiError(
       'TooManyRequests',
-      `${qualifiedResource(row.handle)} take ${formatMebibytes(bytes)}, more than this server's memory holds: components that need them ` +
-        `wait until less than ${formatMebibytes(overloadBytes)} is stored; delete some, or give the server more memory`,
+      `${qualifiedResource(row.handle)} take ${formatMebibytes(bytes)}, more than this server's memory holds: ${remedy}, or give the server more memory`,
     );
   }
 
-  #largest(): string {
-    const largest = this.#hub.caches().reduce((one, other) => (other.storedBytes > one.storedBytes ? other : one));
-    return qualifiedResource(largest.row.handle);
+  #record(object: StoredObject, bytes: number): void {
+    const { storedBytes } = this.#hub.usage;
+    // Far from the limit nobody needs a credit, and no object is decoded for its owner.
+    if (storedBytes < this.maxBytes / 2 && this.quota.usedShare < warnFromShare && this.#reserve.isUnused) return;
+    const isFull = storedBytes > this.maxBytes || this.quota.isFull;
+    if (!isFull) this.#reserve.clearDebts();
+    const account = accountOf(object.row, object.namespace, () => object.peek());
+    this.#reserve.record(account, bytes, isFull, performance.now());
+  }
+
+  #refusal({ row, bytes }: Growth): Error {
+    const message = this.#reached();
+    const now = performance.now();
+    this.#refused = { bytes, at: now };
+    if (now - this.#warnedAt >= refusalMs) {
+      this.#warnedAt = now;
+      this.#logger.warn({ storedBytes: this.#hub.usage.storedBytes }, `writes are refused: ${message}`);
+    }
+    const error = forbidden(row.handle, '', message);
+    error.status.details = { ...error.status.details, causes: [{ reason: storageLimitCause, message }] };
+    return error;
+  }
+
+  /** Without figures that change: controllers copy the message into a status, and each new status wakes them. */
+  #reached(): string {
+    return this.#describe(this.quota.isFull, 'is reached');
+  }
+
+  #describe(isQuota: boolean, state: string): string {
+    const caches = this.#hub.caches().map((cache) => ({ cache, bytes: isQuota ? cache.textBytes : cache.storedBytes }));
+    const { cache } = caches.reduce((one, other) => (other.bytes > one.bytes ? other : one));
+    const most = `${state}, and ${qualifiedResource(cache.row.handle)} take the most; delete objects`;
+    return isQuota
+      ? `the cluster's storage limit on disk, 90% of the store's quota of ${formatMebibytes(this.quota.quotaBytes)}, ${most}, or update large ones less often`
+      : `the cluster's storage limit of ${formatMebibytes(this.maxBytes)} ${most}, or give the servers more memory and raise --max-stored-bytes`;
   }
 }

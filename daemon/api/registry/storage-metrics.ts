@@ -7,6 +7,7 @@ import { type Labels, removeEntries } from '../../lib/metrics/remove-series.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import { qualifiedResource } from '../status-errors.ts';
 import { registryPrefix } from '../watchcache/watch-caches.ts';
 import type { Registry } from './registry.ts';
 
@@ -44,6 +45,7 @@ new Gauge({
 const storageGauges: readonly [name: string, help: string, valueOf: (registry: Registry) => number][] = [
   ['balsa_stored_bytes', 'What the stored objects count as against the limit.', ({ hub }) => hub.usage.storedBytes],
   ['balsa_stored_bytes_limit', 'The limit past which creates are refused.', ({ limit }) => limit.maxBytes],
+  ['balsa_storage_full', '1 while a storage limit refuses creates.', ({ limit }) => (limit.problem() ? 1 : 0)],
   ['balsa_unreadable_objects', 'Objects that cannot be decrypted or decoded.', ({ hub }) => hub.usage.unreadableCount],
 ];
 for (const [name, help, read] of storageGauges) {
@@ -56,6 +58,18 @@ for (const [name, help, read] of storageGauges) {
     },
   });
 }
+
+new Gauge({
+  name: 'balsa_resource_stored_bytes',
+  help: 'The part of balsa_stored_bytes of each resource that has objects.',
+  labelNames: ['resource'],
+  registers: [metrics],
+  collect() {
+    this.reset();
+    for (const { row, storedBytes } of [...registries.keys()].flatMap(({ hub }) => hub.caches()))
+      if (storedBytes > 0) this.set({ resource: qualifiedResource(row.handle) }, storedBytes);
+  },
+});
 
 new Gauge({
   name: 'aggregator_unavailable_apiservice',

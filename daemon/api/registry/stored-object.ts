@@ -1,13 +1,16 @@
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import { type ByteText, bytesOf, byteText, byteTextOf, readByteText } from '../codec/byte-text.ts';
-import { CompressedText, compressTogether } from '../codec/compressed-texts.ts';
+import { inTimeSlices } from '../../lib/time-slices.ts';
+import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
+import { CompressedText, compressOutsideHeap, compressTogether } from '../codec/compressed-texts.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
+import { mayPack, type PackedText, packLarge, shortMetadata } from './packed-text.ts';
 import { shareWithSiblings } from './shared-parts.ts';
+import { keepUnpacked, unpackedTextOf } from './unpacked-texts.ts';
 
 /**
  * The bytes an object is stored as are the bytes a client gets, but for the resource version, which only the store
@@ -61,6 +64,14 @@ export function encodeForStore(row: ResourceDescriptor, object: KubernetesObject
   return byteText(stringifyExact(ordered));
 }
 
+/** Puts the revision into a text that begins with the row's prefix. */
+function withResourceVersion(row: ResourceDescriptor, text: ByteText, revision: number): ByteText {
+  const prefix = prefixOf(row);
+  const more = text.charCodeAt(prefix.length) === close ? '' : ',';
+  // Joined, it is one string, and not a tree that holds on to the former.
+  return [prefix, `"resourceVersion":"${revision}"${more}`, text.slice(prefix.length)].join('');
+}
+
 /** `namespace/name`, or `name` of a cluster-scoped object. */
 export function cacheKey(namespace: string, name: string): string {
   return namespace === '' ? name : `${namespace}/${name}`;
@@ -77,11 +88,15 @@ interface Selectable {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-function selectableOf(row: ResourceDescriptor, object: KubernetesObject): Selectable {
+function selectableOf(
+  row: ResourceDescriptor,
+  object: KubernetesObject,
+  fields = row.selectableFields?.(object),
+): Selectable {
   const { name = '', namespace = '', labels } = object.metadata ?? {};
   return {
     labels,
-    fields: { 'metadata.name': name, 'metadata.namespace': namespace, ...row.selectableFields?.(object) },
+    fields: { 'metadata.name': name, 'metadata.namespace': namespace, ...fields },
   };
 }
 
@@ -95,8 +110,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   readonly revision: number;
   /** About how long its text is. */
   readonly size: number;
-  /** A buffer: compressed, see `pack`. */
-  #held: ByteText | Buffer | CompressedText;
+  #held: ByteText | CompressedText | PackedText;
   #spliced = false;
   /** An object takes several times the memory of its text: it is kept for as long as someone uses it. */
   #object: WeakRef<T> | undefined;
@@ -111,17 +125,45 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   #views: Map<ResourceDescriptor, StoredObject> | undefined;
 
   /** `text`: as stored. */
-  constructor(row: ResourceDescriptor, key: string, revision: number, text: ByteText, object?: T) {
+  constructor(row: ResourceDescriptor, key: string, revision: number, text: ByteText | PackedText, object?: T) {
     this.row = row;
     this.key = key;
     this.revision = revision;
     this.#held = text;
-    this.size = text.length;
+    this.size = typeof text === 'string' ? text.length : text.size;
     this.#isOwn = object !== undefined;
     this.#fresh = object;
     // Now, while the text as it is stored is young garbage: a first list of all would leave as much of it in the old heap as there are objects.
     this.#spliced = revision > 0 && this.#splice();
     if (object !== undefined && recent.push(this) === 1) setTimeout(StoredObject.#forgetFresh, freshMs).unref();
+  }
+
+  /** An object as it was read from the store; packed if it is large. */
+  static fromStore(row: ResourceDescriptor, key: string, revision: number, text: ByteText): StoredObject {
+    const plain = new StoredObject(row, key, revision, text);
+    if (!mayPack(row, text)) return plain;
+    const packed = packLarge(row, text, plain.#summarized(), plain.#spliced);
+    return packed === undefined ? plain : new StoredObject(row, key, revision, packed);
+  }
+
+  /** An object that this process has encoded as `text`, and perhaps packed. */
+  static written(
+    row: ResourceDescriptor,
+    key: string,
+    revision: number,
+    { text, packed, object }: { text: ByteText; packed: PackedText | undefined; object: KubernetesObject },
+  ): StoredObject {
+    const stored = new StoredObject(row, key, revision, packed ?? text, object);
+    if (packed !== undefined) keepUnpacked(stored, withResourceVersion(row, text, revision));
+    return stored;
+  }
+
+  /** As much of the object as its summary needs. A start reads every object, and most have no selectable fields. */
+  #summarized(): KubernetesObject {
+    const [prefix, text] = [prefixOf(this.row), this.#text];
+    if (this.row.selectableFields !== undefined || !text.startsWith(prefix)) return this.peek();
+    const from = prefix.length - 1;
+    return { metadata: JSON.parse(readByteText(text.slice(from, endOfObject(text, from)))) };
   }
 
   static #forgetFresh(): void {
@@ -140,18 +182,32 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   get #text(): ByteText {
     const held = this.#held;
     if (typeof held === 'string') return held;
-    return held instanceof CompressedText ? held.read() : byteTextOf(inflateRawSync(held));
+    if (held instanceof CompressedText) return held.read();
+    const kept = unpackedTextOf(this);
+    if (kept !== undefined) return kept;
+    return held.isServed ? keepUnpacked(this, withResourceVersion(this.row, held.read(), this.revision)) : held.read();
+  }
+
+  get #packed(): PackedText | undefined {
+    const held = this.#held;
+    return typeof held === 'string' || held instanceof CompressedText ? undefined : held;
   }
 
   get isPacked(): boolean {
-    return this.#held instanceof Uint8Array;
+    return this.#packed !== undefined;
   }
 
-  /** Moves the text out of the heap, compressed; each use then pays for a copy. For a store that is larger than the heap. */
+  /** What the object counts as against `--max-stored-bytes`. It never changes. */
+  get cost(): number {
+    return this.#packed?.cost ?? this.size + objectOverheadBytes;
+  }
+
+  /** Moves any object's text out of the heap, until `unpack`. For a store that is larger than the heap. */
   pack(): void {
     if (typeof this.#held !== 'string' || this.size < shortestPacked) return;
-    // A copy: zlib returns a view of a much larger buffer.
-    this.#held = Buffer.from(deflateRawSync(bytesOf(this.#held), { level: 1 }));
+    const text = this.#withoutRevision();
+    const { read } = compressOutsideHeap(text ?? this.#held);
+    this.#held = { size: this.size, cost: this.cost, isServed: text !== undefined, read };
   }
 
   /** Compresses similar objects that are seldom read, and are dropped at about the same time. */
@@ -162,16 +218,20 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   }
 
   unpack(): void {
-    if (this.isPacked) this.#held = this.#text;
+    const packed = this.#packed;
+    if (packed === undefined || packed.summary !== undefined) return;
+    this.#held = this.#text;
+    this.#spliced = packed.isServed;
   }
 
   /** The decoded object, with its resource version. Shared: never change it. */
   get object(): T {
     const kept = this.#object?.deref();
     if (kept !== undefined) return kept;
+    const decoded = this.borrow();
     // V8 keeps what a `WeakRef` holds until the task ends: a loop over all packed objects would fill the heap.
-    if (this.isPacked) return this.borrow();
-    const [object, reference] = shareWithSiblings(this.borrow());
+    if (this.isPacked && unpackedTextOf(this) === undefined) return decoded;
+    const [object, reference] = this.isPacked ? [decoded, new WeakRef(decoded)] : shareWithSiblings(decoded);
     this.#object = reference;
     this.#fresh = undefined;
     return object;
@@ -188,6 +248,13 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return this.#fresh ?? this.#object?.deref() ?? this.#decode();
   }
 
+  /** The metadata, without annotations and managed fields. Does not unpack a large object. */
+  get metadataOnly(): KubernetesObject {
+    const summary = this.#packed?.summary;
+    if (summary === undefined) return { metadata: shortMetadata(this.peek()) };
+    return { metadata: { ...summary.metadata, resourceVersion: String(this.revision) } };
+  }
+
   #decode(): T {
     const object = this.#parse();
     object.metadata ??= {};
@@ -199,7 +266,10 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   /** What selectors of `row` look at. Remembered: a list may ask it of every object there is. */
   selectableBy(row: ResourceDescriptor): Selectable {
     if (row !== this.row) return selectableOf(row, this.peek());
-    this.#selectable ??= selectableOf(row, this.peek());
+    if (this.#selectable !== undefined) return this.#selectable;
+    const summary = this.#packed?.summary;
+    const isEnough = summary !== undefined && (summary.fields !== undefined || row.selectableFields === undefined);
+    this.#selectable = isEnough ? selectableOf(row, summary, summary.fields) : selectableOf(row, this.peek());
     return this.#selectable;
   }
 
@@ -218,30 +288,38 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
 
   /** The JSON text that a client gets. */
   get json(): ByteText {
+    const packed = this.#packed;
+    if (packed?.isServed === false) return this.#servePacked(packed);
     // Revision 0: a dry run's result, never stored. Not in our form: written by another program (an API server on a shared store).
-    if (!this.#spliced && this.revision > 0) {
-      const wasPacked = this.isPacked;
+    if (!this.#spliced && this.revision > 0 && packed === undefined) {
       this.#held = byteText(stringifyExact(typeFirst(this.row, this.object)));
-      if (wasPacked) this.pack();
     }
     this.#spliced = true;
     return this.#text;
   }
 
+  /** Makes the text that a client gets, and keeps that one packed. */
+  #servePacked(packed: PackedText): ByteText {
+    const text = encodeForStore(this.row, this.borrow());
+    const { read } = text === packed.read() ? packed : compressOutsideHeap(text);
+    this.#held = { ...packed, isServed: true, read };
+    return withResourceVersion(this.row, text, this.revision);
+  }
+
   /** Puts the revision into the text; false when it does not begin as ours does, or has to be made again. */
   #splice(): boolean {
-    const prefix = prefixOf(this.row);
-    const text = this.#text;
-    if (this.row.normalizeStored !== undefined || !text.startsWith(prefix)) return false;
-    const more = text.charCodeAt(prefix.length) === close ? '' : ',';
-    // Joined, it is one string, and not a tree that holds on to the former.
-    this.#held = [prefix, `"resourceVersion":"${this.revision}"${more}`, text.slice(prefix.length)].join('');
+    const text = this.#held;
+    if (typeof text !== 'string' || this.row.normalizeStored !== undefined) return false;
+    if (!text.startsWith(prefixOf(this.row))) return false;
+    this.#held = withResourceVersion(this.row, text, this.revision);
     return true;
   }
 
   /** The same object at another revision: what a watcher is told of a deletion. */
   withRevision(revision: number): StoredObject<T> {
-    const text = this.#storedText();
+    const packed = this.#packed;
+    if (packed !== undefined) return new StoredObject<T>(this.row, this.key, revision, packed);
+    const text = this.#isOwn ? this.#withoutRevision() : undefined;
     const isDecoded = (this.#fresh ?? this.#object?.deref()) !== undefined;
     if (text !== undefined && !isDecoded) return new StoredObject<T>(this.row, this.key, revision, text);
     const object = this.borrow();
@@ -249,19 +327,21 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     return new StoredObject<T>(this.row, this.key, revision, text ?? encodeForStore(this.row, copy), copy);
   }
 
-  /** The text without the revision, if this process has encoded it and put the revision in. */
-  #storedText(): ByteText | undefined {
+  /** The text without the revision, if that was put in. */
+  #withoutRevision(): ByteText | undefined {
     const prefix = prefixOf(this.row);
     const head = `${prefix}"resourceVersion":"${this.revision}",`;
     const text = this.#text;
-    return this.#isOwn && text.startsWith(head) ? prefix + text.slice(head.length) : undefined;
+    return this.#spliced && text.startsWith(head) ? prefix + text.slice(head.length) : undefined;
   }
 
   /** What a conversion elsewhere has made of this object for `row`. */
   keepView(row: ResourceDescriptor, object: KubernetesObject): void {
     object.metadata = { ...object.metadata, resourceVersion: String(this.revision) };
     this.#views ??= new Map();
-    this.#views.set(row, new StoredObject(row, this.key, this.revision, encodeForStore(row, object), object));
+    const text = encodeForStore(row, object);
+    const packed = packLarge(row, text, object, true);
+    this.#views.set(row, new StoredObject(row, this.key, this.revision, packed ?? text, packed ? undefined : object));
   }
 
   /** This object in another served version of its kind. */
@@ -270,16 +350,27 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     if (row.convert !== undefined) return this.#views?.get(row) ?? this;
     if (row === this.row || row.stored === undefined) return this;
     this.#views ??= new Map();
-    let view = this.#views.get(row);
-    if (view === undefined) {
-      const object = row.stored.fromStored(this.object);
-      object.metadata = { ...object.metadata, resourceVersion: String(this.revision) };
-      view = new StoredObject(row, this.key, this.revision, encodeForStore(row, object), object);
-      this.#views.set(row, view);
-    }
+    const view = this.#views.get(row) ?? this.#convert(row, row.stored);
+    this.#views.set(row, view);
     return view;
   }
+
+  #convert(row: ResourceDescriptor, stored: NonNullable<ResourceDescriptor['stored']>): StoredObject {
+    const packed = this.#packed;
+    if (packed?.summary !== undefined) {
+      // Converted for each reader: a copy for each served version would count against no limit.
+      const read = (): ByteText => encodeForStore(row, stored.fromStored(this.borrow()));
+      const summary = { metadata: packed.summary.metadata };
+      return new StoredObject(row, this.key, this.revision, { ...packed, isServed: true, summary, read });
+    }
+    const object = stored.fromStored(this.object);
+    object.metadata = { ...object.metadata, resourceVersion: String(this.revision) };
+    return new StoredObject(row, this.key, this.revision, encodeForStore(row, object), object);
+  }
 }
+
+/** A conversion webhook is sent so much text at a time: the objects are decoded meanwhile. */
+const conversionBatchBytes = 4 * 2 ** 20;
 
 /** As `viewAs` of each, where the conversion may take a call to another program. */
 export async function viewsOf(
@@ -290,15 +381,22 @@ export async function viewsOf(
     return row.stored === undefined ? objects : objects.map((stored) => stored.viewAs(row));
   }
   const version = apiVersionOf(row.handle);
-  const missing: StoredObject[] = [];
-  for (const stored of objects) {
-    const { object, row: shown } = stored.viewAs(row);
-    if (object.apiVersion !== version) missing.push(stored);
-    else if (shown !== row) stored.keepView(row, copyJson(object));
-  }
-  if (missing.length > 0) {
-    const converted = await row.convert(missing.map(({ object }) => object));
-    for (const [index, stored] of missing.entries()) stored.keepView(row, converted[index]!);
+  const batches: StoredObject[][] = [];
+  let room = 0;
+  await inTimeSlices(objects, (stored) => {
+    if (stored.viewAs(row) !== stored) return;
+    const { object } = stored;
+    if (object.apiVersion === version) return stored.row === row ? undefined : stored.keepView(row, copyJson(object));
+    if (room <= 0) {
+      batches.push([]);
+      room = conversionBatchBytes;
+    }
+    batches.at(-1)!.push(stored);
+    room -= stored.size;
+  });
+  for (const batch of batches) {
+    const converted = await row.convert(batch.map(({ object }) => object));
+    for (const [index, stored] of batch.entries()) stored.keepView(row, converted[index]!);
   }
   return objects.map((stored) => stored.viewAs(row));
 }

@@ -59,6 +59,12 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   encryption: row({ start: wrapStore }),
   admission: row({ start: createAdmission }),
   registry: row({ needs: ['encryption', 'admission'], start: startRegistry }),
+  'storage-limit': row({
+    needs: ['registry'],
+    start: ({ registry }) => registry.limit,
+    health: (limit) => limit.problem(),
+    warning: (limit) => limit.warning(),
+  }),
   'proxy-bypass': row({ needs: ['registry'], start: ({ registry }) => bypassProxyForNodes(registry) }),
   tunnels: row({ start: (_, { options, logger }) => new NodeTunnels(options.tls, logger) }),
   egress: row({

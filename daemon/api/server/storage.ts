@@ -44,6 +44,8 @@ export async function startRegistry(
   });
   onStop(() => registry.hub.stop());
   await registry.hub.start();
+  onStop(() => registry.limit.quota.stop());
+  await registry.limit.quota.start();
   const sizes = {
     stored: formatMebibytes(registry.hub.usage.storedBytes),
     limit: formatMebibytes(maxStoredBytes),

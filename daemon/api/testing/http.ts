@@ -62,8 +62,10 @@ export class TestingHttp {
   async *watch(path: string): AsyncGenerator<{ type: string; object: Record<string, never> }> {
     const response = await request(this.#url + path, { dispatcher: this.agent, method: 'GET' });
     let line: string[] = [];
-    for await (const chunk of response.body.setEncoding('utf8')) {
-      const [end, ...next] = String(chunk).split('\n');
+    // A chunk may end within a character.
+    const decoder = new TextDecoder();
+    for await (const chunk of response.body) {
+      const [end, ...next] = decoder.decode(chunk, { stream: true }).split('\n');
       line.push(end!);
       for (const begin of next) {
         yield JSON.parse(line.join('')) as { type: string; object: Record<string, never> };

@@ -1,14 +1,17 @@
 import { memoryBudget } from '../memory-budget.ts';
+import type { StoredObject } from '../registry/stored-object.ts';
 
 /** What an object costs besides its text: its entries in the caches, indexes and queues of the server and its controllers. */
 export const objectOverheadBytes = 1024;
 
 /** What the caches of one server hold together. Each cache adds its own changes. */
 export class CacheUsage {
-  /** The objects' text, and `objectOverheadBytes` for each. */
+  /** The sum of `StoredObject.cost`. */
   storedBytes = 0;
   historyBytes = 0;
   unreadableCount = 0;
+  /** Hears by how much a write has changed `storedBytes`. `object`: the new state, or else the last. */
+  onChange: ((object: StoredObject, bytes: number) => void) | undefined;
   /** See `memoryBudget.overload`. */
   readonly overloadBytes: number;
 

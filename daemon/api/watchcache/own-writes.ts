@@ -2,15 +2,20 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { InFlight } from '../../lib/in-flight.ts';
 import type { KeyValue } from '../../store/store.ts';
 import { type ByteText, bytesOf } from '../codec/byte-text.ts';
+import { type PackedText, packLarge } from '../registry/packed-text.ts';
 import { StoredObject } from '../registry/stored-object.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import { objectOverheadBytes } from './cache-usage.ts';
 
 /** An object on its way into the store. */
 export class OwnWrite {
   readonly row: ResourceDescriptor;
   readonly key: string;
   readonly value: Buffer;
+  /** As `StoredObject.cost`. */
+  readonly cost: number;
   readonly #text: ByteText;
+  readonly #packed: PackedText | undefined;
   readonly #object: KubernetesObject;
   #stored: StoredObject | undefined;
 
@@ -20,6 +25,8 @@ export class OwnWrite {
     this.value = bytesOf(text);
     this.#text = text;
     this.#object = object;
+    this.#packed = packLarge(row, text, object, true);
+    this.cost = this.#packed?.cost ?? text.length + objectOverheadBytes;
   }
 
   /** As it was stored. */
@@ -27,7 +34,8 @@ export class OwnWrite {
     if (this.#stored === undefined) {
       this.#object.metadata ??= {};
       this.#object.metadata.resourceVersion = String(revision);
-      this.#stored = new StoredObject(this.row, this.key, revision, this.#text, this.#object);
+      const written = { text: this.#text, packed: this.#packed, object: this.#object };
+      this.#stored = StoredObject.written(this.row, this.key, revision, written);
     }
     return this.#stored;
   }

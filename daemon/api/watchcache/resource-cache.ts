@@ -1,6 +1,6 @@
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
-import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
+import { CacheUsage } from './cache-usage.ts';
 import { PastVersions } from './past-versions.ts';
 import { SortedObjects } from './sorted-objects.ts';
 import { UnreadableObject } from './unreadable-object.ts';
@@ -50,6 +50,7 @@ export class ResourceCache {
   readonly #unreadableListeners = new Set<(object: UnreadableObject) => void>();
   readonly #usage: CacheUsage;
   #storedBytes = 0;
+  #textBytes = 0;
   readonly #sorted = new SortedObjects();
   /** Undefined before `#historyStart`. */
   #history: (CacheEvent | undefined)[] = [];
@@ -71,6 +72,11 @@ export class ResourceCache {
   /** This cache's part of `CacheUsage.storedBytes`. */
   get storedBytes(): number {
     return this.#storedBytes;
+  }
+
+  /** The length of the objects' texts, packed or not. */
+  get textBytes(): number {
+    return this.#textBytes;
   }
 
   /** This cache's part of `CacheUsage.historyBytes`. */
@@ -155,12 +161,12 @@ export class ResourceCache {
     this.#byKey.clear();
     this.#usage.unreadableCount -= this.#unreadable.size;
     this.#unreadable.clear();
-    this.#grow(-this.#storedBytes);
+    this.#grow(-this.#storedBytes, -this.#textBytes);
     for (const object of objects) {
       if (object instanceof UnreadableObject) this.#unreadable.set(object.key, { object });
       else {
         this.#byKey.set(object.key, object);
-        this.#grow(costOf(object));
+        this.#grow(object.cost, object.size);
       }
     }
     this.#usage.unreadableCount += this.#unreadable.size;
@@ -183,11 +189,10 @@ export class ResourceCache {
       const before = cached === undefined ? this.#takeUnreadable(key) : undefined;
       const previous = cached ?? before?.last;
       const bytes = previous?.size ?? 0;
-      if (cached !== undefined) this.#grow(-costOf(cached));
+      this.#count(cached, object instanceof UnreadableObject ? undefined : object);
       if (object !== undefined && !(object instanceof UnreadableObject)) {
         this.#byKey.set(key, object);
         this.#sorted.put(object);
-        this.#grow(costOf(object));
         const type = previous === undefined ? 'ADDED' : 'MODIFIED';
         events.push({ type, object, previous, revision, time: now, bytes });
         continue;
@@ -246,7 +251,14 @@ export class ResourceCache {
     return found;
   }
 
-  #grow(bytes: number): void {
+  #count(before: StoredObject | undefined, after: StoredObject | undefined): void {
+    const bytes = (after?.cost ?? 0) - (before?.cost ?? 0);
+    this.#grow(bytes, (after?.size ?? 0) - (before?.size ?? 0));
+    if (bytes !== 0) this.#usage.onChange?.((after ?? before)!, bytes);
+  }
+
+  #grow(bytes: number, textBytes: number): void {
+    this.#textBytes += textBytes;
     this.#storedBytes += bytes;
     this.#usage.storedBytes += bytes;
   }
@@ -278,6 +290,3 @@ export class ResourceCache {
     }
   }
 }
-
-/** What an object counts as against `--max-stored-bytes`. */
-export const costOf = ({ size }: StoredObject): number => size + objectOverheadBytes;

@@ -1,6 +1,9 @@
 import type { RangeResult, Store } from '../../store/store.ts';
+import { memoryBudget } from '../memory-budget.ts';
 
-const pageKeys = { least: 8, first: 32, most: 1000 };
+const largestValueBytes = 1.5 * 2 ** 20;
+/** `most`: the largest values may follow a page of small ones. */
+const pageKeys = { least: 8, first: 32, most: Math.min(1000, Math.ceil(memoryBudget.storePage / largestValueBytes)) };
 const pageBytes = 8 * 2 ** 20;
 
 /** The keys from `first` on and before `rangeEnd` at one revision (0: the newest), in pages that are shorter where values are large. */

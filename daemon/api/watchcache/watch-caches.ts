@@ -7,7 +7,7 @@ import { StoredObject } from '../registry/stored-object.ts';
 import { textOfValue } from '../registry/stored-value.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { noSuchResource } from '../status-errors.ts';
-import { CacheUsage, objectOverheadBytes } from './cache-usage.ts';
+import { CacheUsage } from './cache-usage.ts';
 import { OwnWrites } from './own-writes.ts';
 import { type CacheChange, ResourceCache } from './resource-cache.ts';
 import { storePages } from './store-pages.ts';
@@ -33,6 +33,8 @@ interface JoiningChange {
 }
 
 type Decoded = StoredObject | UnreadableObject;
+
+const costOf = (object: Decoded): number => (object instanceof UnreadableObject ? 0 : object.cost);
 
 /** Key of an object in the store, as Kubernetes lays them out. */
 export function storeKey(row: ResourceDescriptor, key: string): Buffer {
@@ -145,8 +147,9 @@ export class WatchCaches {
     for await (const page of storePages(this.#store, prefix, Buffer.from(`${prefix.toString().slice(0, -1)}0`))) {
       revision = page.revision;
       for (const kv of page.kvs) {
-        heldBytes += kv.value.length + objectOverheadBytes;
-        objects.push(this.#decode(row, kv.key.toString('utf8', prefix.length), kv, heldBytes));
+        const object = this.#decode(row, kv.key.toString('utf8', prefix.length), kv, heldBytes);
+        heldBytes += costOf(object);
+        objects.push(object);
       }
     }
     return { objects, revision };
@@ -220,11 +223,12 @@ export class WatchCaches {
         const place = this.#place(kv.key);
         if (place === undefined) continue;
         const { cache, key } = place;
-        heldBytes += kv.value.length + objectOverheadBytes;
         // What has not changed is not held twice during a reload.
         const cached = cache.get(key);
         const isSame = cached?.revision === kv.modRevision;
-        byCache.get(cache)?.push(isSame ? cached : this.#decode(cache.row, key, kv, heldBytes));
+        const object = isSame ? cached : this.#decode(cache.row, key, kv, heldBytes);
+        heldBytes += costOf(object);
+        byCache.get(cache)?.push(object);
       }
     }
     this.ownWrites.clear();
@@ -285,7 +289,7 @@ export class WatchCaches {
     }
   }
 
-  /** `heldBytes`: how much is in memory with this object. */
+  /** `heldBytes`: how much is in memory before this object. */
   #decode(row: ResourceDescriptor, key: string, kv: KeyValue, heldBytes: number = this.usage.storedBytes): Decoded {
     const object = decodeKeyValue(row, key, kv);
     if (object instanceof UnreadableObject) this.#logger.error({ key: kv.key.toString() }, object.description);
@@ -344,5 +348,5 @@ export function decodeKeyValue(row: ResourceDescriptor, key: string, { value, mo
   const text = textOfValue(row, value);
   return text === undefined
     ? new UnreadableObject(row, key, modRevision, value)
-    : new StoredObject(row, key, modRevision, text);
+    : StoredObject.fromStore(row, key, modRevision, text);
 }

@@ -17,10 +17,14 @@ import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { readManifests } from '../../apimachinery/manifests.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import { InputError } from '../../apimachinery/text-file.ts';
+import { heapBytes } from '../../lib/heap-size.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 
 const tableType = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
+
+/** A reply is one message, which is in memory several times. The store may hold far more, as it keeps large objects compressed. */
+const maxReplyBytes = heapBytes / 5;
 
 const emptyToUndefined = (text: string): string | undefined => (text === '' ? undefined : text);
 
@@ -46,7 +50,14 @@ export async function getObjects(caller: RestCaller, request: GetRequest): Promi
   const { rest, resource } = await listRequest(caller, request);
   const { body } = await caller.stream(rest);
   const chunks: Buffer[] = [];
-  for await (const chunk of body) chunks.push(chunk as Buffer);
+  let bytes = 0;
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes <= maxReplyBytes) continue;
+    const remedy = 'choose a namespace or a selector, or use kubectl';
+    throw apiError('BadRequest', `the list of ${typeName(resource)} is too large for this server's memory: ${remedy}`);
+  }
   return { body: Buffer.concat(chunks), namespaced: resource.namespaced, type: typeName(resource) };
 }
 

@@ -42,8 +42,10 @@ export function startRootCaPublisher(context: ControllerContext, workers: number
     (map.metadata.annotations?.[descriptionAnnotation] ?? '') !== '';
   const enqueue = (namespace: Namespace): void => queue.add(namespace.metadata.name ?? '');
   const namespaceInformer = context.watch(namespaces, { onAdd: enqueue, onUpdate: enqueue });
-  const mapChanged = (map: ConfigMap): void => {
-    if (map.metadata.name === rootCaName) queue.add(map.metadata.namespace ?? '');
-  };
-  const maps = context.watch(configmaps, { onAdd: mapChanged, onUpdate: mapChanged, onDelete: mapChanged });
+  const mapChanged = (map: ConfigMap): void => queue.add(map.metadata.namespace ?? '');
+  const maps = context.watch(
+    configmaps,
+    { onAdd: mapChanged, onUpdate: mapChanged, onDelete: mapChanged },
+    { fieldSelector: `metadata.name=${rootCaName}` },
+  );
 }

@@ -26,7 +26,7 @@ export interface ComponentStatus {
   /** `unhealthy`: it runs, but reports a problem or has thrown and is due to restart. `failed`: it is down after an error. */
   readonly state: 'waiting' | 'starting' | 'running' | 'unhealthy' | 'stopping' | 'failed';
   readonly restarts: number;
-  /** The problem, or else the last error; empty if there never was one. */
+  /** The problem, or else a warning or the last error; empty if there never was one. */
   readonly message: string;
 }
 
@@ -61,6 +61,8 @@ export interface Component<Parts, Env, Value, Needs extends keyof Parts = keyof 
   ) => Value | Promise<Value>;
   /** Returns what is wrong with the running component, if anything. */
   health?(value: Value): string | undefined;
+  /** Returns what will soon be wrong. The component counts as running. */
+  warning?(value: Value): string | undefined;
   /** For a component that has a table of its own. */
   children?(value: Value): readonly ComponentStatus[];
 }

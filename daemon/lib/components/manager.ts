@@ -115,9 +115,10 @@ export class ComponentManager<Parts, Env> {
         const value = this.#values.get(name);
         const runs = row.runningSince !== undefined;
         const problem = runs ? component.health?.(value) : undefined;
+        const message = problem ?? (runs ? component.warning?.(value) : undefined) ?? row.lastError;
         const children = (runs ? component.children?.(value) : undefined) ?? [];
         return [
-          { name, state: stateOf(row, problem), restarts, message: problem ?? row.lastError },
+          { name, state: stateOf(row, problem), restarts, message },
           ...children.map((child) => ({ ...child, name: `${name}/${child.name}` })),
         ];
       });

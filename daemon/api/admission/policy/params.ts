@@ -31,8 +31,10 @@ export function paramsOf(
   const found = registry.hub
     .cacheOf(row)
     .list(namespace)
-    .map((stored) => stored.viewAs(row).object)
-    .filter(({ metadata }) => (ref.name ? metadata?.name === ref.name : matcher?.matches(metadata?.labels) === true));
+    .filter((stored) =>
+      ref.name ? stored.name === ref.name : matcher?.matches(stored.viewAs(row).selectableBy(row).labels) === true,
+    )
+    .map((stored) => stored.viewAs(row).object);
   if (found.length === 0 && ref.parameterNotFoundAction !== 'Allow') {
     throw new PolicyEvaluationError(
       'failed to configure binding: no params found for policy binding with `Deny` parameterNotFoundAction',
