@@ -1,4 +1,5 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
@@ -62,6 +63,8 @@ export interface ControllerContext {
   /** A queue whose keys are handed to `reconcile`, which is retried with back-off when it throws. */
   reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue;
   event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void;
+  /** Tells the user that the work for an object is slowed, because it is undone again and again. */
+  reportLoop(subject: ObjectReference, message: string): void;
   /** Runs when the controller stops, before its queues are drained. */
   onStop(stop: () => void): void;
 }

@@ -1,5 +1,6 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import { apiVersionOf } from '../apimachinery/resource.ts';
+import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
@@ -7,6 +8,7 @@ import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import type { BackgroundWork } from '../lib/background-work.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { BrakedError, brakedClient } from './brakes/braked-client.ts';
 import type { ControllerContext, ControllerSettings, EventType } from './controller-context.ts';
 
 export interface RunningControllerOptions {
@@ -37,22 +39,22 @@ export class RunningController implements ControllerContext {
   readonly #informers: SharedInformers;
   readonly #background: BackgroundWork | undefined;
   readonly #recorder: EventRecorder;
+  /** A loop's other events use up what one recorder may say about an object. */
+  readonly #loopRecorder: EventRecorder;
   readonly #reconcilers: Reconciler[] = [];
   readonly #stops: (() => void)[] = [];
 
   constructor(options: RunningControllerOptions) {
     this.name = options.name;
-    this.client = options.client;
+    this.client = brakedClient(options.client, options.clock, (subject, message) => this.reportLoop(subject, message));
     this.logger = options.logger;
     this.settings = options.settings;
     this.clock = options.clock;
     this.#informers = options.informers;
     this.#background = options.background;
-    this.#recorder = createEventRecorder(options.client, {
-      component: options.eventSource,
-      logger: options.logger,
-      clock: options.clock,
-    });
+    const source = { component: options.eventSource, logger: options.logger, clock: options.clock };
+    this.#recorder = createEventRecorder(options.client, source);
+    this.#loopRecorder = createEventRecorder(options.client, source);
   }
 
   now(): Date {
@@ -84,13 +86,24 @@ export class RunningController implements ControllerContext {
 
   reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue {
     const queue = createWorkQueue(name, { logger: this.logger, clock: this.clock, background: this.#background });
-    this.#reconcilers.push({ queue, workers, reconcile });
+    const braked = (key: string): Promise<void> =>
+      reconcile(key).catch((error: unknown) => {
+        if (!(error instanceof BrakedError)) throw error;
+        queue.addAfter(key, error.waitMs);
+      });
+    this.#reconcilers.push({ queue, workers, reconcile: braked });
     return queue;
   }
 
   event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void {
     const subject = { ...object, apiVersion: apiVersionOf(resource), kind: resource.kind };
     this.#recorder.event(subject, type, reason, message);
+  }
+
+  reportLoop(subject: ObjectReference, message: string): void {
+    const { kind, namespace, name } = subject;
+    this.logger.warn({ kind, namespace, name, cause: message }, 'slowing down a loop');
+    this.#loopRecorder.event(subject, 'Warning', 'Throttled', message);
   }
 
   onStop(stop: () => void): void {
@@ -105,6 +118,6 @@ export class RunningController implements ControllerContext {
   async stop(): Promise<void> {
     for (const stop of this.#stops) stop();
     await Promise.all(this.#reconcilers.map(({ queue }) => queue.shutDown()));
-    await this.#recorder.flush();
+    await Promise.all([this.#recorder.flush(), this.#loopRecorder.flush()]);
   }
 }

@@ -10,6 +10,7 @@ import { specSelector } from '../../client/label-index.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { backoffMs } from '../../lib/backoff.ts';
+import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';
 import { claimObjects } from '../workload/claim.ts';
@@ -43,6 +44,7 @@ class DaemonSetController {
   readonly #nodes: Informer<Node>;
   readonly #expectations: Expectations;
   readonly #control: PodControl;
+  readonly #brake: PodBrake;
   readonly #history: RevisionHistory;
   /** By the set's key and the node. A change of the spec, which may be the cure, clears a set's entries. */
   readonly #failures = new Map<string, FailuresByNode>();
@@ -51,6 +53,8 @@ class DaemonSetController {
     this.#context = context;
     this.#expectations = new Expectations(context.clock);
     this.#control = new PodControl(context, daemonsets);
+    const placeOf = (pod: Pod): string => targetNode(pod) ?? '';
+    this.#brake = new PodBrake(context, { ownerResource: daemonsets, queue: () => this.#queue, placeOf });
     this.#history = new RevisionHistory(context, daemonsets, hashLabel, (key) => this.#queue.add(key));
     this.#queue = context.reconciler('daemonset', workers, (key) => this.#reconcile(key));
     const enqueue = (set: DaemonSet): void => this.#queue.add(keyOf(set));
@@ -182,7 +186,7 @@ class DaemonSetController {
     doomed: readonly Pod[],
   ): Promise<unknown> {
     const { set, hash } = input;
-    const nodesToFill = create.slice(0, burstReplicas);
+    const nodesToFill = this.#brake.admit(set, input.nodes.length, create).slice(0, burstReplicas);
     const podsToDelete = doomed.slice(0, burstReplicas);
     if (nodesToFill.length + podsToDelete.length === 0) return undefined;
     this.#expectations.begin(key, podsToDelete.map(keyOf));

@@ -9,6 +9,7 @@ import { jobs, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
@@ -62,7 +63,8 @@ class JobController {
   constructor(context: ControllerContext, workers: number) {
     this.#context = context;
     this.#expectations = new Expectations(context.clock);
-    this.#jobPods = new JobPods(context, this.#expectations);
+    const brake = new PodBrake(context, { ownerResource: jobs, queue: () => this.#queue });
+    this.#jobPods = new JobPods(context, this.#expectations, brake);
     this.#queue = context.reconciler('job', workers, (key) => this.#reconcile(key));
     const enqueue = (job: Job): void => this.#queue.add(keyOf(job));
     this.#jobs = context.watch(jobs, { onAdd: enqueue, onUpdate: enqueue, onDelete: enqueue });

@@ -5,6 +5,7 @@ import type { Job } from '../../apimachinery/types/batch-v1.ts';
 import type { EnvVar, Pod } from '../../apimachinery/types/core-v1.ts';
 import { jobs, pods } from '../../apimachinery/types/resources.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
+import type { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import type { Expectations } from '../workload/expectations.ts';
@@ -44,8 +45,10 @@ export class JobPods {
   readonly #context: ControllerContext;
   readonly #expectations: Expectations;
   readonly #control: PodControl;
+  readonly #brake: PodBrake;
 
-  constructor(context: ControllerContext, expectations: Expectations) {
+  constructor(context: ControllerContext, expectations: Expectations, brake: PodBrake) {
+    this.#brake = brake;
     this.#context = context;
     this.#expectations = expectations;
     this.#control = new PodControl(context, jobs);
@@ -66,7 +69,7 @@ export class JobPods {
     const missing = wanted - reserved - active.length;
     if (missing <= 0) return unchanged(view);
     if (backoffMs > 0 && view.failedIndexes === undefined) return { ...unchanged(view), requeueAfterMs: backoffMs };
-    return this.#scaleUp(view, Math.min(missing, maxPodsPerRound));
+    return this.#scaleUp(view, Math.min(this.#brake.admitCount(job, wanted, missing), maxPodsPerRound));
   }
 
   async #scaleDown(view: JobView, doomed: readonly Pod[]): Promise<PodChanges> {

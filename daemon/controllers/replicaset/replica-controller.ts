@@ -9,6 +9,7 @@ import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';
@@ -20,6 +21,7 @@ import { claimCandidates, controlledBy, indexByController } from '../workload/po
 import { isTerminating } from '../workload/pod-state.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { sameStatus } from '../workload/status-equal.ts';
+import { deleteSurplusFailedPods } from './failed-pods.ts';
 import { podsToDelete } from './pod-ranking.ts';
 import { type ReplicaKind, replicaSetKind, replicationControllerKind } from './replica-kind.ts';
 import { replicaStatus } from './replica-status.ts';
@@ -43,6 +45,7 @@ class ReplicaController<T extends KubernetesObject> {
   readonly #kind: ReplicaKind<T>;
   readonly #expectations: Expectations;
   readonly #podControl: PodControl;
+  readonly #brake: PodBrake;
   readonly #owners: Informer<T>;
   readonly #pods: Informer<Pod>;
   readonly #queue: WorkQueue;
@@ -54,6 +57,7 @@ class ReplicaController<T extends KubernetesObject> {
     this.#kind = kind;
     this.#expectations = new Expectations(context.clock);
     this.#podControl = new PodControl(context, kind.resource);
+    this.#brake = new PodBrake(context, { ownerResource: kind.resource, queue: () => this.#queue });
     this.#queue = context.reconciler(kind.resource.resource, workers, (key) => this.#reconcile(key));
     this.#owners = context.watch(kind.resource, {
       onAdd: (owner) => this.#queue.add(keyOf(owner)),
@@ -110,12 +114,16 @@ class ReplicaController<T extends KubernetesObject> {
     if (isNamespaceTerminating(failure)) failure = undefined;
     await this.#updateStatus(owner, generation, active, claimed.filter(isTerminating).length, failure);
     if (failure !== undefined) throw failure;
+    const owned = controlledBy(this.#pods, owner.metadata?.uid ?? '');
+    if (!isTerminating(owner)) await deleteSurplusFailedPods(this.#context, owned, this.#kind.replicas(owner));
   }
 
   /** Creates what is missing or deletes what is too many; returns the first error. */
   async #manage(key: string, owner: T, active: readonly Pod[]): Promise<unknown> {
-    const missing = this.#kind.replicas(owner) - active.length;
-    if (missing > 0) return this.#create(key, owner, Math.min(missing, burstReplicas));
+    const replicas = this.#kind.replicas(owner);
+    const missing = replicas - active.length;
+    if (missing > 0)
+      return this.#create(key, owner, Math.min(this.#brake.admitCount(owner, replicas, missing), burstReplicas));
     if (missing < 0) return this.#delete(key, owner, active, Math.min(-missing, burstReplicas));
     return undefined;
   }

@@ -7,6 +7,7 @@ import { persistentvolumeclaims, pods, statefulsets } from '../../apimachinery/t
 import type { Informer } from '../../client/informer.ts';
 import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';
@@ -43,6 +44,7 @@ class StatefulSetController {
   readonly #sets: Informer<StatefulSet>;
   readonly #pods: Informer<Pod>;
   readonly #control: StatefulPodControl;
+  readonly #brake: PodBrake;
   readonly #history: RevisionHistory;
   /** Keys of cached pods whose deletion was sent. */
   readonly #deleted = new Set<string>();
@@ -56,6 +58,8 @@ class StatefulSetController {
       this.#queue.add(key),
     );
     this.#control = new StatefulPodControl(context);
+    const placeOf = ({ metadata: { name = '' } }: Pod): string => name.slice(name.lastIndexOf('-') + 1);
+    this.#brake = new PodBrake(context, { ownerResource: statefulsets, queue: () => this.#queue, placeOf });
     this.#sets.addIndex(byClaimPrefix, ({ metadata, spec }) =>
       (spec.volumeClaimTemplates ?? []).map((claim) => `${metadata.namespace}/${claim.metadata.name}-${metadata.name}`),
     );
@@ -124,13 +128,14 @@ class StatefulSetController {
     current: ControllerRevision,
     update: ControllerRevision,
   ): Promise<void> {
-    const steps = planSteps({
+    const planned = planSteps({
       set,
       pods: await this.#withOwnDeletions(set, members),
       updateRevision: update.metadata.name ?? '',
       currentReplicas: set.status?.currentReplicas ?? 0,
       now: this.#context.now(),
     });
+    const steps = this.#admitted(set, planned);
     const scalingDown = steps.some((step) => step.kind === 'delete' && step.why === 'scale');
     const outcomes = await Promise.allSettled(
       members.map(async (pod) => {
@@ -146,6 +151,14 @@ class StatefulSetController {
       if (error !== undefined) throw error;
     }
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  /** Leaves out the creations that the brake holds back. No pod is taken down for an update meanwhile. */
+  #admitted(set: StatefulSet, steps: readonly Step[]): readonly Step[] {
+    const wanted = steps.flatMap((step) => (step.kind === 'create' ? String(step.ordinal) : []));
+    const admitted = new Set(this.#brake.admit(set, set.spec.replicas ?? 1, wanted));
+    if (admitted.size === wanted.length) return steps;
+    return steps.filter((step) => (step.kind === 'create' ? admitted.has(String(step.ordinal)) : !isUpdate(step)));
   }
 
   /** Reads from the API the pods whose deletion was sent and is not in the cache, so that they do not count as available. */
