@@ -3,6 +3,7 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { withinRecord } from './record-shares.ts';
 import { createdAt, type Owner } from './routing.ts';
 
 export const hostRecord = { namespace: 'kube-system', name: 'balsa-ingress-hosts' } as const;
@@ -53,16 +54,17 @@ export function hostArrivals(users: readonly HostUser[], recorded: Arrivals | un
   return arrivals;
 }
 
-/** Sets some keys of the record, and keeps the others. */
+/** Sets some keys of the record, and keeps the others. A host for which there is no room counts as the latest arrival. */
 export async function writeHostRecord(
   client: ApiClient,
   record: ConfigMap | undefined,
-  data: Record<string, string>,
+  changes: Record<string, string>,
 ): Promise<void> {
+  const data = withinRecord({ ...record?.data, ...changes }, record?.data);
   if (Object.entries(data).every(([key, text]) => record?.data?.[key] === text)) return;
   try {
     if (record === undefined) await client.create(configmaps, { metadata: hostRecord, data });
-    else await client.update(configmaps, { ...record, data: { ...record.data, ...data } });
+    else await client.update(configmaps, { ...record, data });
   } catch (error) {
     // The informer is behind, and brings another round.
     if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists')) throw error;
