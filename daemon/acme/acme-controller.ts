@@ -5,6 +5,7 @@ import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import { GatewayObjects } from '../gateway/gateway-objects.ts';
+import { withinRecord } from '../haproxy/record-shares.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
 import { roundPauseMs } from '../haproxy/routing.ts';
 import { hostOwners, readHostRecord } from '../ingress/host-owners.ts';
@@ -16,8 +17,10 @@ import { inBackground } from '../lib/uncaught-errors.ts';
 import { Account, type AccountOptions } from './account.ts';
 import { CertificateEvents, repeatWarningsMs } from './certificate-events.ts';
 import { withdrawChallenges } from './challenges.ts';
+import { Expiries } from './expiry.ts';
 import { type Claim, claimRecord, hostClaims, type RouteObjects } from './host-claims.ts';
 import { Issuer, type IssuerOptions } from './issuer.ts';
+import { OrderShares, WorkerShares } from './namespace-shares.ts';
 import { deleteRecord, readRecord, recordedKeys } from './order-record.ts';
 import { type CertificateRequest, certificateRequests } from './requests.ts';
 import { recordLifetimeMs, withoutExpired } from './schedule.ts';
@@ -28,7 +31,7 @@ export interface AcmeOptions extends AccountOptions {
   readonly logger: Logger;
 }
 
-const workers = 4;
+const workers = 16;
 
 const fingerprint = (request: CertificateRequest | undefined): string =>
   JSON.stringify([
@@ -47,6 +50,7 @@ export class AcmeController {
   readonly #queue: WorkQueue;
   readonly #recorder: EventRecorder;
   readonly #events: CertificateEvents;
+  readonly #expiries: Expiries;
   #claims: readonly Claim[] | undefined;
   #requests = new Map<string, CertificateRequest>();
 
@@ -58,6 +62,7 @@ export class AcmeController {
     this.#options = {
       ...options,
       account: new Account(options, signal),
+      orderShares: new OrderShares(clock),
       signal,
       currentRequest: (key) => this.#requests.get(key),
       report: (key, outcome) => this.#events.report(key, this.#requests.get(key), outcome),
@@ -74,25 +79,30 @@ export class AcmeController {
     this.#recorder = createEventRecorder(client, { component: 'balsa-acme', logger });
     this.#events = new CertificateEvents(this.#recorder, clock, logger);
     this.#queue = createWorkQueue('acme', { logger, clock, baseDelayMs: 1000 });
-    this.#queue.run((key) => this.#reconcile(key), workers);
+    const shares = new WorkerShares((key) => this.#queue.add(key));
+    // Waiting for the events keeps one namespace's from filling the recorder's queue, which would drop the others'.
+    this.#queue.run((key) => shares.run(key, () => this.#reconcile(key).then(() => this.#recorder.flush())), workers);
     this.#gateways = new GatewayObjects(client, logger, changed, true);
     this.#ingresses = new IngressObjects(client, logger, changed);
     const { informers } = this.#ingresses;
     inBackground(logger, informers.start().then(changed));
     // Started apart, so that an unreadable Secret holds nothing up.
-    onChange(informers.informer(secrets, { fieldSelector: 'type=kubernetes.io/tls' }), (secret) => {
+    const tlsSecrets = informers.informer(secrets, { fieldSelector: 'type=kubernetes.io/tls' });
+    this.#expiries = new Expiries(() => [...this.#requests.keys()].map((key) => [key, tlsSecrets.lister.get(key)]));
+    onChange(tlsSecrets, (secret) => {
       if (this.#requests.has(keyOf(secret))) this.#queue.addAfter(keyOf(secret), batchMs);
     });
     inBackground(logger, informers.start());
   }
 
-  /** For `balsactl status`. A certificate that fails is its owner's problem. */
+  /** For `balsactl status`. A certificate that fails is its owner's problem until it is near its end. */
   problem(): string | undefined {
-    return this.#loop.problem;
+    return this.#loop.problem ?? this.#expiries.problem(this.#options.clock.now());
   }
 
   async stop(): Promise<void> {
     this.#abort.abort();
+    this.#expiries.stop();
     await Promise.all([this.#loop.stop(), this.#queue.shutDown()]);
     await Promise.all([this.#ingresses.informers.stop(), this.#gateways.stop(), this.#recorder.flush()]);
   }
@@ -126,7 +136,7 @@ export class AcmeController {
     const record = await unlessNotFound(client.get(configmaps, claimRecord));
     const recorded = record?.data?.['hosts'] ?? '';
     const claims = hostClaims(objects, recorded.split('\n'));
-    const data = { hosts: claims.join('\n') };
+    const data = withinRecord({ hosts: claims.join('\n') }, record?.data);
     if (data.hosts === recorded) return claims;
     if (record === undefined) await client.create(configmaps, { metadata: claimRecord, data });
     else await client.update(configmaps, { ...record, data });

@@ -13,6 +13,7 @@ export interface FailureDetails {
   readonly retryAfterMs?: number | undefined;
   /** The hosts that are to blame, if the others are not. */
   readonly hosts?: readonly string[];
+  readonly problem?: AcmeProblem | undefined;
 }
 
 /** A failed exchange with the ACME server. The message is for the owner of the Ingress or Gateway. */
@@ -37,8 +38,28 @@ const advice = new Map([
   ['caa', "the domain's CAA record must allow this CA"],
 ]);
 
+/** The problems that Let's Encrypt ties to a host only by naming it in `detail`. It sends subproblems from two hosts on, if at all. */
+const namesHostInDetail = new Set(['rejectedIdentifier', 'caa', 'rateLimited']);
+
+/** Returns those of the `ordered` hosts that a failure is about. */
+export function blamedHosts({ hosts = [], problem }: FailureDetails, ordered: readonly string[]): string[] {
+  const identifiers = [problem, problem?.subproblems].flat().flatMap((one) => one?.identifier?.value ?? []);
+  const named = ordered.filter((host) => hosts.includes(host) || identifiers.includes(host));
+  if (named.length > 0 || !namesHostInDetail.has(problemType(problem))) return named;
+  const words: string[] = String(problem?.detail).match(/[\w-]+(\.[\w-]+)*/g) ?? [];
+  const mentioned = ordered.filter((host) => words.includes(host));
+  if (mentioned.length > 0 || problemType(problem) !== 'rateLimited') return mentioned;
+  // The limit on certificates names the registered domain.
+  return ordered.filter((host) => words.some((word) => word.includes('.') && host.endsWith(`.${word}`)));
+}
+
+/** Let's Encrypt's link that unpauses a host comes last, and is long. */
+const maxDetailLength = 4000;
+
 export const describeProblem = (problem: AcmeProblem | undefined): string =>
-  [problemType(problem), String(problem?.detail ?? 'no reason is given').slice(0, 400)].filter(Boolean).join(': ');
+  [problemType(problem), String(problem?.detail ?? 'no reason is given').slice(0, maxDetailLength)]
+    .filter(Boolean)
+    .join(': ');
 
 export function describeValidation(problem: AcmeProblem | undefined): string {
   const wayOut = advice.get(problemType(problem));

@@ -79,9 +79,8 @@ export class AcmeSession {
       this.#pauseMs = Math.max(this.#pauseMs, waitMs ?? 0);
       return response;
     }
-    const hosts = [problem, problem?.subproblems].flat().flatMap((one) => one?.identifier?.value ?? []);
     const message = `the ACME server answers ${status}: ${describeProblem(problem)}`;
-    throw new AcmeError(message, { isOutage, retryAfterMs: waitMs, hosts });
+    throw new AcmeError(message, { isOutage, retryAfterMs: waitMs, problem });
   }
 
   async #send(url: URL, method: string, body: object | undefined): Promise<Response> {

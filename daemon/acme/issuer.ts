@@ -2,12 +2,13 @@ import type { CertificateReason } from '../apimachinery/acme.ts';
 import { digest } from '../haproxy/encoding.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { type Account, type AccountOptions, newPrivateKey } from './account.ts';
-import { AcmeError, type FailureDetails } from './acme-error.ts';
+import { AcmeError, blamedHosts, type FailureDetails } from './acme-error.ts';
 import { publishChallenges, withdrawChallenges } from './challenges.ts';
+import { type OrderShares, ordersPerNamespace } from './namespace-shares.ts';
 import { completeOrder, resumeOrder } from './order.ts';
-import { type OrderRecord, readRecord, writeRecord } from './order-record.ts';
+import { type Failure, type OrderRecord, readRecord, writeRecord } from './order-record.ts';
 import type { CertificateRequest } from './requests.ts';
-import { coversHosts, type Wait, waitAfterFailure, waitAfterIssue, withoutExpired } from './schedule.ts';
+import { coversHosts, timeText, type Wait, waitAfterFailure, waitAfterIssue, withoutExpired } from './schedule.ts';
 import { certificateOf, getSecret, type IssuedCertificate, isForeign, secretData, writeSecret } from './tls-secret.ts';
 
 export interface Outcome {
@@ -19,6 +20,7 @@ export interface Outcome {
 
 export interface IssuerOptions extends AccountOptions {
   readonly account: Account;
+  readonly orderShares: OrderShares;
   readonly signal: AbortSignal;
   /** What is asked for now. An order takes time. */
   readonly currentRequest: (key: string) => CertificateRequest | undefined;
@@ -28,9 +30,25 @@ export interface IssuerOptions extends AccountOptions {
 /** Only Secrets of the TLS type are watched. */
 const foreignCheckMs = 60_000;
 
-const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '');
 const hostsText = (hosts: readonly string[]): string =>
   hosts.slice(0, 3).join(', ') + (hosts.length > 3 ? ` and ${hosts.length - 3} more` : '');
+
+/** One failed order of an attempt. */
+interface Setback {
+  readonly message: string;
+  readonly retryAfterMs: number;
+  readonly blamed: readonly string[];
+}
+
+function summaryOf(setbacks: readonly Setback[]): Pick<Failure, 'message' | 'retryAfterMs' | 'limitedHosts'> {
+  const limits = setbacks.filter(({ retryAfterMs }) => retryAfterMs > 0);
+  const isOfHosts = limits.length > 0 && limits.every(({ blamed }) => blamed.length > 0);
+  return {
+    message: [...new Set([setbacks[0], setbacks.at(-1)].map((setback) => setback?.message))].join('; then '),
+    retryAfterMs: Math.max(0, ...limits.map(({ retryAfterMs }) => retryAfterMs)),
+    limitedHosts: isOfHosts ? limits.flatMap(({ blamed }) => blamed) : undefined,
+  };
+}
 
 /** Brings one TLS Secret to what is asked for, by fresh reads. */
 export class Issuer {
@@ -64,7 +82,10 @@ export class Issuer {
       const message = `valid for ${hostsText(current.hosts)} until ${timeText(current.notAfter)}`;
       return { reason: 'CertificateReady', message, nextAt: current.renewAt };
     }
-    const wait = this.#ifAhead(waitAfterFailure(this.#record, this.#inputs(hosts))) ?? this.#reissueWait(hosts);
+    const wait =
+      this.#ifAhead(waitAfterFailure(this.#record, this.#inputs(hosts), hosts)) ??
+      this.#reissueWait(hosts) ??
+      this.#shareWait();
     if (wait !== undefined) {
       const expiry = current === undefined ? '' : `; the present certificate ends ${timeText(current.notAfter)}`;
       const message = `${wait.why}; next attempt at ${timeText(wait.until)}${expiry}`;
@@ -104,54 +125,69 @@ export class Issuer {
     await writeRecord(this.#options.client, this.#key, this.#record);
   }
 
+  /** Neither a renewal nor an order in flight counts against the CA's limit on orders. */
+  #shareWait(): Wait | undefined {
+    const { clock, orderShares } = this.#options;
+    const isRenewal = this.#current !== undefined && this.#current.renewAt <= clock.now();
+    const waitMs = isRenewal || this.#record.order !== undefined ? 0 : orderShares.waitMs(this.#key);
+    const { count, hours } = ordersPerNamespace;
+    const why = `too many orders: one namespace may place ${count} in ${hours} hours`;
+    return waitMs > 0 ? { until: clock.now() + waitMs, why } : undefined;
+  }
+
+  /** Orders the hosts, and after each failure those that are not to blame: the CA names them one check at a time. */
   async #attempt(hosts: readonly string[]): Promise<void> {
     const { client, clock, signal } = this.#options;
     const inputs = this.#inputs(hosts);
     const before = this.#record.failure?.inputs === inputs ? this.#record.failure : undefined;
-    const fail = async (error: unknown): Promise<FailureDetails> => {
-      // The challenges stay, and the next leader resumes the order.
-      signal.throwIfAborted();
-      const details: FailureDetails = error instanceof AcmeError ? error.details : { isOutage: true };
-      const { isOutage = false, retryAfterMs = 0 } = details;
-      const count = (before?.count ?? 0) + 1;
-      const message = errorMessage(error);
-      const failure = { at: clock.now(), inputs, count, message, isOutage, retryAfterMs };
-      await this.#save({ failure, ...(!isOutage && !retryAfterMs && { order: undefined }) });
-      return details;
-    };
     // Nothing is ordered while the record cannot be written: failures would not back off.
     await this.#save({ attemptedAt: clock.now() });
-    try {
-      // An order for some of the hosts may be issued already, and is finished first.
-      const unfinished = this.#record.order?.hosts.split(',') ?? hosts;
-      const isPart = unfinished.every((host) => hosts.includes(host)) && before !== undefined;
-      await this.#issue(isPart && unfinished.length < hosts.length ? unfinished : hosts);
-    } catch (error) {
-      const { hosts: failed = [], retryAfterMs, isOutage } = await fail(error);
-      // The CA may still fetch the challenges.
-      if (isOutage) return;
-      const rest = hosts.filter((host) => !failed.includes(host));
-      if (!retryAfterMs && this.#goesOnWith(rest, failed)) await this.#issue(rest).catch(fail);
+    // An order for some of the hosts may be issued already, and is finished first.
+    const unfinished = this.#record.order?.hosts.split(',') ?? hosts;
+    const isPart = unfinished.every((host) => hosts.includes(host)) && before !== undefined;
+    let ordered = isPart && unfinished.length < hosts.length ? unfinished : hosts;
+    const setbacks: Setback[] = [];
+    for (;;) {
+      try {
+        await this.#issue(ordered);
+        break;
+      } catch (error) {
+        // The challenges stay, and the next leader resumes the order.
+        signal.throwIfAborted();
+        const details: FailureDetails = error instanceof AcmeError ? error.details : { isOutage: true };
+        const { isOutage = false, retryAfterMs = 0 } = details;
+        const blamed = blamedHosts(details, ordered);
+        setbacks.push({ message: errorMessage(error), retryAfterMs, blamed });
+        const failure = { at: clock.now(), inputs, count: (before?.count ?? 0) + 1, isOutage, ...summaryOf(setbacks) };
+        await this.#save({ failure, ...(!isOutage && !retryAfterMs && { order: undefined }) });
+        // The CA may still fetch the challenges.
+        if (isOutage) return;
+        const failed = setbacks.flatMap((setback) => setback.blamed);
+        ordered = hosts.filter((host) => !failed.includes(host));
+        if (blamed.length === 0 || !this.#goesOnWith(ordered, failed)) break;
+      }
     }
     await withdrawChallenges(client, this.#key);
   }
 
   /** Hosts that fail do not hold up the rest, but keep the certificate that they have until the last tenth of its life. */
   #goesOnWith(rest: readonly string[], failed: readonly string[]): boolean {
-    if (rest.length === 0 || rest.length === this.#request.hosts.length) return false;
+    if (rest.length === 0) return false;
     const kept = failed.map((host) => this.#fitting([host])).find(Boolean);
     if (kept !== undefined && kept.notAfter - kept.lifetimeMs / 10 > this.#options.clock.now()) return false;
     return this.#needs(rest) && this.#reissueWait(rest) === undefined;
   }
 
   async #issue(hosts: readonly string[]): Promise<void> {
-    const { client, server, account, clock, signal, currentRequest } = this.#options;
+    const { client, server, account, clock, signal, currentRequest, orderShares } = this.#options;
     const session = await account.logIn();
     const saved = this.#record.order?.hosts === hosts.join() ? this.#record.order : undefined;
     const resumed = saved && (await resumeOrder(session, saved.url));
     const key = saved && resumed ? saved.key : newPrivateKey();
     const order =
       resumed ?? (await session.client.createOrder({ identifiers: hosts.map((value) => ({ type: 'dns', value })) }));
+    const isRenewal = this.#fitting(hosts)?.hosts.length === hosts.length;
+    if (!resumed && !isRenewal) orderShares.spend(this.#key);
     if (!resumed) await this.#save({ order: { at: clock.now(), url: order.url, hosts: hosts.join(), key } });
     const cert = await completeOrder(session, order, key, (all) => publishChallenges(client, this.#key, all, signal));
     const pair = { cert, key };

@@ -24,6 +24,8 @@ export interface Failure {
   readonly message: string;
   readonly isOutage: boolean;
   readonly retryAfterMs: number;
+  /** The hosts that `retryAfterMs` is for. Default: any. */
+  readonly limitedHosts?: readonly string[] | undefined;
 }
 
 const namespace = 'kube-system';

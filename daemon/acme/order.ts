@@ -1,6 +1,6 @@
 /** The steps of one order: RFC 8555, 7.4. */
 import type { Authorization, Order } from 'acme-client';
-import { AcmeError, describeProblem, describeValidation } from './acme-error.ts';
+import { AcmeError, type AcmeProblem, describeProblem, describeValidation, problemType } from './acme-error.ts';
 import type { AcmeSession } from './acme-session.ts';
 
 /** Has the nodes answer these key authorizations. Returns the nodes that do not. */
@@ -34,13 +34,19 @@ function httpChallenge({ challenges, identifier: { value: host } }: Authorizatio
   throw new AcmeError(`the ACME server offers no HTTP-01 challenge for ${host}`, { hosts: [host] });
 }
 
+/** Let's Encrypt shows a challenge as pending while it validates it, and refuses a second request for that. */
+function unlessBeingValidated(error: unknown): void {
+  if (!(error instanceof AcmeError && problemType(error.details.problem) === 'conflict')) throw error;
+}
+
 async function authorize(session: AcmeSession, order: Order, publish: Publish): Promise<void> {
   const { client } = session;
   const pending = (await readAuthorizations(session, order.authorizations)).filter(isPending);
   if (pending.length === 0) return;
   const challenges = pending.map(httpChallenge);
   const late = await publish(await Promise.all(challenges.map((one) => client.getChallengeKeyAuthorization(one))));
-  for (const challenge of challenges.filter(isPending)) await client.completeChallenge(challenge);
+  for (const challenge of challenges.filter(isPending))
+    await client.completeChallenge(challenge).catch(unlessBeingValidated);
   const urls = pending.map(({ url }) => url);
   const results = await session.poll(
     () => readAuthorizations(session, urls),
@@ -80,6 +86,8 @@ export async function completeOrder(
     order = await client.finalizeOrder(order, csr);
   }
   if (order.status === 'processing') order = await after('processing');
-  if (order.status !== 'valid') throw new AcmeError(`the order is ${order.status}: ${describeProblem(order.error)}`);
+  const problem: AcmeProblem | undefined = order.error;
+  if (order.status !== 'valid')
+    throw new AcmeError(`the order is ${order.status}: ${describeProblem(problem)}`, { problem });
   return client.getCertificate(order);
 }

@@ -65,6 +65,11 @@ t.test('a host is issued to the namespace that had it first', async (t) => {
   }
 });
 
+t.test("five tls entries at most stand for the rules' hosts", async (t) => {
+  const tls = Array.from({ length: 7 }, (_, index) => ({ secretName: `tls${index}` }));
+  t.equal(requestsOf([ingress('a', [host], tls)]).filter(([, { hosts }]) => hosts.length > 0).length, 5);
+});
+
 t.test('what cannot be issued says why', async (t) => {
   const many = Array.from({ length: 101 }, (_, index) => `${index}.example`);
   const cases = [

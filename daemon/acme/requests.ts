@@ -23,15 +23,18 @@ interface Entry {
   readonly refusal?: string | undefined;
 }
 
-/** Let's Encrypt's limit. */
+/** Let's Encrypt's limits: on one certificate, and on those of a week that have the same hosts. */
 const maxHosts = 100;
+const maxEqualCertificates = 5;
 
 function ofIngress({ spec: { tls = [], rules = [] } }: Ingress): Entry[] {
   const entries: typeof tls = tls.length > 0 ? tls : [{}];
-  return entries.map(({ secretName: secret = '', hosts }) => ({
-    secret,
-    hosts: hostNamesIn(hosts?.length ? hosts : rules.map(({ host }) => host)),
-    refusal: secret === '' ? 'spec.tls needs an entry with hosts and a secretName' : undefined,
+  const ofRules = hostNamesIn(rules.map(({ host }) => host));
+  const takingRules = new Set(entries.filter(({ hosts }) => !hosts?.length).slice(0, maxEqualCertificates));
+  return entries.map((entry) => ({
+    secret: entry.secretName ?? '',
+    hosts: takingRules.has(entry) ? ofRules : hostNamesIn(entry.hosts),
+    refusal: entry.secretName ? undefined : 'spec.tls needs an entry with hosts and a secretName',
   }));
 }
 

@@ -18,6 +18,8 @@ export interface Wait {
   readonly why: string;
 }
 
+export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '');
+
 export const coversHosts = (certificate: IssuedCertificate, hosts: readonly string[]): boolean =>
   hosts.every((host) => certificate.hosts.includes(host));
 
@@ -28,10 +30,11 @@ export function withoutExpired({ server, order, failure, issued }: OrderRecord, 
   return { server, order: recent(order), failure: recent(failure), issued: recent(issued) };
 }
 
-/** Other inputs end the back-off, but not the server's `Retry-After`. */
-export function waitAfterFailure({ failure }: OrderRecord, inputs: string): Wait | undefined {
+/** Other inputs end the back-off, but not the server's `Retry-After`, unless that was for hosts which are gone. */
+export function waitAfterFailure({ failure }: OrderRecord, inputs: string, hosts: readonly string[]): Wait | undefined {
   if (failure === undefined) return undefined;
-  const { at, count, isOutage, retryAfterMs, message } = failure;
+  const { at, count, isOutage, message, limitedHosts } = failure;
+  const retryAfterMs = limitedHosts?.some((host) => hosts.includes(host)) === false ? 0 : failure.retryAfterMs;
   const pauseMs = failure.inputs === inputs ? backoffMs(count - 1, isOutage ? outageBackoff : refusalBackoff) : 0;
   return { until: at + Math.max(pauseMs, retryAfterMs), why: message };
 }

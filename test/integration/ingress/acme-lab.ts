@@ -53,6 +53,7 @@ export async function startAcmeLab(t) {
     fakes: new Map<string, Handler>(),
 
     stop: () => controller?.stop(),
+    problem: () => controller?.problem(),
 
     /** As a change of leader. Events from now on are the new leader's. */
     async lead(options: Partial<AcmeOptions> = {}): Promise<void> {

@@ -12,6 +12,7 @@ import {
   secrets,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { challengeRecord } from '../../../daemon/haproxy/acme-challenges.ts';
+import { metrics } from '../../../daemon/lib/metrics/metrics.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { asks, named, pebbleAddress, soon, startAcmeLab } from './acme-lab.ts';
 import { gatewayCrds, resourceOf } from './gateway-crds.ts';
@@ -29,13 +30,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const nextIn = (ms) => new RegExp(`next attempt at ${new Date(clock.now() + ms).toISOString().slice(0, 19)}`);
   const patchSecret = (name, patch) => admin.patch(secrets, named(name), patch, { type: 'merge' });
   const refuse =
-    (status, type, headers = {}) =>
+    (status, type, headers = {}, detail = 'no') =>
     (_, response) =>
-      response
-        .writeHead(status, headers)
-        .end(JSON.stringify({ type: `urn:ietf:params:acme:error:${type}`, detail: 'no' }));
+      response.writeHead(status, headers).end(JSON.stringify({ type: `urn:ietf:params:acme:error:${type}`, detail }));
   /** Resolves when such a request has come, and leaves it unanswered. */
   const hang = (path) => new Promise((resolve) => fakes.set(path, () => resolve(fakes.delete(path))));
+  /** Answers the next such requests, and leaves later ones to pebble. */
+  const inTurn = (path, ...handlers) =>
+    fakes.set(path, (...exchange) => {
+      if (handlers.length === 1) fakes.delete(path);
+      handlers.shift()(...exchange);
+    });
   const retry = (value) => ({ annotations: { 'balsa.io/acme-retry': value } });
 
   t.beforeEach(async () => {
@@ -92,6 +97,42 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.same(hostsOf(await certificate('shared')), ['new.example', 'one.example', 'two.example']);
     t.same((await admin.get(secrets, named('shared'))).metadata.labels, { team: 'shop' });
     t.equal((await ask('one.example/.well-known/acme-challenge/of-cert-manager')).by, 'web');
+  });
+
+  await t.test("hosts that Let's Encrypt refuses, each at another check, do not hold up the rest", async (t) => {
+    const long = `${'a'.repeat(63)}.example`;
+    inTurn(
+      'order-plz',
+      refuse(400, 'rejectedIdentifier', {}, 'Cannot issue for "shop.lan": no valid public suffix'),
+      refuse(429, 'rateLimited', {}, 'prevented from requesting certificates for paused.example and possibly others'),
+      refuse(429, 'rateLimited', { 'retry-after': '7200' }, 'too many failed authorizations (5) for "often.example"'),
+    );
+    inTurn('finalize-order', refuse(403, 'caa', {}, 'rechecking caa: CAA record for caa.example prevents issuance'));
+    await ingress('mixed', [long, 'shop.lan', 'paused.example', 'often.example', 'caa.example']);
+    await lead();
+    const first = await certificate('mixed');
+    t.same(hostsOf(first), [long]);
+    t.match(await event('mixed', nextIn(120 * minute)), /shop.lan.*; then .*caa.example/);
+    await ingress('mixed', [long, 'added.example']);
+    t.same(hostsOf(await certificate('mixed', first)), [long, 'added.example'], 'Retry-After left with its host');
+  });
+
+  await t.test("one namespace's long lists and slow orders hold up no other", async (t) => {
+    const rest = `.${'a'.repeat(56)}`.repeat(4);
+    const defaultBackend = { service: { name: 'web', port: { number: 80 } } };
+    for (const name of ['a', 'b', 'c']) {
+      const tls = [{ hosts: Array.from({ length: 1500 }, (_, index) => `${name}${index}${rest}.example`) }];
+      await admin.create(ingresses, { metadata: named(`other/${name}`), spec: { defaultBackend, tls } });
+    }
+    for (let index = 0; index < 20; index++) await ingress(`other/slow${index}`, [`slow${index}.example`]);
+    const hanging = [];
+    fakes.set('order-plz', (request) => hanging.push(request));
+    await lead();
+    await soon("the namespace's workers", () => hanging.length >= 4);
+    fakes.clear();
+    await ingress('neighbour', ['neighbour.example']);
+    await certificate('neighbour');
+    t.same([hanging.length, acme.orders, acme.problem()], [4, 1, undefined]);
   });
 
   await t.test('failures back off across leaders, until the user asks', async (t) => {
@@ -253,11 +294,18 @@ if (inPrivateNetwork(t, import.meta.url)) {
     age(0.67);
     await event('shared', nextIn(2 * minute));
     t.equal((await certificate('shared')).serialNumber, old.serialNumber);
+    t.equal(acme.problem(), undefined);
+    t.match(await metrics.metrics(), `expiration_timestamp_seconds{namespace="default",secret="shared"} ${to / 1000}`);
     age(0.91);
     t.same(hostsOf(await certificate('shared', old)), ['one.example']);
     await ingress('shared', ['one.example']);
     await event('shared', /due for renewal already: check the servers' clocks/);
     t.equal(acme.orders, 3);
     await soon('the end of unused records', async () => (await recordedKeys(admin)).join() === 'default/shared');
+    fakes.set('dir', refuse(503, 'serverInternal'));
+    age(0.999);
+    t.match(acme.problem(), /not renewed: default\/shared expires/);
+    await acme.stop();
+    t.notMatch(await metrics.metrics(), /secret="shared"/);
   });
 }
