@@ -65,7 +65,8 @@ for (const [name, write] of Object.entries(neighbours)) {
     const { http, create, createPod, fill } = server;
     await fill();
     let writes = 0;
-    for (const bytes of [100_000, 2500, 0]) while (await write(server, bytes)) writes++;
+    // Events make room for each other, so they are never refused.
+    for (const bytes of [100_000, 2500, 0]) while (writes < 400 && (await write(server, bytes))) writes++;
     t.ok(writes > 0);
     for (let count = 0; count < 20; count++) t.ok(await createPod('ReplicaSet', 'web'));
     const [first] = (await http.get(`${core('pods')}?labelSelector=owner=web`)).body.items;
