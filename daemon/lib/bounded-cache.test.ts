@@ -45,7 +45,7 @@ t.test('caches of one budget evict each other, and keep their keys apart', async
   const [one, other] = [new BoundedCache(budget), new BoundedCache(budget)];
   one.set('a', 1, 10 * kB);
   other.set('a', 2, 10 * kB);
-  t.same([one.get('a'), other.get('a')], [1, 2]);
+  t.same([one.values(), other.values()], [[1], [2]]);
   other.set('b', 3, 10 * kB);
   t.same([one.values(), other.values()], [[], [2, 3]]);
 });
@@ -53,6 +53,7 @@ t.test('caches of one budget evict each other, and keep their keys apart', async
 t.test('more owners get no more room', async (t) => {
   const caches = new CachePerOwner(50 * kB);
   const owners = [{}, {}, {}];
+  for (const owner of owners) t.equal(caches.of(owner), undefined, 'who comes once gets no cache');
   for (const [index, owner] of owners.entries()) caches.of(owner).set('a', index, 10 * kB);
   t.same(
     owners.map((owner) => caches.of(owner).get('a')),

@@ -9,6 +9,8 @@ export const cacheBytes = {
 
 /** An entry's record, its slot in a map, the header of its key, and a value of a few fields. */
 const entryOverheadBytes = 200;
+/** V8 keeps an integer below this in the field itself. */
+const maxEpoch = 2 ** 29;
 
 /** The most that a string takes: V8 uses two bytes a character unless all are Latin-1. */
 export const textBytes = (text: string): number => 2 * text.length;
@@ -24,6 +26,8 @@ class Entry<V> {
   readonly bytes: number;
   older: Entry<unknown> = this;
   newer: Entry<unknown> = this;
+  /** The budget's epoch when it was last moved to the newest end. */
+  epoch = 0;
 
   constructor(map: Map<string, Entry<V>>, key: string, value: V, bytes: number) {
     this.map = map;
@@ -37,6 +41,8 @@ class Entry<V> {
 export class CacheBudget {
   readonly #maxBytes: number;
   #bytes = 0;
+  /** Changes with each new entry. Uses within one epoch count as equally recent, so a repeated hit moves nothing. */
+  #epoch = 0;
   /** Closes the ring: its `newer` is the oldest entry, and its `older` the newest. */
   readonly #end = new Entry<unknown>(new Map(), '', undefined, 0);
 
@@ -49,12 +55,14 @@ export class CacheBudget {
     this.#bytes += entry.bytes;
     while (this.#bytes > this.#maxBytes && this.#end.newer !== this.#end) this.remove(this.#end.newer);
     entry.map.set(entry.key, entry);
+    this.#epoch = (this.#epoch % maxEpoch) + 1;
     this.touch(entry);
   }
 
   touch(entry: Entry<unknown>): void {
+    if (entry.epoch === this.#epoch) return;
+    entry.epoch = this.#epoch;
     const end = this.#end;
-    if (end.older === entry) return;
     unlink(entry);
     entry.older = end.older;
     entry.newer = end;
@@ -113,7 +121,7 @@ export class BoundedCache<V> {
 
 /** A cache for each owner, such as a user's identity, all within one limit. */
 export class CachePerOwner<Owner extends object, V> {
-  readonly #caches = new WeakMap<Owner, BoundedCache<V>>();
+  readonly #caches = new WeakMap<Owner, BoundedCache<V> | null>();
   readonly #budget: CacheBudget;
 
   constructor(maxBytes: number) {
@@ -121,12 +129,12 @@ export class CachePerOwner<Owner extends object, V> {
     this.#budget = new CacheBudget(maxBytes / 2);
   }
 
-  of(owner: Owner): BoundedCache<V> {
-    let cache = this.#caches.get(owner);
-    if (cache === undefined) {
-      cache = new BoundedCache(this.#budget);
-      this.#caches.set(owner, cache);
-    }
+  /** Undefined at an owner's first call: an impersonated identity, for one, lives for a single request. */
+  of(owner: Owner): BoundedCache<V> | undefined {
+    const known = this.#caches.get(owner);
+    if (known) return known;
+    const cache = known === null ? new BoundedCache<V>(this.#budget) : undefined;
+    this.#caches.set(owner, cache ?? null);
     return cache;
   }
 }

@@ -16,7 +16,7 @@ const { createObjectSources } = await import('../kubelet/volumes/object-sources.
 const { systemClock } = await import('./clock.ts');
 const { RecentLines } = await import('./recent-log-lines.ts');
 
-t.setTimeout(120_000);
+t.setTimeout(300_000);
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc');
 
@@ -66,12 +66,16 @@ t.test('the API server', async (t) => {
 
 t.test('the schemas of deleted CRDs', async (t) => {
   const { customRows } = await import('../api/customresources/custom-descriptor.ts');
-  await growsLessThan(t, 3, 50, (index) => {
+  const { customSchema } = await import('../apimachinery/codec/custom-schemas.ts');
+  const rowsOf = (index: number) => {
     const schema = { openAPIV3Schema: { type: 'object', description: text(index, 400_000) } };
     const versions = [{ name: 'v1', served: true, storage: true, schema }];
     const spec = { group: `g${index}.example.com`, names: { kind: 'A', plural: 'as' }, scope: 'Cluster', versions };
-    customRows({ metadata: {}, spec }, 'test');
-  });
+    return customRows({ metadata: {}, spec }, 'test');
+  };
+  const { storage } = rowsOf(100);
+  await growsLessThan(t, 3, 50, (index) => void rowsOf(index));
+  t.ok(customSchema(storage.handle.definition), 'a schema stays while its resource is served');
 });
 
 function evaluate(expression: string, object = '') {

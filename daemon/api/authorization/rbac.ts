@@ -68,6 +68,7 @@ export class RbacAuthorizer implements Authorizer {
     const name = ` ${attributes.resource?.name ?? ''}`;
     if (key.length + name.length > maxMemoKey) return this.#decide(attributes);
     const memo = this.#memo.of(identity);
+    if (memo === undefined) return this.#decide(attributes);
     let decision = memo.get(key) ?? memo.get(key + name);
     if (decision === undefined) {
       let dependsOnName = false;

@@ -114,11 +114,11 @@ export class PriorityAndFairness {
       resource === undefined
         ? `${verb} ${path}`
         : `${verb} ${resource.group}/${resource.resource}/${resource.subresource} ${resource.namespace}`;
-    let flow = memo.get(key);
+    let flow = memo?.get(key);
     if (flow === undefined) {
       const found = this.#schemas.find(({ schema }) => schemaMatches(schema, identity, info));
       flow = (found ?? this.#schemas.at(-1)!).flow;
-      memo.set(key, flow, 0);
+      memo?.set(key, flow, 0);
     }
     return flow;
   }
