@@ -196,6 +196,10 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   t.match(renewed.subject, /^OU=n2\nO=system:nodes\nCN=system:node:n2$/);
   t.equal(renewed.checkIP('10.9.8.2'), '10.9.8.2');
   t.ok(renewed.checkPrivateKey(createPrivateKey(kubelet.key)));
+  Object.assign(serverConfig, { tlsSan: ['10.9.8.2'], apiAddress: '10.9.8.100' });
+  Object.assign(pki, await loadOrCreatePki(serverConfig));
+  await t.resolves(agent.renew(new Date(Date.now() + 70 * day)), 'also once its address is in --tls-san');
+  await t.rejects(attempt('n8', '10.9.8.100', token).join(), /10.9.8.100 is the cluster's --api-address/);
   let isRevoked = false;
   let [answers, connections] = [0, 0];
   const onConnection = (): void => void connections++;

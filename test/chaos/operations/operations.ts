@@ -9,6 +9,7 @@ import type { Cluster } from './cluster.ts';
 import { type Host, timeoutMs } from './host.ts';
 import { promote, rejoin } from './rejoin.ts';
 import { settle } from './settle.ts';
+import { otherNodes, takeAddress } from './taken-address.ts';
 
 export interface Operation {
   /** The hosts that it can be done to now. */
@@ -59,6 +60,17 @@ async function online(
   await command();
 }
 
+/** Starts servers that a reset or a restore has left out. They must end by themselves: a second cluster does not wait for advice. */
+async function bringBack(old: readonly Host[]): Promise<void> {
+  for (const host of old) host.start();
+  for (const host of old)
+    await eventually(
+      `the old server ${host.name} exits, and is no second cluster`,
+      () => host.daemon === 'ended',
+      60_000,
+    );
+}
+
 /** Stops all servers, makes a new cluster of `host` with a command, and lets the others come back. */
 async function recover(cluster: Cluster, host: Host, killAfterMs: number | undefined, command: () => Promise<unknown>) {
   for (const server of cluster.servers) await server.kill();
@@ -67,11 +79,13 @@ async function recover(cluster: Cluster, host: Host, killAfterMs: number | undef
   await command();
   host.start([]);
   await eventually('the recovered server starts', () => host.daemon !== 'starting', timeoutMs);
-  for (const other of cluster.hosts.filter((each) => each !== host && each.role === 'server')) {
-    other.mayBeLockedOut = other.state !== 'spare';
-    if (other.state === 'on') other.start();
-  }
+  const others = cluster.hosts.filter((each) => each !== host && each.role === 'server');
+  for (const other of others) other.mayBeLockedOut = other.state !== 'spare';
+  await bringBack(others.filter(({ state }) => state === 'on'));
 }
+
+const reset: Operation['run'] = (cluster, host, killAfterMs) =>
+  recover(cluster, host, killAfterMs, () => host.node.balsad('--cluster-reset', '--role=server'));
 
 async function restore(cluster: Cluster, host: Host, killAfterMs?: number): Promise<void> {
   const { file, writes, ca } = cluster.random.pick(cluster.snapshots);
@@ -105,6 +119,18 @@ async function rotateCas(cluster: Cluster, host: Host, killAfterMs?: number): Pr
     );
   }
 }
+
+/** The other servers stay off until the new cluster has rotated its CAs, once or several times. */
+const andRotate =
+  (recovery: Operation['run']): Operation['run'] =>
+  async (cluster, host) => {
+    const old = cluster.servers.filter((each) => each !== host);
+    for (const other of old) await other.kill().then(() => Object.assign(other, { state: 'away' }));
+    await recovery(cluster, host);
+    await settle(cluster);
+    for (let left = cluster.random.between(1, 4); left > 0; left--) await rotateCas(cluster, host);
+    await bringBack(old);
+  };
 
 async function move(cluster: Cluster, host: Host, keepsOld: boolean): Promise<void> {
   const { address, name } = host;
@@ -165,10 +191,15 @@ export const operations: Readonly<Record<string, Operation>> = {
       }),
   },
   restore: { on: (cluster) => (cluster.snapshots.length > 0 ? cluster.servers : []), run: restore },
-  reset: {
-    on: servers,
-    run: (cluster, host, killAfterMs) =>
-      recover(cluster, host, killAfterMs, () => host.node.balsad('--cluster-reset', '--role=server')),
+  reset: { on: servers, run: reset },
+  'reset-and-rotate': { on: oneOfSeveral, run: andRotate(reset) },
+  'restore-and-rotate': {
+    on: (cluster) => (cluster.snapshots.length > 0 ? oneOfSeveral(cluster) : []),
+    run: andRotate(restore),
+  },
+  'taken-address': {
+    on: (cluster) => cluster.servers.filter((host) => otherNodes(cluster, host).length > 0),
+    run: takeAddress,
   },
   upgrade: {
     on: (cluster) =>
