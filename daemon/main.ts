@@ -139,7 +139,7 @@ async function run(): Promise<void> {
     await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
     if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
     process.stdout.write(
-      `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state and leaves its volumes\n`,
+      `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,
     );
     return;
   }

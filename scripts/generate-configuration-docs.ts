@@ -102,9 +102,9 @@ These flags have no key in the file, and only \`--config\` has a variable:
 |---|---|
 | \`--config\` | reads options from this YAML file; also \`BALSA_CONFIG\`. No file is read by default |
 | \`--stop-all\` | [stops this node](../guide/installation.md#stop-a-node-and-its-pods) with its pods, keeps all data, and exits |
-| \`--clean\` | stops this node's pods, removes everything that \`balsad\` created, **including volumes**, and exits |
-| \`--keep-volumes\` | with \`--clean\`: keeps the data of local-path volumes |
-| \`--yes\` | with \`--clean\`: does not ask before deleting volumes |
+| \`--clean\` | stops this node's pods, [removes everything](../guide/installation.md#clean-a-node) that \`balsad\` created and the data directory, **including volumes**, and exits |
+| \`--keep-volumes\` | with \`--clean\`: keeps local-path volumes, snapshots and your own files |
+| \`--yes\` | with \`--clean\`: does not ask before deleting volumes and files |
 | \`--move-to-etcd\` | takes a file name: saves a stopped server's store as a snapshot for etcd, moves the store aside and exits. See [external etcd](../guide/external-etcd.md#move-a-cluster-to-etcd) |
 | \`--cluster-reset\` | after the loss of quorum: saves a snapshot, makes this server the only member and exits. See [backup](../guide/backup.md) |
 | \`--version\`, \`-V\` | prints the [version and commit](../guide/upgrade.md#versions) |

@@ -129,9 +129,9 @@ export function addInstall(program: Command): void {
   program
     .command('uninstall')
     .description("stop balsad and remove the service; the cluster's data on this host is kept")
-    .option('--clean', 'also stop every pod and remove all that balsad has stored on this host, volumes included')
-    .option('--keep-volumes', 'with --clean: keep the data of local-path volumes')
-    .option('--yes', 'with --clean: do not ask before deleting volumes')
+    .option('--clean', 'also stop every pod and remove the data directory, with its volumes, snapshots and your files')
+    .option('--keep-volumes', 'with --clean: keep local-path volumes, snapshots and your own files')
+    .option('--yes', 'with --clean: do not ask before deleting volumes and files')
     .addOption(jsonOption())
     .action((flags: OutputFlags & { clean?: boolean; keepVolumes?: boolean; yes?: boolean }) => {
       const cleanFlags = [...(flags.keepVolumes ? ['--keep-volumes'] : []), ...(flags.yes ? ['--yes'] : [])];

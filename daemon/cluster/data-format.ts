@@ -16,6 +16,12 @@ const formatFiles = [
   { format: 2, file: 'pki/secrets-keys.json' },
 ];
 
+/** Whether a balsad has marked this directory as its own. */
+export function hasDataFormat(dataDir: string): boolean {
+  const file = join(dataDir, 'format.json');
+  return existsSync(file) && /^\{"format":\d+,"writtenBy":/.test(readFileSync(file, 'utf8'));
+}
+
 /**
  * Marks the data directory with the oldest format that can hold what is in it. Throws when a newer balsad has written it, before
  * anything is touched: what that version did cannot be known here.

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { realpath, rm, rmdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';
+import { claimDataFormat, hasDataFormat } from '../cluster/data-format.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
@@ -10,7 +11,7 @@ import { stopHaproxy } from '../haproxy/haproxy.ts';
 import { type Containerd, removeAllPods, startContainerd } from '../kubelet/containerd.ts';
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
-import { isBelow, isMountPoint, unmountBelow } from '../kubelet/mount-table.ts';
+import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../kubelet/mount-table.ts';
 import { removePodLogs } from '../kubelet/pod-logs.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -19,22 +20,28 @@ import { ownCniConfigPath } from '../network/cni-config.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
 import { cniDirectoriesOf } from './agent.ts';
+import { confirmFiles, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
 import { confirmVolumes, planVolumes } from './clean-volumes.ts';
 import { ownEntries, sharedDirectories } from './data-directory.ts';
 
 /** `--clean` and the options that qualify it. */
 export const addCleanOptions = (command: Command): Command =>
   command
-    .option('--clean', 'stop every pod of this node and remove all that balsad made, volumes included, then exit')
-    .option('--keep-volumes', 'with --clean: keep the data of local-path volumes')
-    .option('--yes', 'with --clean: do not ask before deleting volumes')
+    .option(
+      '--clean',
+      'stop every pod of this node and remove all that balsad made and the data directory, volumes included, then exit',
+    )
+    .option('--keep-volumes', 'with --clean: keep local-path volumes, snapshots and your own files')
+    .option('--yes', 'with --clean: do not ask before deleting volumes and files')
     .hook('preAction', () => {
       const { clean: isClean, keepVolumes, yes } = command.opts();
       if (!isClean && (keepVolumes || yes)) command.error('error: --keep-volumes and --yes need --clean');
     });
 
-/** What is left of a data directory after `--keep-volumes`, or on a disk of its own. */
+/** These alone need no mark that the directory is balsad's. */
 const leftovers = ['local-path', 'lost+found'];
+
+const runEntries = /^(balsad|checkpoint|containerd|dns|haproxy|helm-runs|ingress|network)\b/;
 
 const realPathOf = (path: string): Promise<string> => realpath(path).catch(ifMissing(path));
 
@@ -51,11 +58,15 @@ async function removeExcept(directory: string, kept: readonly string[]): Promise
     await rmdir(directory).catch(ifMissing(undefined));
 }
 
-/** Removes one of balsad's directories. What is mounted in it is unmounted, never emptied; a disk mounted on it stays mounted. */
+/**
+ * Removes one of balsad's directories. What is mounted in it is unmounted, never emptied; a disk mounted on it stays mounted.
+ * `volumes` and `files` stay, but only a volume keeps the mount that it lies in.
+ */
 export async function removeState(
   directory: string,
   volumes: readonly string[],
   isOurs = (name: string): boolean => ownEntries.test(name),
+  files: readonly string[] = [],
 ): Promise<void> {
   const root = await realPathOf(directory);
   const kept = [...volumes];
@@ -68,11 +79,13 @@ export async function removeState(
   // Where `kubelet` is a link, only the link goes. Whoever then deletes its target must find no volume mounted in it.
   if (isOurs('kubelet')) for (const name of ['pods', 'plugins']) await unmountBelow(join(root, 'kubelet', name));
   const inRoot = kept.filter((path) => isBelow(path, root));
+  const staying = [...inRoot, ...files.filter((path) => isBelow(path, root))];
   await unmountBelow(
     root,
-    (point) => point === root || inRoot.some((one) => isBelow(one, point) || isBelow(point, one)),
+    (point) =>
+      point === root || inRoot.some((one) => isBelow(one, point)) || staying.some((one) => isBelow(point, one)),
   );
-  await removeExcept(root, inRoot);
+  await removeExcept(root, staying);
   // A link whose target is gone would keep the next start from making the directory.
   if (!existsSync(root)) await rm(directory, { force: true });
 }
@@ -104,6 +117,22 @@ export async function removeDataPlane(config: Config, logger: Logger): Promise<v
   await stopResponder(runDir);
 }
 
+/** Plain `--clean` spares only what is mounted, and what others have at the top of a whole disk. */
+async function planFiles({ dataDir, runDir, podLogsDir }: Config, keepAll: boolean): Promise<FilePlan> {
+  const [root, run, logs] = await Promise.all([realPathOf(dataDir), realPathOf(runDir), realPathOf(podLogsDir)]);
+  const found = findAdministratorFiles(root);
+  const files = found.files.filter(
+    (path) => path !== run && path !== logs && !(dirname(path) === run && runEntries.test(basename(path))),
+  );
+  const { cas, links } = found;
+  if (keepAll) return { kept: files, movedAside: cas, deleted: [], links };
+  const mounts = await mountsBelow(root);
+  const stays = (path: string): boolean =>
+    mounts.includes(root) && dirname(path) === root && !ownEntries.test(basename(path));
+  const deleted = [...files, ...cas].filter((path) => !stays(path) && !mounts.includes(path));
+  return { kept: files.filter(stays), movedAside: [], deleted, links };
+}
+
 /**
  * Undoes everything balsad did to this host: stops and removes its pods, ends its containerd, takes its rules, interfaces and
  * mounts away and deletes its state. Refuses a directory that holds no state of ours, so that a slip of the pen costs nothing.
@@ -113,12 +142,17 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   for (const directory of [dataDir, runDir])
     if (sharedDirectories.includes(await realPathOf(directory)))
       throw new Error(`--clean: ${directory} is not balsad's alone: not touched`);
-  const ours = existsSync(join(dataDir, 'pki')) || existsSync(join(dataDir, 'containerd'));
+  const ours = ['pki', 'containerd'].some((name) => existsSync(join(dataDir, name))) || hasDataFormat(dataDir);
   if (!ours && (await namesIn(dataDir)).some((name) => !leftovers.includes(name)))
     throw new Error(`--clean: ${dataDir} holds files but no state of balsad: not touched`);
-  const volumes = await planVolumes(await realPathOf(dataDir), flags['keepVolumes'] === true);
-  await confirmVolumes(volumes, flags['yes'] === true);
-  if (existsSync(join(dataDir, 'containerd'))) {
+  const [keepsAll, isConfirmed] = [flags['keepVolumes'] === true, flags['yes'] === true];
+  const root = await realPathOf(dataDir);
+  const volumes = await planVolumes(root, keepsAll);
+  const files = await planFiles(config, keepsAll);
+  // The question about volumes covers the files too.
+  await confirmFiles(files, isConfirmed || volumes.deleted.length > 0);
+  await confirmVolumes(volumes, isConfirmed);
+  if (['config.toml', 'root'].some((name) => existsSync(join(dataDir, 'containerd', name)))) {
     logger.info('stopping pods');
     const containerd = await resumeContainerd(config, logger);
     await containerd.stop({ keepContainers: false });
@@ -133,8 +167,9 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
     await rmdir(join(dataDir, name)).catch((error: NodeJS.ErrnoException) => {
       if (!['ENOENT', 'ENOTEMPTY', 'ENOTDIR', 'EBUSY'].includes(error.code ?? '')) throw error;
     });
-  await removeState(dataDir, volumes.kept);
-  await removeState(runDir, volumes.kept, (name) =>
-    /^(balsad|checkpoint|containerd|dns|haproxy|helm-runs|ingress|network)\b/.test(name),
-  );
+  const kept = [...files.kept, ...moveCasAside(root, files.movedAside)];
+  await removeState(dataDir, volumes.kept, undefined, kept);
+  await removeState(runDir, volumes.kept, (name) => runEntries.test(name), kept);
+  // By this a second --clean knows that the directory is balsad's.
+  if (keepsAll && (await namesIn(dataDir)).some((name) => !leftovers.includes(name))) claimDataFormat(dataDir);
 }

@@ -250,6 +250,32 @@ await t.test('run again it upgrades: pods run on and options are kept', { timeou
   t.equal(await one.sh(`balsactl exec ${pod} -- echo in`), 'in', 'the old shim finds the new runc');
 });
 
+await t.test('rejoin stops and starts the service, and makes the agent a server', { timeout }, async (t) => {
+  const token = async (role: string) => JSON.parse(await one.sh(`balsactl token create --role ${role} -o json`)).token;
+  const rejoin = `balsad rejoin ${one.address} --token`;
+  const daemon = () => two.sh('systemctl show -P MainPID balsad');
+  const lasting = async () => [
+    await one.sh("balsactl get node/two -o 'jsonpath={.metadata.uid}'"),
+    await two.sh('grep -lx httpd /proc/[0-9]*/comm 2>/dev/null || true'),
+  ];
+  const [pid, before] = [await daemon(), await lasting()];
+  t.match(await two.try(`${rejoin} ${await token('agent')} --role server,agent`), { code: 1, output: /for an agent/ });
+  t.equal(await daemon(), pid, 'a refusal stops nothing');
+
+  await two.sh('rm /var/lib/balsa/pki/coredns.key; systemctl restart balsad || true');
+  t.match(await two.sh(`${rejoin} ${await token('agent')}`), /The node is Ready/, 'also from a loop of restarts');
+  t.match(await two.sh(`${rejoin} ${await token('server')} --role server,agent`), /The node is Ready/);
+  await two.sh('systemctl restart balsad');
+  t.match(await two.sh('balsactl member list'), /\btwo\b/);
+  t.same(await lasting(), before);
+  t.match(await throughService('far'), /^hello from far-/);
+
+  await one.sh('balsactl member remove two');
+  await eventually('it stays down', async () => (await two.try('systemctl is-failed balsad')).code === 0, 240_000);
+  t.match(await two.sh(`${rejoin} ${await token('agent')} --role agent`), /only copy.*The node is Ready/s);
+  t.match(await throughService('far'), /^hello from far-/);
+});
+
 await t.test('uninstall keeps the data, and with --clean leaves only the options', { timeout }, async (t) => {
   await two.sh('balsactl uninstall --clean && rm /etc/default/balsad');
   t.equal(await footprint(two), untouched);

@@ -23,7 +23,8 @@ t.teardown(async () => {
 /** A daily schedule that keeps one snapshot, and has taken that of day 1. */
 async function started(t: Test) {
   const data = { everySeconds: '86400', keep: '1', directory: t.testdir() };
-  const client = { get: async () => ({ metadata: { uid: 'ours' }, data }) };
+  const metadata = { uid: 'ours' };
+  const client = { get: async () => ({ metadata, data }) };
   let [today, polls] = [1, 0];
   const schedule = startSnapshotSchedule({
     client: () => {
@@ -48,7 +49,7 @@ async function started(t: Test) {
     return { days: snapshots.map(({ takenAt }) => takenAt.getUTCDate()).join(), failure };
   }
   t.same(await pollOn(1), { days: '1', failure: '' });
-  return { data, pollOn };
+  return { data, metadata, pollOn };
 }
 
 t.test('a snapshot that fails removes none, and is tried again', async (t) => {
@@ -59,6 +60,15 @@ t.test('a snapshot that fails removes none, and is tried again', async (t) => {
   });
   t.same(await pollOn(2), { days: '2', failure: '' });
   t.equal(readdirSync(data.directory).length, 1, 'no draft is left');
+});
+
+t.test("an earlier cluster's snapshots neither delay the first one, nor are they pruned", async (t) => {
+  const { data, metadata, pollOn } = await started(t);
+  data.everySeconds = String(30 * 86_400);
+  Object.assign(metadata, { uid: 'next', creationTimestamp: '2026-01-03T00:00:00Z' });
+  t.same(await pollOn(2), { days: '1', failure: '' }, 'a schedule from the future proves nothing');
+  t.same(await pollOn(3), { days: '1,3', failure: '' });
+  t.same(await pollOn(4), { days: '1,3', failure: '' });
 });
 
 t.test('a failure to prune is shown until the next snapshot', async (t) => {

@@ -93,7 +93,10 @@ export function startSnapshotSchedule(options: {
     const directory = directoryOf(schedule);
     const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
     const age = now().getTime() - newest;
-    if (age >= 0 && age < schedule.everySeconds * 1000) return;
+    // An earlier cluster may have left its snapshots here.
+    const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
+    const isFromBefore = newest < createdAt && createdAt <= now().getTime();
+    if (age >= 0 && age < schedule.everySeconds * 1000 && !isFromBefore) return;
     const draft = draftIn(directory, config.nodeName);
     requireRoom(directory, (await store.store.status()).dbSizeInUse);
     const label = { withoutKeys: false, now: now(), schedule: configMap?.metadata.uid };

@@ -45,7 +45,7 @@ export async function admitNode(
   node: JoinRequest,
   source?: string,
 ): Promise<void> {
-  const { client, logger } = context;
+  const { client, config, logger } = context;
   const token = await admittedRole(client, node.token);
   if (token === undefined) {
     logger.warn({ node: node.nodeName, address: node.nodeIp }, 'refused a join with an invalid or expired token');
@@ -66,9 +66,17 @@ export async function admitNode(
   const { nodeName, nodeIp, rejoin } = node;
   if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > 253)
     throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
-  if (ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined))
+  // --tls-san often lists the other servers.
+  const isListed = (text: string): boolean =>
+    role === 'server' &&
+    config.tlsSan.includes(text) &&
+    ![config.nodeName, config.nodeIp, config.apiAddress].includes(text);
+  if (
+    !isListed(nodeName) &&
+    ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined)
+  )
     throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
-  const address = unlessOwn(context, nodeIp);
+  const address = (isListed(nodeIp) && canonicalAddress(nodeIp)) || unlessOwn(context, nodeIp);
   const present = (await client.list(nodes)).items;
   const replaced = present.find(({ metadata }) => metadata.name === nodeName);
   // A reinstalled machine has nothing but a token to show, so the name of a NotReady agent is free.
@@ -118,8 +126,9 @@ export async function agentAddress(context: JoinContext, nodeIp: string, certifi
   const isKept =
     canonicalAddress(nodeIp) === certified && context.config.tlsSan.map(canonicalAddress).includes(certified);
   const address = isKept && certified !== undefined ? certified : unlessOwn(context, nodeIp);
+  // A member without a name has never started. An agent whose promotion was cut off leaves one at its own address.
   for (const { name, peerUrls } of await context.store.store.members())
-    if (peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
+    if (name !== '' && peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
       throw takenBy(name, `the address ${address} is that of the server ${name}`);
   return address;
 }

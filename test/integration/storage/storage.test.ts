@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
@@ -172,25 +172,48 @@ await t.test('a pod is removed without the data that is mounted in its directory
   t.equal(readFileSync(join(directory, 'a/b/file'), 'utf8'), 'precious\n');
 });
 
-await t.test('--clean names the volumes, asks on a terminal, and keeps them when told to', async (t) => {
+await t.test('--clean names volumes and files, asks on a terminal, and keeps them when told to', async (t) => {
   const identities = join(node.dataDir, 'local-path/.balsa-identities');
   const [name = '', ...others] = readdirSync(identities);
   t.same(others, [], 'the identities of deleted volumes are gone');
   const file = join(node.dataDir, 'local-path', name, 'file');
   writeFileSync(file, 'precious');
   await node.stop();
+  const own = [
+    'containerd/certs.d/mirror.test/hosts.toml',
+    'kubelet/seccomp/audit.json',
+    'manifests/site.yaml',
+    'pki/oidc.crt',
+    'plugins/policy.ts',
+    'snapshots/mine',
+  ];
+  for (const path of own.map((each) => join(node.dataDir, each))) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, 'mine');
+  }
   const onTerminal = (answer: string) => {
     const command = [...builtPrograms.balsad, '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`];
     const [program, args] = node.namespace.enter(['script', '-qec', command.join(' '), '/dev/null']);
     return spawnSync(program, args, { input: `${answer}\n`, encoding: 'utf8' });
   };
-  t.match(onTerminal('n'), { status: 1, stdout: /claim default.mounts.*Delete them.*nothing was changed/s });
+  t.match(onTerminal('n'), {
+    status: 1,
+    stdout: /deletes these files.*manifests.*claim default.mounts.*Delete them.*nothing was changed/s,
+  });
   t.ok(existsSync(node.kubeconfig));
   await t.rejects(node.balsad('--keep-volumes'), /need --clean/);
-  await node.balsad('--clean', '--keep-volumes');
-  t.same(readdirSync(node.dataDir), ['local-path']);
+  for (const round of ['first', 'second']) {
+    await node.balsad('--clean', '--keep-volumes');
+    const left = readdirSync(node.dataDir, { recursive: true, encoding: 'utf8' }).filter(
+      (path) => !/^local-path|Z\.snapshot$/.test(path) && statSync(join(node.dataDir, path)).isFile(),
+    );
+    t.same(left.sort(), [...own, 'format.json'].sort(), `after the ${round} run`);
+  }
   t.equal(readFileSync(file, 'utf8'), 'precious');
   t.same(readdirSync(identities), [name]);
+  rmSync(dirname(file), { recursive: true });
+  t.match(onTerminal('n'), { status: 1, stdout: /certs.d.*seccomp.*Delete them.*nothing was changed/s }, 'no volume');
+  mkdirSync(dirname(file), { recursive: true });
   const confirmed = onTerminal('y');
   t.equal(confirmed.status, 0);
   t.notMatch(confirmed.stdout, 'identities');
