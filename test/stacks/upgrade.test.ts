@@ -140,6 +140,8 @@ async function checkKept(t: Test, server: TestNode, host: TestNode, before: Awai
   await server.kubectl(['delete', 'pod', 'db', '--grace-period=1']);
   await startDatabase(server, host);
   t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'a new pod finds the volume');
+  const generation = 'jsonpath={.items[0].metadata.annotations.balsa\\.io/directory-generation}';
+  t.equal(await server.kubectl(['get', 'pv', '-o', generation]), '1', 'the volume has its identity');
 }
 
 async function checkVersion(t: Test, server: TestNode): Promise<void> {

@@ -169,6 +169,12 @@ t.test('a restored snapshot does not bring an order back to life', async (t) => 
   await t.rejects(admit(firstPod), /does not exist/);
 });
 
+t.test('an order that an earlier release has left open makes nothing for a pod that has run', async (t) => {
+  const { admit } = setUp(t).provision('pvc-1', '1');
+  await t.rejects(admit({ ...firstPod, status: { phase: 'Running' } }), /does not exist/);
+  await t.rejects(admit(laterPod), /does not exist/, 'nor for its successor');
+});
+
 t.test('a volume of an earlier release gets its identity in place, and is not made again', async (t) => {
   const { guard, dataDir, provision, unmount, mount } = setUp(t);
   const { path, read, admit, identity } = provision('pvc-1');

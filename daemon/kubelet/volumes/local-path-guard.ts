@@ -52,12 +52,16 @@ const isFirstConsumer = (pod: Pod | undefined, { metadata }: PersistentVolume): 
   !hasStarted(pod) &&
   Date.parse(pod.metadata.creationTimestamp ?? '') <= Date.parse(metadata.creationTimestamp ?? '');
 
+/** A node that ran an earlier release leaves an order open. Only an ephemeral container adds a volume to a pod that has started. */
+const hasUsedItsVolumes = (pod: Pod | undefined): boolean =>
+  pod !== undefined && hasStarted(pod) && !pod.spec.ephemeralContainers?.length;
+
 /** Whether nothing has used the volume yet. `isUsed`: this node has a record of it. */
 export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boolean, pod?: Pod): boolean =>
   !isUsed &&
   found.generation === 0 &&
   generationOf(volume) === 0 &&
-  (makeOrderOf(volume) === firstGeneration || isFirstConsumer(pod, volume));
+  (makeOrderOf(volume) === firstGeneration ? !hasUsedItsVolumes(pod) : isFirstConsumer(pod, volume));
 
 /** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
 function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, awaitsDisk }: Outcome) {
