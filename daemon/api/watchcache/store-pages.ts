@@ -1,3 +1,4 @@
+import { nextTurn } from '../../lib/time-slices.ts';
 import type { RangeResult, Store } from '../../store/store.ts';
 import { memoryBudget } from '../memory-budget.ts';
 
@@ -23,5 +24,7 @@ export async function* storePages(
     key = Buffer.concat([last.key, Buffer.from([0])]);
     const largest = page.kvs.reduce((most, { value }) => Math.max(most, value.length), 1);
     limit = Math.max(pageKeys.least, Math.min(Math.floor(pageBytes / largest), limit * 4, pageKeys.most));
+    // The embedded store answers at once, and Node frees an addon's buffers only between two turns of the event loop.
+    await nextTurn();
   }
 }

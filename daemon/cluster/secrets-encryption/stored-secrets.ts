@@ -1,3 +1,4 @@
+import { nextTurn } from '../../lib/time-slices.ts';
 import { DecryptionError } from '../../store/encryption/transformer.ts';
 import type { KeyValue, Store } from '../../store/store.ts';
 import { keyNameOf, type SecretsKeys, secretsRange } from './secrets-keys.ts';
@@ -12,6 +13,8 @@ async function* pages(store: Store): AsyncGenerator<readonly KeyValue[]> {
     yield kvs;
     if (!more) return;
     key = Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]);
+    // Node frees the pages only between two turns of the event loop.
+    await nextTurn();
   }
 }
 

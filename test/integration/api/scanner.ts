@@ -1,7 +1,7 @@
 // A program: `scanner.ts <kubeconfig> <step> <count>` is a cluster's operators and its vulnerability scanner. It prints how many objects
 // the step has written or seen.
 
-import { randomBytes, randomInt } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -47,6 +47,7 @@ async function repeat(one: (index: number) => Promise<boolean>): Promise<number>
   return done;
 }
 
+const randomInt = (end: number): number => Math.floor(Math.random() * end);
 const times = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, index) => make(index));
 const manual = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8');
 const words = manual.match(/[a-z]+/gi)!;
@@ -78,8 +79,8 @@ function operatorSchema(): object {
 
 /** An entry of trivy-operator's VulnerabilityReport. */
 function vulnerability() {
-  const id = `CVE-20${randomInt(15, 26)}-${randomInt(1000, 60_000)}`;
-  const date = () => new Date(randomInt(1.4e9, 1.8e9) * 1000).toISOString();
+  const id = `CVE-20${15 + randomInt(11)}-${1000 + randomInt(60_000)}`;
+  const date = () => new Date((1.4e9 + randomInt(4e8)) * 1000).toISOString();
   const [resource, version] = [`lib${prose(1)}`, `${randomInt(9)}.${randomInt(40)}.${randomInt(20)}`];
   return {
     vulnerabilityID: id,
@@ -127,10 +128,13 @@ async function operate(): Promise<number> {
   let labelled: Promise<number> | undefined;
   const label = (index: number) =>
     write('PATCH', `${reportsIn(index)}/report-${index}`, { metadata: { labels: { seen: 'yes' } } });
-  for await (const line of createInterface(watch)) {
+  const lines = createInterface(watch);
+  for await (const line of lines) {
     if (line.startsWith('{"type":"ADDED"') && ++added === Number(count)) labelled = repeat(label);
     if (line.startsWith('{"type":"MODIFIED"') && ++modified === Number(count)) break;
   }
+  lines.close();
+  watch.destroy();
   return Math.min(modified, (await labelled) ?? 0);
 }
 

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { SmallHost } from '../../harness/small-host.ts';
@@ -97,6 +98,7 @@ await step('after a restart all is there, and pods are replaced', async (t) => {
   t.comment(`Ready after ${await node.start()} s`);
   await replacePods();
   t.equal(await scanner('list', 0), size.reports);
+  t.match(await node.balsactl('snapshot', 'save', join(node.directory, 'saved')), { code: 0 });
   await kubectl('delete report -n scans-0 report-0');
   const counted = `: ${size.reports / 2 - 1}/`;
   await until('the quota is counted', async () => (await kubectl('get quota -n scans-0')).includes(counted));
