@@ -1,10 +1,16 @@
-/** Keyed by lower-case name, so the time zone database bounds the size. */
-const formats = new Map<string, Intl.DateTimeFormat>();
+import { BoundedCache, cacheBytes } from '../../lib/bounded-cache.ts';
+
+/** By lower-case name. Newer versions of Node.js also take thousands of offsets for zones. */
+const formats = new BoundedCache<Intl.DateTimeFormat>(cacheBytes.large);
+const formatBytes = 16_384;
 
 function formatIn(timeZone: string): Intl.DateTimeFormat {
   const key = timeZone.toLowerCase();
-  const format = formats.get(key) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
-  formats.set(key, format);
+  let format = formats.get(key);
+  if (format === undefined) {
+    format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+    formats.set(key, format, formatBytes);
+  }
   return format;
 }
 

@@ -1,3 +1,4 @@
+import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
 import { parseNanos } from '../../duration.ts';
 import { parseTime } from '../../time.ts';
 import { spend } from '../cost.ts';
@@ -47,8 +48,9 @@ export function durationText({ value }: Duration): string {
   return `${value < 0n ? '-' : ''}${size / second}${fractionText(size % second)}s`;
 }
 
-/** By the name of a zone, in small letters: there are some hundreds. */
-const zones = new Map<string, Intl.DateTimeFormat>();
+/** By the name of a zone, in small letters. */
+const zones = new BoundedCache<Intl.DateTimeFormat>(cacheBytes.large);
+const zoneBytes = 16_384;
 
 function zoneNamed(timeZone: string): Intl.DateTimeFormat {
   let zone = zones.get(timeZone.toLowerCase());
@@ -60,7 +62,7 @@ function zoneNamed(timeZone: string): Intl.DateTimeFormat {
     if (error instanceof RangeError) fail(`unknown time zone ${timeZone}`);
     throw error;
   }
-  zones.set(timeZone.toLowerCase(), zone);
+  zones.set(timeZone.toLowerCase(), zone, zoneBytes);
   return zone;
 }
 
