@@ -41,8 +41,9 @@ async function replaceWhileStopped(config: Config, token: JoinToken): Promise<st
 }
 
 function describeKept(keptIn: string): string {
-  if (!existsSync(join(keptIn, 'store'))) return `Its old keys are in ${keptIn}, which you may delete.`;
-  return `Its old store and keys are in ${keptIn}. That may be the only copy of a cluster's data: delete it once you miss nothing.`;
+  const has = (name: string): boolean => existsSync(join(keptIn, name));
+  if (!has('store') && !has('pki/ca.key')) return `Its old keys are in ${keptIn}, which you may delete.`;
+  return `Its old ${has('store') ? 'store and ' : ''}keys are in ${keptIn}. They may be a cluster's only copy: delete them once you miss nothing.`;
 }
 
 async function startAgain({ sources = {} }: Config, say: Say): Promise<void> {

@@ -142,6 +142,7 @@ t.test('a refusal changes nothing', async (t) => {
     [[], /needs a --token/],
     [[tokens.agent.replace('0123', '3210')], /not known or has expired/],
     [[tokens.agent, '--join=127.0.0.1:1'], /cannot be reached/],
+    [[tokens.agent, '--join=10.9.8.3'], /is this node: name another server/],
     [[tokens.agent, '--role=server,agent'], /this token is for an agent/],
     [[tokens.server, '--role=server'], /say --role server,agent/],
     [[tokens.server, '--role=server,agent', '--store-endpoints=https://192.0.2.1:2379'], /uses the embedded store/],

@@ -61,6 +61,11 @@ export function rejoinConfig(config: Config): Config {
   const { dataDir, sources = {} } = config;
   if (!['pki', 'cluster.json', 'store'].some((name) => existsSync(join(dataDir, name))))
     throw new Error(`${dataDir} holds no node: give the node's --data-dir, or use balsad join for a new one`);
+  const server = parseJoinAddress(config.join);
+  if (server.host === config.nodeIp && server.port === config.joinPort)
+    throw new Error(
+      `${config.join} is this node: name another server. The only server needs balsactl snapshot restore instead`,
+    );
   const known = unlessDamaged(() => readMembership(dataDir));
   const name = known?.nodeName ?? unlessDamaged(() => nodeOf(new X509Certificate(kubeletFile(dataDir, 'crt')))?.name);
   // The name that the next start takes. Only a first server remembers its own.
