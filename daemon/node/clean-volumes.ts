@@ -3,18 +3,18 @@ import { createInterface } from 'node:readline/promises';
 import { parseDirectoryName } from '../apimachinery/local-path.ts';
 import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
-import { defaultEntries, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
-import { identitiesDirectory, identitiesName } from '../kubelet/volumes/local-path-identity.ts';
+import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
+import { identitiesName, identityFile } from '../kubelet/volumes/local-path-identity.ts';
 import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 
 /** What `--clean` does with the volumes of this host, by their real paths. */
 export interface VolumePlan {
   readonly deleted: readonly string[];
-  /** With the directories of their identities. */
+  /** With their identities. */
   readonly kept: readonly string[];
 }
 
-const isVolume = (path: string): boolean => basename(path) !== identitiesName;
+const isVolume = (path: string): boolean => !path.split('/').includes(identitiesName);
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
@@ -34,10 +34,9 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
   const stays = (path: string): boolean =>
     keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
   const kept = [...paths].filter(stays);
-  return {
-    deleted: [...paths].filter((path) => !stays(path) && isVolume(path)),
-    kept: [...new Set([...kept, ...kept.map(identitiesDirectory)])],
-  };
+  for (const identity of kept.map(identityFile))
+    if (isBelow(identity, root) && (await exists(identity))) kept.push(identity);
+  return { deleted: [...paths].filter((path) => !stays(path) && isVolume(path)), kept };
 }
 
 function describe(path: string): string {

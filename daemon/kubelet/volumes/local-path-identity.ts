@@ -9,7 +9,7 @@ export const identitiesName = '.balsa-identities';
 /** Holds the identities of the volume at `path` and of its neighbours. */
 export const identitiesDirectory = (path: string): string => join(dirname(path), identitiesName);
 
-const identityFile = (path: string): string => join(identitiesDirectory(path), basename(path));
+export const identityFile = (path: string): string => join(identitiesDirectory(path), basename(path));
 
 /** Tells a volume's directory from one that was made later at its path. */
 interface Fingerprint {

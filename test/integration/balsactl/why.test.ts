@@ -266,7 +266,7 @@ await t.test('every command that it suggests runs, and each that changes somethi
   await cluster.client.patch(resources.nodes, { name: 'a' }, { metadata: { annotations } }, { type: 'merge' });
   const looks = new Map<string, string>();
   const cures = [...commands].filter(([, command]) => {
-    const [look] = /^balsactl (logs|get \w+|describe|history|plugin list|doctor)/.exec(command) ?? [];
+    const [look] = /^balsactl (logs|get \w+|describe|history|plugin list|volume list|doctor)/.exec(command) ?? [];
     if (look) looks.set(look, command);
     return !look;
   });

@@ -15,6 +15,7 @@ import t, { type Test } from 'tap';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
 import { removeTree } from '../../../daemon/kubelet/files.ts';
 import { isMountPoint, unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { inspectVolume, writeIdentity } from '../../../daemon/kubelet/volumes/local-path-identity.ts';
 import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
 import { removeState } from '../../../daemon/node/clean.ts';
 import { planVolumes } from '../../../daemon/node/clean-volumes.ts';
@@ -112,6 +113,20 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.ok(existsSync(precious));
     },
   );
+
+  t.test('a volume on a disk of its own keeps its identity, and is missing without that disk', async (t) => {
+    const { at, file, disk } = sandbox(t);
+    const [deleted, own] = ['pvc-1', 'pvc-2'].map((name) => ({ path: at(`data/local-path/${name}_default_a`) }));
+    file('data/local-path/pvc-1_default_a/file');
+    file('data/local-path/pvc-2_default_a/outdated');
+    disk('data/local-path/pvc-2_default_a');
+    for (const volume of [deleted, own]) await writeIdentity(volume, 1);
+    await removeState(at('data'), (await planVolumes(at('data'), false)).kept);
+    t.same(readdirSync(at('data/local-path/.balsa-identities')), ['pvc-2_default_a']);
+    t.same(await inspectVolume(own), { generation: 1, isCurrent: true });
+    await unmountBelow(own.path);
+    t.match(await inspectVolume(own), { problem: /lost the disk/ });
+  });
 
   t.test('a disk that holds a volume keeps all its files, and a linked kubelet directory no mount', async (t) => {
     const { at, file, disk, mount } = sandbox(t);
