@@ -180,14 +180,17 @@ export class Issuer {
 
   async #issue(hosts: readonly string[]): Promise<void> {
     const { client, server, account, clock, signal, currentRequest, orderShares } = this.#options;
-    const session = await account.logIn();
     const saved = this.#record.order?.hosts === hosts.join() ? this.#record.order : undefined;
+    const isRenewal = this.#fitting(hosts)?.hosts.length === hosts.length;
+    // A first attempt counts even if it places no order, since it leaves a record in kube-system.
+    const isFirst = saved === undefined && this.#record.failure === undefined;
+    if (isFirst && !isRenewal) orderShares.spend(this.#key);
+    const session = await account.logIn();
     const resumed = saved && (await resumeOrder(session, saved.url));
     const key = saved && resumed ? saved.key : newPrivateKey();
     const order =
       resumed ?? (await session.client.createOrder({ identifiers: hosts.map((value) => ({ type: 'dns', value })) }));
-    const isRenewal = this.#fitting(hosts)?.hosts.length === hosts.length;
-    if (!resumed && !isRenewal) orderShares.spend(this.#key);
+    if (!resumed && !isFirst && !isRenewal) orderShares.spend(this.#key);
     if (!resumed) await this.#save({ order: { at: clock.now(), url: order.url, hosts: hosts.join(), key } });
     const cert = await completeOrder(session, order, key, (all) => publishChallenges(client, this.#key, all, signal));
     const pair = { cert, key };
