@@ -53,6 +53,15 @@ const event = (name, reason, message, seconds) =>
     involvedObject: { uid: `Pod-${name}`, fieldPath: 'spec.containers{main}' },
   });
 
+t.test('a workload that is throttled and lacks pods has a fault', async (t) => {
+  const spec = { replicas: 1, selector: { matchLabels: { app: 'web' } } };
+  const statefulsets = [object('apps/v1', 'StatefulSet', 'web', { spec, status: {} })];
+  const throttled = { ...event('web', 'Throttled', 'pod web-1 was deleted', 60), type: 'Warning' };
+  const events = [{ ...throttled, involvedObject: { uid: 'StatefulSet-web' } }];
+  t.strictSame(idsOf({ statefulsets, events, pods: [] }), ['PodFailed']);
+  t.notOk(idsOf({ statefulsets, events: [], pods: [] }).includes('PodFailed'));
+});
+
 t.test('a running container is in a crash loop until it has outlived its last run', async (t) => {
   const idsAfter = (restartCount, state, lastState) =>
     idsOf({ pods: [runningPod('web', { restartCount, state, lastState })] });

@@ -13,7 +13,7 @@ import { checkLastCreate, explainRefusal } from './admission.ts';
 import { checkOutdatedPods } from './outdated.ts';
 import { followPods } from './pod.ts';
 import { checkServiceName } from './silent-references.ts';
-import { openWarnings } from './warning-events.ts';
+import { isRecent, openWarnings } from './warning-events.ts';
 
 type Workload = Deployment | ReplicaSet | StatefulSet | DaemonSet;
 
@@ -69,6 +69,22 @@ const setCannotCreate: Check<ReplicaSet> = (set, walk) => {
 const cannotCreate: Check<StatefulSet | DaemonSet> = (workload, walk) => {
   const present = isDaemonSet(workload) ? workload.status?.currentNumberScheduled : workload.status?.replicas;
   return (present ?? 0) < countsOf(workload).wanted ? checkLastCreate(workload, walk) : undefined;
+};
+
+/** Between two pods of a loop there may be none to look at. */
+const throttled: Check<Workload> = (workload, walk) => {
+  const active = ownedPods(workload, walk)?.filter(isPodActive);
+  if (active === undefined || active.length >= countsOf(workload).wanted) return undefined;
+  const event = walk.facts.events(workload).find((one) => one.reason === 'Throttled' && isRecent(one, walk.facts));
+  return (
+    event && {
+      id: 'PodFailed',
+      severity: 'fault',
+      summary: 'its new pods end at once',
+      evidence: [event.message ?? ''],
+      next: "correct its template, or whatever rejects or deletes the pods, such as a node's taint",
+    }
+  );
 };
 
 const outdated: Check<StatefulSet> = (set, walk) => checkOutdatedPods(set, ownedPods(set, walk) ?? [], walk);
@@ -156,11 +172,11 @@ const withProgress =
     return [...found, { id: 'RollingOut', severity: 'waiting', summary: 'its pods are being created or replaced' }];
   };
 
-export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods));
+export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods, throttled));
 export const checkStatefulSet = withProgress(
-  allOf<StatefulSet>(cannotCreate, firstOf(outdated, checkPods), checkServiceName),
+  allOf<StatefulSet>(cannotCreate, firstOf(outdated, checkPods), throttled, checkServiceName),
 );
-export const checkDaemonSet = withProgress(allOf<DaemonSet>(cannotCreate, checkPods, noEligibleNode));
+export const checkDaemonSet = withProgress(allOf<DaemonSet>(cannotCreate, checkPods, throttled, noEligibleNode));
 export const checkDeployment = withProgress<Deployment>((deployment, walk) => {
   const found = findingsOf(allOf(paused, followSets)(deployment, walk));
   return [...found, ...stuck(deployment, found, walk)];
