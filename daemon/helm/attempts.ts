@@ -1,9 +1,12 @@
 import type { Clock } from '../lib/clock.ts';
+import type { UpgradeBlockedError } from './blocked-upgrade.ts';
 
 /** The history of one HelmChart's present inputs under this leader. */
 export class Attempts {
   /** How often helm has failed. */
   failures = 0;
+  /** Why the last attempt did not start, if it would have deleted claims. */
+  blocked: UpgradeBlockedError | undefined;
   readonly #clock: Clock;
   #inputs: string | undefined;
   #seenAt = 0;
@@ -14,7 +17,12 @@ export class Attempts {
 
   /** Notes the inputs as just read, and returns for how many milliseconds they have been the same. */
   observe(inputs: string): number {
-    if (inputs !== this.#inputs) [this.#inputs, this.#seenAt, this.failures] = [inputs, this.#clock.elapsed(), 0];
+    if (inputs !== this.#inputs) {
+      this.#inputs = inputs;
+      this.#seenAt = this.#clock.elapsed();
+      this.failures = 0;
+      this.blocked = undefined;
+    }
     return this.#clock.elapsed() - this.#seenAt;
   }
 }

@@ -12,6 +12,7 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Attempts } from './attempts.ts';
+import { UpgradeBlockedError } from './blocked-upgrade.ts';
 import { claim, claimed, dropClaim, hasFinalizer, recordDeployed, wasDeployed } from './chart-claim.ts';
 import { type ChartState, writeStatus } from './chart-status.ts';
 import { readCrd } from './crds.ts';
@@ -105,9 +106,11 @@ export class ChartSync {
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
         await this.report('Installing', 'the release is being deployed');
       if (waitMs > 0) return waitMs;
+      if (await attempts.blocked?.stillHolds(this.#client, this.#chart)) throw attempts.blocked;
       const target = { chart: this.#chart, spec: this.spec, release };
       await deployRelease(this.#context, target, history, values, hash).catch((error: unknown) => {
         if (error instanceof HelmError) attempts.failures++;
+        if (error instanceof UpgradeBlockedError) attempts.blocked = error;
         throw error;
       });
     }

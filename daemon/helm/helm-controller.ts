@@ -19,13 +19,13 @@ import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
 import { Attempts } from './attempts.ts';
+import { UpgradeBlockedError } from './blocked-upgrade.ts';
 import { dropClaim, hasFinalizer, whyLeftAlone } from './chart-claim.ts';
 import { problemOf } from './chart-status.ts';
 import { ChartSync, type SyncContext } from './chart-sync.ts';
 import { createCrds, readCrd } from './crds.ts';
 import { releaseOf } from './release-history.ts';
 import { watchReleases } from './release-watch.ts';
-import { UpgradeBlockedError } from './run-helm.ts';
 
 const workers = 4;
 const defaultSettleMs = 2000;

@@ -1,12 +1,11 @@
 // The runs of helm that change a release: install, upgrade and uninstall.
 import { apiError } from '../apimachinery/api-error.ts';
-import { deleteClaimsAnnotation, type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/helm-chart.ts';
-import { keyOf } from '../apimachinery/object-key.ts';
+import type { HelmChart, HelmChartSpec } from '../apimachinery/helm-chart.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { refuseClaimRemoval } from './blocked-upgrade.ts';
 import { chartSource } from './chart-source.ts';
-import { annotateCommand } from './chart-status.ts';
 import { applyArguments, needsInstall, runLimitMsOf, timeoutMsOf } from './helm-commands.ts';
 import type { Helm, HelmFiles, WithHelm } from './helm-process.ts';
 import { withToken } from './helm-token.ts';
@@ -20,7 +19,6 @@ import {
   readHistory,
   wasAppliedServerSide,
 } from './release-history.ts';
-import { claimsRemovedByUpgrade } from './removed-claims.ts';
 import type { ValuesFile } from './values.ts';
 
 export interface HelmContext {
@@ -37,9 +35,6 @@ interface Target {
   readonly spec: HelmChartSpec;
   readonly release: Release;
 }
-
-/** An upgrade would delete claims that the user has not named. */
-export class UpgradeBlockedError extends Error {}
 
 /** `server`, so that a template's `lookup` finds what it will find in the upgrade. */
 const dryRunArguments = ['--dry-run=server', '--output=json'];
@@ -67,23 +62,6 @@ async function recoverPending(
       `another helm has left the release ${latest.status}; waiting for it until ${new Date(abandonedAt).toISOString()}`,
     );
   await markInterrupted(client, release, latest);
-}
-
-async function refuseClaimRemoval(
-  client: ApiClient,
-  { chart, release }: Target,
-  dryRun: () => Promise<string>,
-): Promise<void> {
-  const claims = await claimsRemovedByUpgrade(client, release, async () => JSON.parse(await dryRun()));
-  if (claims.length === 0) return;
-  const { metadata } = await client.get(helmcharts, chart.metadata);
-  const allowed = metadata.annotations?.[deleteClaimsAnnotation]?.split(/[\s,]+/) ?? [];
-  const uids = claims.map((claim) => claim.metadata.uid!);
-  if (uids.every((uid) => allowed.includes(uid))) return;
-  throw new UpgradeBlockedError(
-    `the upgrade is stopped, because it would delete the PersistentVolumeClaim ${claims.map(keyOf).join(', ')}. ` +
-      `Correct the chart's values, or give up the data: ${annotateCommand(chart, deleteClaimsAnnotation, uids.join())}`,
-  );
 }
 
 /** Installs or upgrades the release, whose `history` has just been read. */
@@ -115,7 +93,7 @@ export async function deployRelease(
     for (const command of source.commands) await helm.run(command, timeoutMsOf(spec));
     const command = [...args, release.name, await helm.archive()];
     const dryRun = (): Promise<string> => helm.run([...command, ...dryRunArguments], runLimitMsOf(spec));
-    if (!isInstall) await refuseClaimRemoval(client, target, dryRun);
+    if (!isInstall) await refuseClaimRemoval(client, chart, release, dryRun);
     if ((await readHistory(client, release))[0]?.number !== history[0]?.number)
       throw apiError('Conflict', `another helm has changed the release ${release.name} meanwhile`);
     await helm.run(command, runLimitMsOf(spec));
