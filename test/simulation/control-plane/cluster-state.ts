@@ -7,7 +7,7 @@ import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apima
 
 /** One committed change of one object. */
 export interface Write<T = KubernetesObject> {
-  /** A controller's service account, `kube-scheduler`, `apiserver`, or one of the simulation's: `user`, `drain`, `node`. */
+  /** A controller's service account, `kube-scheduler`, `apiserver`, or one of the simulation's: `user`, `drain`, `node`, `helm`. */
   readonly writer: string;
   readonly byLeader: boolean;
   /** False when the writer got a timeout instead. */

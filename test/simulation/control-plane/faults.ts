@@ -34,6 +34,11 @@ export class Faults {
     return sleep(this.#random.between(1, 5));
   }
 
+  /** The time that a program takes before its first request. */
+  programStart(signal: AbortSignal): Promise<void> {
+    return sleep(this.#random.below(this.#random.pick([50, 3000])), signal);
+  }
+
   writeOutcome(): WriteOutcome {
     if (this.strikes('failed')) return 'failed';
     return this.strikes('unanswered') ? 'unanswered' : 'answered';

@@ -59,7 +59,7 @@ export class FaultyStore extends MemoryStore {
     const key = String('put' in operation ? operation.put.key : operation.deleteRange.key);
     const text = 'put' in operation ? String(operation.put.value) : '';
     const before = this.#objects.get(key);
-    const after: KubernetesObject | undefined = text.startsWith('{"kind"') ? JSON.parse(text) : undefined;
+    const after: KubernetesObject | undefined = /^\{"(kind|apiVersion)"/.test(text) ? JSON.parse(text) : undefined;
     if (after) after.metadata = { ...after.metadata, managedFields: undefined, resourceVersion: String(revision) };
     this.#objects.set(key, after);
     const at = performance.now();

@@ -1,10 +1,27 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import type { Variant } from './variants.ts';
 
 const root = join(import.meta.dirname, '../../..');
+/** Modules that wait for a process, a thread or the network. The file of the same name in `stand-ins/` takes the place of each. */
+const replacedModules = [
+  'daemon/acme/acme-session.ts',
+  'daemon/kubelet/files.ts',
+  'daemon/lib/isolated-files/isolated-files.ts',
+  'daemon/lib/replace-file.ts',
+];
+
+const standIns: Plugin = {
+  name: 'stand-ins',
+  setup: (esbuild) =>
+    esbuild.onResolve({ filter: /\.ts$/ }, ({ path, importer }) => {
+      const standIn = join(import.meta.dirname, 'stand-ins', basename(path));
+      const isReplaced = replacedModules.includes(relative(root, join(dirname(importer), path)));
+      return isReplaced && importer !== standIn ? { path: standIn } : undefined;
+    }),
+};
 
 /** Bundles the simulation with the product, with a variant's edits made to the sources on the way. */
 export async function loadSimulation(variant?: Variant): Promise<typeof import('./simulation.ts')> {
@@ -17,7 +34,7 @@ export async function loadSimulation(variant?: Variant): Promise<typeof import('
   const edits: Plugin = {
     name: 'variant',
     setup: (esbuild) =>
-      esbuild.onLoad({ filter: /\/daemon\/(controllers|scheduler)\// }, ({ path }) => {
+      esbuild.onLoad({ filter: /\/daemon\/(acme|cluster|controllers|helm|kubelet|scheduler)\// }, ({ path }) => {
         const contents = sources.get(relative(root, path));
         return contents === undefined ? undefined : { contents, loader: 'ts' };
       }),
@@ -31,7 +48,7 @@ export async function loadSimulation(variant?: Variant): Promise<typeof import('
     platform: 'node',
     format: 'esm',
     supported: { using: false },
-    plugins: [edits],
+    plugins: [standIns, edits],
   });
   return import(pathToFileURL(outfile).href).finally(() => rmSync(outfile));
 }

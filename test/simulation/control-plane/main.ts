@@ -32,7 +32,11 @@ if (values.variant !== undefined && !variant) refuse(`the variants are ${variant
 const first = numberOf('seed') ?? numberOf('from') ?? 1;
 const count = values.seed ? 1 : (numberOf('seeds') ?? (values.minutes ? Infinity : 100));
 const deadline = performance.now() + (numberOf('minutes') ?? Infinity) * 60_000;
-const options = { workload: values.workload ?? variant?.workload, trace: values.trace ? console.log : undefined };
+const options = {
+  workload: values.workload ?? variant?.workload,
+  invariant: variant?.breaks,
+  trace: values.trace ? console.log : undefined,
+};
 const sameOptions = (['workload', 'variant'] as const).map((name) =>
   values[name] ? ` --${name} ${values[name]}` : '',
 );

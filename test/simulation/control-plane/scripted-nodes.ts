@@ -17,6 +17,7 @@ import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { objectKey } from '../../../daemon/controllers/object-key.ts';
 import type { Random } from '../random.ts';
 import { type ClusterState, isTerminating, volumesOf } from './cluster-state.ts';
+import type { ScriptedDisk } from './scripted-disk.ts';
 import { sleep } from './virtual-time.ts';
 
 export const nodeNames: readonly string[] = ['n1', 'n2', 'n3', 'n4'];
@@ -29,16 +30,18 @@ const attacherFinalizer = 'example.com/attacher';
 export class ScriptedNodes {
   /** A node that is up registers itself; one that is not does nothing. */
   readonly up = new Set(nodeNames.slice(0, 3));
+  readonly disks: ReadonlyMap<string, ScriptedDisk>;
   readonly #client: ApiClient;
   readonly #state: ClusterState;
   readonly #random: Random;
   readonly #inFlight = new Set<string>();
-  readonly #heartbeats = setInterval(() => this.#renewLeases(), heartbeatMs);
+  readonly #heartbeats = setInterval(() => this.#beat(), heartbeatMs);
   #isAwake = false;
   #isStopped = false;
   #podCount = 0;
 
-  constructor(client: ApiClient, state: ClusterState, random: Random) {
+  constructor(client: ApiClient, state: ClusterState, random: Random, diskOf: (node: string) => ScriptedDisk) {
+    this.disks = new Map(nodeNames.map((name) => [name, diskOf(name)]));
     this.#client = client;
     this.#state = state;
     this.#random = random;
@@ -68,18 +71,22 @@ export class ScriptedNodes {
   #sync(): void {
     for (const name of this.up) {
       const node = this.#state.get(nodes, name);
-      const annotations = { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' };
+      const annotations = {
+        'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
+        ...this.disks.get(name)!.annotations,
+      };
       if (node) this.#syncNode(node);
       else this.#soon(name, 100, () => this.#client.create(nodes, newNode(name, { annotations })));
     }
     for (const volume of this.#state.list(persistentvolumes)) {
       if (!hasDeleteOrder(volume) || volume.status?.reason === directoryRemoved) continue;
-      if (!this.up.has(localPathOf(volume)!.node)) continue;
-      this.#soon(volume.metadata.uid!, 2000, () =>
-        this.#setStatus(persistentvolumes, volume, { reason: directoryRemoved }),
-      );
+      this.#keepHouse(localPathOf(volume)!.node);
     }
     this.#syncAttachments();
+  }
+
+  #keepHouse(name: string): void {
+    if (this.up.has(name)) this.#soon(`disk of ${name}`, 5000, () => this.disks.get(name)!.keepHouse());
   }
 
   #syncAttachments(): void {
@@ -127,7 +134,8 @@ export class ScriptedNodes {
     }
   }
 
-  #runPod(pod: Pod, isReady: boolean): Promise<unknown> {
+  async #runPod(pod: Pod, isReady: boolean): Promise<unknown> {
+    if (!(await this.disks.get(pod.spec.nodeName!)!.admit(pod))) return;
     const count = ++this.#podCount;
     const { podIP = `10.244.${count >> 8}.${count & 255}`, startTime = formatTime() } = pod.status ?? {};
     const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], startTime };
@@ -140,7 +148,7 @@ export class ScriptedNodes {
     );
   }
 
-  #renewLeases(): void {
+  #beat(): void {
     for (const name of this.up) {
       const old = this.#state.get(leases, name, 'kube-node-lease');
       const lease = {
@@ -149,6 +157,8 @@ export class ScriptedNodes {
         spec: { renewTime: formatMicroTime() },
       };
       void this.#client[old ? 'update' : 'create'](leases, lease).catch(unlessRefused);
+      if (this.#state.list(persistentvolumes).some((volume) => localPathOf(volume)?.node === name))
+        this.#keepHouse(name);
     }
   }
 

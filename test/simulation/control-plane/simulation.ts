@@ -1,4 +1,7 @@
 import { createHash } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { pino } from 'pino';
 import type { ApiServer } from '../../../daemon/api/api-server.ts';
 import { raiseFence } from '../../../daemon/api/registry/fence.ts';
@@ -9,12 +12,16 @@ import { backgroundWork } from '../../../daemon/lib/background-work.ts';
 import type { Stoppable } from '../../../daemon/lib/components/component.ts';
 import type { Logger } from '../../../daemon/lib/logger.ts';
 import { Random } from '../random.ts';
+import type { Outside } from './add-ons/add-ons.ts';
+import { scriptedHelm } from './add-ons/scripted-helm.ts';
+import { blockIo } from './blocking-io.ts';
 import { ClusterState, type Write } from './cluster-state.ts';
 import { Faults } from './faults.ts';
 import { FaultyStore } from './faulty-store.ts';
 import { unsettled } from './invariants/settled.ts';
 import { violationBy } from './invariants/table.ts';
 import { startLeader } from './leader.ts';
+import { ScriptedDisk } from './scripted-disk.ts';
 import { ScriptedNodes } from './scripted-nodes.ts';
 import { describe, summarize } from './trace.ts';
 import { User } from './user.ts';
@@ -31,6 +38,8 @@ const stopTimeoutMs = 10_000;
 export interface SimulationOptions {
   /** A key of `workloads`; absent: the seed chooses three. */
   readonly workload?: string | undefined;
+  /** The only invariant to check, so that no other hides it. */
+  readonly invariant?: string | undefined;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -50,11 +59,14 @@ export class Simulation {
   readonly #state: ClusterState;
   readonly #store: FaultyStore;
   readonly #digest = createHash('sha256');
+  readonly #directory = mkdtempSync(join(tmpdir(), 'balsa-simulation-'));
+  #outside: Outside | undefined;
   #server: TestingServer | undefined;
   #nodes: ScriptedNodes | undefined;
   #leader: Promise<Stoppable> | undefined;
   #term = 0;
   #writes = 0;
+  #hasSettled = false;
   /** The last write that is neither a heartbeat nor an event. */
   #lastChange: Write | undefined;
   #violation: string | undefined;
@@ -67,6 +79,7 @@ export class Simulation {
     this.#state = new ClusterState(this.#faults.maxLagMs);
     this.#store = new FaultyStore(this.#faults, (write) => this.#onWrite(write));
     this.#time.replace(backgroundWork, { turn: () => this.#faults.latency() });
+    blockIo(this.#time);
   }
 
   async run(): Promise<Outcome> {
@@ -76,6 +89,7 @@ export class Simulation {
     await this.#time.run(this.#stop()).catch(crashed);
     process.off('unhandledRejection', crashed);
     this.#time.restore();
+    rmSync(this.#directory, { recursive: true });
     return { violation: this.#violation, writes: this.#writes, digest: this.#digest.digest('hex').slice(0, 12) };
   }
 
@@ -86,10 +100,19 @@ export class Simulation {
   async #play(): Promise<void> {
     const settings = { serviceCidr: '10.96.0.0/28', nodePortRange: { from: 30000, to: 30007 }, withoutMetrics: true };
     this.#server = await startTestingServer({ store: this.#store, logLevel: 'silent', settings });
+    const withHelm = scriptedHelm(await this.#clientOf('helm'), this.#state, this.#faults);
+    const manifestsDirectory = join(this.#directory, 'manifests');
+    mkdirSync(manifestsDirectory);
+    this.#outside = { withHelm, manifestsDirectory, localPathDirectory: join(this.#directory, 'local-path') };
     await this.#changeLeader();
-    this.#nodes = new ScriptedNodes(await this.#clientOf('node'), this.#state, this.#random);
+    const client = await this.#clientOf('node');
+    const onBroken = (invariant: string, volume: string): void => {
+      if (invariant === (this.#options.invariant ?? invariant)) this.#fail(`"${invariant}" is broken, by ${volume}`);
+    };
+    const diskOf = (name: string) => new ScriptedDisk(name, this.#directory, client, this.#state, onBroken);
+    this.#nodes = new ScriptedNodes(client, this.#state, this.#random, diskOf);
     const clients = { user: await this.#clientOf('user'), drain: await this.#clientOf('drain') };
-    const user = new User(clients, this.#state, this.#nodes, this.#random);
+    const user = new User(clients, this.#state, this.#nodes, this.#random, manifestsDirectory);
     await setUp(user);
     await sleep(this.#state.lagWindowMs);
     this.#faults.isActive = true;
@@ -130,6 +153,7 @@ export class Simulation {
     if (this.#violation !== undefined) return;
     // A new leader reconciles everything, so whatever it changes the last one had missed.
     const last = this.#lastChange;
+    this.#hasSettled = true;
     await this.#changeLeader();
     for (let ms = 0; ms < 60_000 && this.#lastChange === last; ms += 1 + ms / 10) await sleep(1 + ms / 10);
     if (this.#lastChange !== last) this.#fail(`work was left for the next leader: ${describe(this.#lastChange!)}`);
@@ -140,12 +164,14 @@ export class Simulation {
     if (this.#violation !== undefined) return;
     this.#digest.update(`${write.at} ${summarize(write)} ${write.object.metadata?.uid}\n`);
     if (this.#options.trace && this.#term > 0 && write.object.kind !== 'Lease') this.#trace(describe(write));
-    if (write.object.kind !== 'Lease' && write.object.kind !== 'Event') {
+    // Each leader repeats the dry run of a blocked Helm upgrade once, with a token.
+    const isDryRun = this.#hasSettled && write.writer === 'balsa-helm' && write.object.kind === 'Secret';
+    if (write.object.kind !== 'Lease' && write.object.kind !== 'Event' && !isDryRun) {
       this.#lastChange = write;
       this.#nodes?.wake();
     }
     if (++this.#writes > maxWrites) this.#fail(`never settles: ${describe(write)}`);
-    const violation = violationBy(write, this.#state);
+    const violation = violationBy(write, this.#state, this.#options.invariant);
     if (violation !== undefined) this.#fail(`${violation}, when ${summarize(write)}`);
     if (write.byLeader && this.#faults.strikes('leaderChange')) void this.#changeLeader();
   }
@@ -157,10 +183,15 @@ export class Simulation {
     this.#trace(`term ${this.#term} begins`);
     setTimeout(() => void this.#stopLeader(previous), this.#random.below(2000));
     this.#leader = raiseFence(this.#store).then((fence) =>
-      startLeader((identity: Identity) => {
-        const client = this.#api.clientFor(identity, this.#store.fenceFor(identity.name.split(':').at(-1)!, fence));
-        return this.#faults.lagWatches(client, (revision) => this.#store.writtenAt(revision));
-      }, logger),
+      startLeader(
+        this.#api,
+        (identity: Identity) => {
+          const client = this.#api.clientFor(identity, this.#store.fenceFor(identity.name.split(':').at(-1)!, fence));
+          return this.#faults.lagWatches(client, (revision) => this.#store.writtenAt(revision));
+        },
+        this.#outside!,
+        logger,
+      ),
     );
     await this.#leader;
   }

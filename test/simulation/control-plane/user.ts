@@ -1,3 +1,4 @@
+import { isApiError } from '../../../daemon/apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
@@ -8,6 +9,11 @@ import type { ClusterState } from './cluster-state.ts';
 import { type ScriptedNodes, unlessRefused } from './scripted-nodes.ts';
 
 export type Action = (user: User) => unknown;
+export const rarely =
+  (action: Action): Action =>
+  (user) =>
+    user.random.chance(0.3) && action(user);
+
 type Clients = Readonly<Record<'user' | 'drain', ApiClient>>;
 
 /** The verbs of the actions in `workloads.ts`. Those that take only a resource act on a random object of it, if there is one. */
@@ -16,20 +22,34 @@ export class User {
   readonly state: ClusterState;
   readonly nodes: ScriptedNodes;
   readonly random: Random;
+  readonly manifestsDirectory: string;
   readonly #drain: ApiClient;
   #nameCount = 0;
 
-  constructor(clients: Clients, state: ClusterState, nodes: ScriptedNodes, random: Random) {
+  constructor(clients: Clients, state: ClusterState, nodes: ScriptedNodes, random: Random, manifestsDirectory: string) {
     this.client = clients.user;
     this.#drain = clients.drain;
     this.state = state;
     this.nodes = nodes;
     this.random = random;
+    this.manifestsDirectory = manifestsDirectory;
   }
 
   async attempt(action: Action): Promise<void> {
     await Promise.resolve(action(this)).catch(unlessRefused);
     this.nodes.wake();
+  }
+
+  /** Repeats a request that a fault has struck, for an action that must not stay half done. */
+  async insist(request: (client: ApiClient) => Promise<unknown>): Promise<void> {
+    for (let isRepeated = false; ; isRepeated = true) {
+      try {
+        return void (await request(this.client));
+      } catch (error) {
+        if (isRepeated && isApiError(error, 'AlreadyExists')) return;
+        if (!isApiError(error) || error.code < 500) throw error;
+      }
+    }
   }
 
   pick<T>(...choices: T[]): T {

@@ -9,6 +9,14 @@ export interface Variant {
 
 const bindVolumes = 'daemon/scheduler/volumes/bind-volumes.ts';
 const collector = 'daemon/controllers/garbage-collector/garbage-collector.ts';
+const chartSync = 'daemon/helm/chart-sync.ts';
+const withoutClaimCheck = {
+  file: 'daemon/helm/blocked-upgrade.ts',
+  find: 'if (claims.length === 0) return;',
+  replace: 'return;',
+};
+const withoutSettling = { file: chartSync, find: 'if (waitMs > 0) return waitMs;', replace: '' };
+const withoutNamespaceCheck = { file: chartSync, find: 'if (!(await this.#isNamespaceLive())) return 0;', replace: '' };
 
 export const variants: readonly Variant[] = [
   {
@@ -47,5 +55,51 @@ export const variants: readonly Variant[] = [
     workload: 'disks',
     breaks: 'a ReadWriteOnce volume is attached to one node',
     edits: [{ file: 'daemon/controllers/volume/attach-detach.ts', find: /cached\.length > 0/, replace: 'true' }],
+  },
+  {
+    // Helm runs between the two writes that move a value from a HelmChart into its HelmChartConfig.
+    name: 'moved-values',
+    workload: 'helm-values',
+    breaks: 'a claim goes only by an order',
+    edits: [withoutSettling, withoutClaimCheck],
+  },
+  {
+    // Helm runs when a namespace's deletion has taken the HelmChartConfig, but not yet the HelmChart.
+    name: 'values-gone-with-namespace',
+    workload: 'helm-namespaces',
+    breaks: 'a claim goes only by an order',
+    edits: [withoutNamespaceCheck, withoutSettling, withoutClaimCheck],
+  },
+  {
+    // The check for claims keeps the data, but does not stop a first install or an upgrade that removes no claim.
+    name: 'unsettled-values',
+    workload: 'helm-values',
+    breaks: 'a release gets no half-made values',
+    edits: [withoutSettling],
+  },
+  {
+    // The kubelet makes a volume's directory whenever it is missing, and asks for no identity.
+    name: 'remade-volume',
+    workload: 'local-path',
+    breaks: 'a volume is made once',
+    edits: [
+      {
+        file: 'daemon/kubelet/volumes/local-path-guard.ts',
+        find: 'const found = await inspectVolume(local, signal);',
+        replace: 'await isolatedFiles(local.path).mkdir(local.path, { recursive: true }); $&',
+      },
+      {
+        file: 'daemon/kubelet/volumes/local-path-identity.ts',
+        find: 'found.generation >= generation',
+        replace: 'true',
+      },
+    ],
+  },
+  {
+    // ACME does not look again at a Secret that the user may have written during the order.
+    name: 'overwritten-certificate',
+    workload: 'acme',
+    breaks: 'a certificate goes only by an order',
+    edits: [{ file: 'daemon/acme/tls-secret.ts', find: 'if (isForeign(key, old))', replace: 'if (false)' }],
   },
 ];

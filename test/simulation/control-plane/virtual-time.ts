@@ -30,7 +30,6 @@ export class VirtualTime {
     this.#replaceClocks();
     this.#replaceTimers();
     this.#replaceRandomness(random);
-    syncBuiltinESMExports();
   }
 
   /** Fires one timer at a time, and lets all that it resolves run before the next, until `work` settles. */
@@ -59,6 +58,7 @@ export class VirtualTime {
     const old = Object.fromEntries(Object.keys(properties).map((name) => [name, Reflect.get(target, name)]));
     this.#undo.push(() => Object.assign(target, old));
     Object.assign(target, properties);
+    syncBuiltinESMExports();
   }
 
   #replaceClocks(): void {

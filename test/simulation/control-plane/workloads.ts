@@ -1,21 +1,22 @@
 // What the user does. Names come from small sets, so that an object often follows a deleted one of the same name.
 
+import { className, controllerName } from '../../../daemon/apimachinery/ingress-class.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import { type PodFields, pod, podTemplate, workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import type { JobSpec } from '../../../daemon/apimachinery/types/batch-v1.ts';
-import type { PersistentVolumeClaimSpec, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ObjectMeta } from '../../../daemon/apimachinery/types/meta-v1.ts';
 import * as r from '../../../daemon/apimachinery/types/resources.ts';
 import { objectKey } from '../../../daemon/controllers/object-key.ts';
 import { exactly, slice } from '../../../daemon/scheduler/testing/device-objects.ts';
+import { acmeActions } from './add-ons/acme-workload.ts';
+import { helmWorkloads } from './add-ons/helm-workloads.ts';
+import { manifestActions } from './add-ons/manifest-files.ts';
+import { claimSpec } from './objects.ts';
 import { brokenImage, nodeNames } from './scripted-nodes.ts';
-import type { Action, User } from './user.ts';
+import { type Action, rarely, type User } from './user.ts';
 
 const named = (name: string, namespace = 'default'): ObjectMeta => ({ name, namespace });
-const rarely =
-  (action: Action): Action =>
-  (user) =>
-    user.random.chance(0.3) && action(user);
 const remove =
   (resource: Resource): Action =>
   (user) =>
@@ -32,11 +33,6 @@ const rollOut =
   };
 const somePods = (user: User, fields: PodFields, metadata?: ObjectMeta): Pod[] =>
   Array.from({ length: user.random.between(1, 3) }, () => pod(user.newName('pod'), fields, metadata));
-const claimSpec = (storageClassName: string, mode = 'ReadWriteOnce'): PersistentVolumeClaimSpec => ({
-  storageClassName,
-  accessModes: [mode],
-  resources: { requests: { storage: '1Gi' } },
-});
 
 function createDeployment(user: User): Promise<void> {
   const [maxSurge, maxUnavailable] = user.pick<(number | string)[]>([1, 0], [0, 1], [2, 1], ['25%', '25%']);
@@ -207,6 +203,7 @@ export const workloads: Readonly<Record<string, readonly Action[]>> = {
   'local-path': [
     shareClaim('local-path'),
     deleteClaimWithPods,
+    (user) => user.nodes.disks.get(user.pick(...nodeNames))![user.pick('mount', 'unmount')](),
     rarely((user) => {
       const ephemeral = { volumeClaimTemplate: { spec: claimSpec('local-path') } };
       return user.create(r.pods, pod(`scratch${user.random.below(2)}`, { volumes: [{ name: 'data', ephemeral }] }));
@@ -256,6 +253,9 @@ export const workloads: Readonly<Record<string, readonly Action[]>> = {
     remove(r.pods),
   ],
   services: [createServices, createDeployment, scale(r.deployments), remove(r.services)],
+  ...helmWorkloads,
+  manifests: manifestActions,
+  acme: acmeActions,
 };
 
 /** What happens to pods and nodes under any workload. */
@@ -285,6 +285,7 @@ export async function setUp(user: User): Promise<void> {
     provisioner: 'kubernetes.io/no-provisioner',
     volumeBindingMode: 'WaitForFirstConsumer',
   });
+  await user.create(r.ingressclasses, { metadata: { name: className }, spec: { controller: controllerName } });
   await user.create(r.deviceclasses, { metadata: { name: 'gpu' }, spec: {} });
   await user.create(r.resourceslices, slice('gpus', ['a', 'b'], { allNodes: true }));
   await user.create(r.resourceclaimtemplates, {
@@ -296,6 +297,7 @@ export async function setUp(user: User): Promise<void> {
 /** Ends what would keep the cluster from settling. Workloads stay untouched: an edit would hide a lost wake-up. */
 export async function windDown(user: User): Promise<void> {
   for (const name of nodeNames) user.nodes.up.add(name);
+  for (const disk of user.nodes.disks.values()) disk.mount();
   for (const cronJob of user.state.list(r.cronjobs))
     await user.attempt(() => user.edit(r.cronjobs, { suspend: true }, cronJob));
   for (const node of user.state.list(r.nodes))

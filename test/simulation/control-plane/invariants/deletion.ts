@@ -10,6 +10,7 @@ import {
   isTerminating,
   ordinalOf,
 } from '../cluster-state.ts';
+import { hasHelmOrder } from './helm.ts';
 import { type Invariant, invariant } from './invariant.ts';
 
 const collector = 'generic-garbage-collector';
@@ -42,8 +43,25 @@ export const deletionInvariants: readonly Invariant[] = [
   invariant(
     'a claim goes only by an order',
     r.persistentvolumeclaims,
-    (write) => beginsDeletion(write) && !['user', collector, 'namespace-controller'].includes(write.writer),
+    (write, state) =>
+      beginsDeletion(write) &&
+      !['user', collector, 'namespace-controller'].includes(write.writer) &&
+      !(write.writer === 'helm' && hasHelmOrder(write.object, state)),
   ),
+
+  // Lag allows nothing. Not even the certificates that ACME has issued go with their Ingress.
+  invariant('a certificate goes only by an order', r.secrets, ({ writer, before, after }, state) => {
+    if (writer !== 'balsa-acme' || before?.type !== 'kubernetes.io/tls') return false;
+    const isFromUser = state
+      .writes(r.secrets, Infinity)
+      .some(
+        (write) =>
+          write.writer === 'user' &&
+          write.after?.data?.['tls.crt'] === before.data?.['tls.crt'] &&
+          write.before?.data?.['tls.crt'] !== before.data?.['tls.crt'],
+      );
+    return after === undefined || isFromUser;
+  }),
 
   // An owner is the order to delete the claim later. Lag allows any recent spec of a set of that name.
   invariant(

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { localPathObject, volumeMissing } from '../../../../daemon/apimachinery/local-path.ts';
 import { checks, unsettled } from './settled.ts';
 import {
   attachment,
@@ -10,6 +11,7 @@ import {
   ownedBy,
   podState,
   ready,
+  releaseRecord,
   requesting,
   stateAfter,
   terminating,
@@ -45,9 +47,19 @@ const states = {
   ],
   'StatefulSet default/owner has not rolled out': rollout('StatefulSet'),
   'DaemonSet default/owner has not rolled out': rollout('DaemonSet'),
+  'HelmChart default/db misreports its release': (bad) => [
+    object('HelmChart', 'db', { values: { build: 2 } }, { conditions: [{ type: 'Ready', reason: 'Deployed' }] }),
+    releaseRecord({ build: bad ? 1 : 2 }),
+  ],
   'Job default/batch has not finished': (bad) => [object('Job', 'batch', {}, bad ? {} : complete)],
   'PersistentVolume disk is not reclaimed': (bad) => [
     object(disk.kind, 'disk', { persistentVolumeReclaimPolicy: bad ? 'Delete' : 'Retain' }, { phase: 'Released' }),
+  ],
+  'PersistentVolume pvc-1 is reported missing, although every disk is mounted': (bad) => [
+    {
+      ...localPathObject({ volume: 'pvc-1', node: 'n1', path: '/pvc-1_a_b' }, {}),
+      status: bad ? { reason: volumeMissing } : {},
+    },
   ],
   'VolumeAttachment n2 has no pod': (bad) => [claim, disk, podState('a', usingClaim), attachment(bad ? 'n2' : 'n1')],
   'ResourceQuota default/pods counts wrongly': (bad) => [

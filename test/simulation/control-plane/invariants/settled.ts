@@ -1,4 +1,6 @@
 import { isPodActive, isPodReady } from '../../../../daemon/apimachinery/conditions.ts';
+import { helmcharts } from '../../../../daemon/apimachinery/helm-chart.ts';
+import { isMissing } from '../../../../daemon/apimachinery/local-path.ts';
 import { keyOf } from '../../../../daemon/apimachinery/object-key.ts';
 import { milliOf } from '../../../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';
@@ -7,6 +9,7 @@ import * as r from '../../../../daemon/apimachinery/types/resources.ts';
 import { type ClusterState, claimNamesOf, isTerminating, ordinalOf, volumesOf } from '../cluster-state.ts';
 import { brokenImage } from '../scripted-nodes.ts';
 import { cpuOf, podsOn } from './allocation.ts';
+import { misreportsRelease } from './helm.ts';
 import { sum } from './invariant.ts';
 import { isFinished } from './run-once.ts';
 
@@ -107,12 +110,14 @@ export const checks: readonly Check[] = [
       image !== brokenImage && (own.length !== state.list(r.nodes).length || own.some((pod) => imageOf(pod) !== image))
     );
   }),
+  none(helmcharts, 'misreports its release', misreportsRelease),
   none(r.jobs, 'has not finished', (job) => !job.spec.suspend && !isFinished(job)),
   none(
     r.persistentvolumes,
     'is not reclaimed',
     ({ spec, status }) => status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete',
   ),
+  none(r.persistentvolumes, 'is reported missing, although every disk is mounted', isMissing),
   none(
     r.volumeattachments,
     'has no pod',

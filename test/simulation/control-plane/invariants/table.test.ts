@@ -11,9 +11,11 @@ import {
   ownedBy,
   podState,
   ready,
+  releaseRecord,
   remove,
   requesting,
   stateAfter,
+  terminating,
   update,
   usingClaim,
 } from './testing/states.ts';
@@ -29,6 +31,7 @@ const jobPod = (name, index) =>
 const cronRun = (minute, status = {}) => object('Job', `owner-${minute}`, {}, status, ownedBy('CronJob'));
 const guarded = (name) => podState(name, {}, ready, { labels: { app: 'guarded' } });
 const deployment = (rollingUpdate) => object('Deployment', 'owner', { replicas: 2, strategy: { rollingUpdate } });
+const certificate = (text) => ({ ...object('Secret', 'tls'), type: 'kubernetes.io/tls', data: { 'tls.crt': text } });
 
 function boundDisk(phase, persistentVolumeReclaimPolicy = 'Delete') {
   return object('PersistentVolume', 'disk', { claimRef: claim.metadata, persistentVolumeReclaimPolicy }, { phase });
@@ -161,6 +164,11 @@ const histories = {
   'a device is given once': givenTwice((name, device) =>
     object('ResourceClaim', name, {}, { allocation: { devices: { results: [{ device }] } } }),
   ),
+  'a certificate goes only by an order': (bad) => [
+    create(certificate('old'), bad ? 'user' : 'balsa-acme'),
+    update(certificate('old'), certificate('new'), 'balsa-acme'),
+  ],
+  'a release gets no half-made values': (bad) => [create(releaseRecord(bad ? {} : { build: 1 }), 'helm')],
   'a quota is kept': (bad) => [
     create(object('ResourceQuota', 'pods', { hard: { pods: bad ? '1' : '2' } }), 'resourcequota-controller'),
     podState('a'),
@@ -186,3 +194,14 @@ for (const [name, history] of Object.entries(histories)) {
   t.equal(violationAfter(history(true)), `"${name}" is broken`, `broken: ${name}`);
   t.equal(violationAfter(history(false)), undefined, `kept: ${name}`);
 }
+
+const ofRelease = object(claim.kind, 'data', {}, {}, { annotations: { 'meta.helm.sh/release-name': 'db' } });
+const chart = (metadata = {}) => object('HelmChart', 'db', {}, {}, metadata);
+const naming = (uid) => create(chart({ annotations: { 'helm.balsa.io/delete-claims': uid } }), 'user');
+for (const [what, write, isOrder] of [
+  ['names the claim', naming('data'), true],
+  ['names another claim', naming('other'), false],
+  ['is deleted by the user', update(chart(), chart(terminating), 'user'), true],
+  ['goes with its namespace', update(chart(), chart(terminating), 'namespace-controller'), false],
+])
+  t.equal(!violationAfter([ofRelease, write, remove(ofRelease, 'helm')]), isOrder, `a HelmChart that ${what}`);

@@ -1,6 +1,7 @@
 import type { ClusterState, Write } from '../cluster-state.ts';
 import { allocationInvariants } from './allocation.ts';
 import { deletionInvariants } from './deletion.ts';
+import { helmInvariants } from './helm.ts';
 import type { Invariant } from './invariant.ts';
 import { rolloutInvariants } from './rollouts.ts';
 import { runOnceInvariants } from './run-once.ts';
@@ -9,14 +10,17 @@ import { volumeInvariants } from './volumes.ts';
 export const invariants: readonly Invariant[] = [
   ...deletionInvariants,
   ...volumeInvariants,
+  ...helmInvariants,
   ...runOnceInvariants,
   ...rolloutInvariants,
   ...allocationInvariants,
 ];
 
-export function violationBy(write: Write, state: ClusterState): string | undefined {
+/** `only` names the one invariant to check. */
+export function violationBy(write: Write, state: ClusterState, only?: string): string | undefined {
   const broken = invariants.find(
-    ({ kind = write.object.kind, isBrokenBy }) => kind === write.object.kind && isBrokenBy(write, state),
+    ({ name, kind = write.object.kind, isBrokenBy }) =>
+      name === (only ?? name) && kind === write.object.kind && isBrokenBy(write, state),
   );
   return broken && `"${broken.name}" is broken`;
 }

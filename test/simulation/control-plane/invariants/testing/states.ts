@@ -1,5 +1,6 @@
 // Objects with only the fields that the rules read. An object's UID is its name.
 
+import { gzipSync } from 'node:zlib';
 import type { KubernetesObject } from '../../../../../daemon/apimachinery/resource.ts';
 import { ClusterState, type Write } from '../../cluster-state.ts';
 
@@ -29,6 +30,13 @@ export const disk = object('PersistentVolume', 'disk');
 
 export const attachment = (nodeName: string, persistentVolumeName = 'disk'): KubernetesObject =>
   object('VolumeAttachment', nodeName, { nodeName, source: { persistentVolumeName } });
+
+/** Helm's record of the deployed release `db`. */
+export const releaseRecord = (config: object): KubernetesObject =>
+  ({
+    ...object('Secret', 'db.v1', {}, {}, { labels: { owner: 'helm', name: 'db', status: 'deployed' } }),
+    data: { release: btoa(gzipSync(JSON.stringify({ config })).toString('base64')) },
+  }) as KubernetesObject;
 
 export function update(
   before: KubernetesObject | undefined,
