@@ -8,9 +8,9 @@ import type {
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { askMembers, type OfServer, ofEveryServer, roleOf } from '../cluster/member-status.ts';
-import { missingVolumes, printMissingVolumes } from '../cluster/missing-volumes.ts';
 import { pluginDifferences } from '../cluster/plugin-differences.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
+import { missingVolumes, printMissingVolumes } from '../objects/missing-volumes.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { jsonOption, toJson } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';

@@ -2,8 +2,8 @@ import { status } from '@grpc/grpc-js';
 import { isMissing, type LocalPath, localPathOf } from '../../daemon/apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { list } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
+import { list } from './objects.ts';
 
 export interface MissingVolume extends LocalPath {
   readonly claim: string;
