@@ -1,0 +1,32 @@
+import t from 'tap';
+import { Baseline } from '../../ageing/baseline.ts';
+import { startCluster } from '../../ageing/cluster.ts';
+import { activities, runRound } from '../../ageing/round.ts';
+import { minutesUntilProbed } from '../../ageing/vanished-client.ts';
+import { requireRoot } from '../../harness/test-node.ts';
+import { Random } from '../../simulation/random.ts';
+
+/** The short form of `npm run test:ageing`. */
+requireRoot();
+t.setTimeout(900_000);
+
+const cluster = await startCluster(t);
+const baseline = new Baseline(cluster);
+await baseline.take();
+const random = new Random(1);
+
+for (const round of [1, 2])
+  await t.test(`round ${round}`, async (t) => {
+    t.same(await runRound(cluster, round, Object.keys(activities), random), [], 'every activity works');
+    t.same(await baseline.compare(), [], 'nothing has grown');
+    t.comment(baseline.summary());
+  });
+
+await t.test('every port probes a silent client within minutes', async (t) => {
+  const minutes = await minutesUntilProbed(cluster, cluster.server);
+  for (const port of [6443, 6440, 6441, 2379, 2380, 10250, 10256]) t.ok(minutes.has(port), `port ${port} is tried`);
+  t.same(
+    [...minutes].filter(([, found]) => found > 2),
+    [],
+  );
+});
