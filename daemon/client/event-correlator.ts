@@ -71,7 +71,8 @@ export class EventCorrelator {
     return observed;
   }
 
-  written(key: string, event: Event): void {
+  written(key: string, stored: Event): void {
+    const event = renewed(stored);
     this.#written.set(key, { event, at: this.#clock.elapsed() }, jsonBytes(event));
   }
 
@@ -106,7 +107,7 @@ export class EventCorrelator {
       ...(event.lastTimestamp === undefined ? {} : { lastTimestamp: event.lastTimestamp }),
       ...(event.message === undefined || event.message === last.message ? {} : { message: event.message }),
     };
-    return { key, event: { ...renewed(last), ...patch }, patch };
+    return { key, event: { ...last, ...patch }, patch };
   }
 
   #extendSeries(event: Event, key: string): ObservedEvent | undefined {
@@ -127,7 +128,7 @@ export class EventCorrelator {
         ...(event.eventTime === undefined ? {} : { lastObservedTime: event.eventTime }),
       },
     };
-    return { key, event: { ...renewed(last.event), ...patch }, patch };
+    return { key, event: { ...last.event, ...patch }, patch };
   }
 
   #allowed(event: Event): boolean {
