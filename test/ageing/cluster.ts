@@ -71,7 +71,9 @@ export async function startCluster(t: Teardown, dist: string = here('../../dist'
     for (const path of cgroups.flat()) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
   });
   const { nodes, outside } = createTestCluster(t, 2);
-  const balsad = [process.execPath, ...nodeOptions, ...heapProbeOptions, `${dist}/balsad.js`];
+  // Caches are shares of the heap, and hide a leak until they are full.
+  const smallHeap = '--max-old-space-size=256';
+  const balsad = [process.execPath, ...nodeOptions, smallHeap, ...heapProbeOptions, `${dist}/balsad.js`];
   const hosts = (['server', 'agent'] as const).map((role, i) => {
     nodes[i].programs = {
       balsad: inCgroups(cgroups[i], ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...balsad]),

@@ -166,5 +166,6 @@ export const measures: Record<string, Measure> = {
     read: async (host, cluster) =>
       tally((await allSeries(host, cluster)).map((line) => `${/^\w+/.exec(line)} ${/aged\d+/.exec(line) ?? ''}`)),
   },
-  heap: { allowance: 8 * mebibyte, read: async ({ node }) => new Map([['bytes', await heapBytes(node)]]) },
+  // Each resource keeps a MiB of changes for watches, and the event recorders remember what they have written.
+  heap: { allowance: 24 * mebibyte, read: async ({ node }) => new Map([['bytes', await heapBytes(node)]]) },
 };

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { podTemplate } from '../../../daemon/apimachinery/testing/objects.ts';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
@@ -75,7 +75,11 @@ export const workloads: Record<string, Activity> = {
   async crash(turn) {
     await turn.create(podOf(turn, { container: { command: ['sh', '-c', 'seq 1000; exit 1'] } }));
     const restarts = ['get', 'pod', turn.name, '-o=jsonpath={.status.containerStatuses[0].restartCount}'];
-    await eventually('a restart', async () => Number(await turn.kubectl(...restarts)) > 0, 120_000, 1000);
+    await eventually('two restarts', async () => Number(await turn.kubectl(...restarts)) >= 2, 240_000, 2000);
+    // These go with the pod, so no measure would see them.
+    const logs = join(turn.node.dataDir, 'logs/pods');
+    const ofPod = readdirSync(logs).find((directory) => directory.includes(turn.name));
+    await eventually('the logs of two runs at most', () => readdirSync(join(logs, ofPod, 'main')).length <= 2);
   },
 
   /** Pods that never start. */
