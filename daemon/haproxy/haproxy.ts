@@ -182,6 +182,14 @@ export class Haproxy {
   async stop(): Promise<void> {
     this.release();
     await stopHaproxy(this.#options.dataDir, this.#options.runDir);
+    this.#removeConfigurations();
+  }
+
+  /** They have the private keys of Ingresses that may be gone. */
+  #removeConfigurations(except?: string): void {
+    if (!existsSync(this.#directory)) return;
+    for (const path of readdirSync(this.#directory).map((name) => join(this.#directory, name)))
+      if (/\/config-\d+$/.test(path) && path !== except) rmSync(path, { recursive: true, force: true });
   }
 
   /** False: it takes a reload. */
@@ -243,8 +251,7 @@ export class Haproxy {
       rmSync(directory, { recursive: true, force: true });
       throw error;
     }
-    for (const other of readdirSync(this.#directory).map((name) => join(this.#directory, name)))
-      if (/\/config-\d+$/.test(other) && other !== directory) rmSync(other, { recursive: true, force: true });
+    this.#removeConfigurations(directory);
     this.#options.logger.info(
       { pid: this.#supervisor.pid, backends: slots.size },
       'HAProxy serves a new configuration',

@@ -53,7 +53,7 @@ export const workloads: Record<string, Activity> = {
       ...volumes.map((volume) => ({ name: volume.name, mountPath: `/mnt/${volume.name}` })),
       { name: 'config', mountPath: '/mnt/file', subPath: 'key' },
     ];
-    const container = { volumeMounts, envFrom: [{ secretRef: { name } }] };
+    const container = { volumeMounts, envFrom: [{ secretRef: { name } }], resources: { requests: { cpu: '1m' } } };
     await turn.create(
       object('v1', 'ConfigMap', name, { data: { key: name.repeat(2000) } }),
       object('v1', 'Secret', name, { stringData: { key: name } }),
