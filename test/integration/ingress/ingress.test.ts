@@ -300,5 +300,6 @@ await t.test('without Ingresses HAProxy ends, and so does the node', async (t) =
   const pid = haproxyPid();
   await node.kubectl(['delete', 'ingress', 'shop']);
   await eventually('no HAProxy', async () => !existsSync(`/proc/${pid}`));
+  await eventually('its keys are removed', () => readdirSync(join(node.dataDir, 'ingress')).length === 0);
   t.equal(await node.stop(), 0);
 });
