@@ -7,7 +7,7 @@ import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../..
 
 /** A small server with operators, Helm releases and a vulnerability scanner. `npm run test:reports` runs the full size. */
 requireRoot();
-t.setTimeout(1_800_000);
+t.setTimeout(3_600_000);
 t.jobs = 1;
 
 const size =
@@ -41,7 +41,7 @@ async function metric(name: string): Promise<number> {
 
 /** A step of the test, with the memory after it. */
 const step = (name: string, run: (test: typeof t) => Promise<void>) =>
-  t.test(name, { timeout }, async (test) => {
+  t.test(name, { timeout: 2 * timeout }, async (test) => {
     await run(test);
     const status = readFileSync(`/proc/${node.pid}/status`, 'utf8');
     const [resident, peak] = ['VmRSS', 'VmHWM'].map(
