@@ -77,7 +77,8 @@ export class Cluster {
 
   /** Runs `balsad rejoin`, and starts the node without waiting for it. */
   async rejoin(host: Host): Promise<void> {
-    const [server, token] = await this.invitation(host);
+    // With an agent's token, a node that has just been locked out waits for up to a minute to turn NotReady.
+    const [server, token] = await this.invitation(host, 'server');
     const command = () => host.node.balsad('rejoin', server, `--token=${token}`);
     await eventually(`${host.name} rejoins`, command, timeoutMs, 2000);
     await host.kill();
