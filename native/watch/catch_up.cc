@@ -97,8 +97,16 @@ void WatchEngine::ReadPiece(std::vector<Follower>* followers, int64_t upto, Piec
     return;
   }
   piece->previous.resize(piece->changes.size());
+  // A deletion is a few bytes, and the value before it may be a mebibyte.
+  size_t previous_bytes = 0;
   for (uint32_t i = 0; i < piece->changes.size(); i++) {
     const WatchChange& change = piece->changes[i];
+    if (previous_bytes >= kMaxBytes && change.revision.main != piece->changes[i - 1].revision.main) {
+      piece->end = change.revision.main - 1;
+      piece->changes.erase(piece->changes.begin() + i, piece->changes.end());
+      piece->previous.resize(i);
+      break;
+    }
     KeyValueView view = change.record->view();
     bool wants_previous = false;
     for (Follower& follower : *followers) {
@@ -114,6 +122,7 @@ void WatchEngine::ReadPiece(std::vector<Follower>* followers, int64_t upto, Piec
     if (wants_previous && store_->PreviousOf(view.key, change.revision.main, &previous)) {
       // Compacted away is no error: then the event goes without.
       store_->LoadRecord(previous, &piece->previous[i]).PermitUncheckedError();
+      if (piece->previous[i]) previous_bytes += piece->previous[i]->stored().size();
     }
   }
 }
