@@ -119,8 +119,13 @@ export const measures: Record<string, Measure> = {
     async read({ node }) {
       const socket = join(containerdStateDir(node.dataDir, node.runDir), 'containerd.sock');
       const kinds = ['containers', 'tasks', 'snapshots', 'images', 'content', 'leases'];
-      const list = (kind: string) => node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', kind, 'list']);
-      return new Map(await Promise.all(kinds.map(async (kind) => [kind, lines(await list(kind)).length - 1] as const)));
+      const ctr = (...args: string[]) => node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', ...args]);
+      // This starts a collection. containerd leaves what was deleted during its last one until the next deletion.
+      await ctr('leases', 'create', '--id', 'collect');
+      await ctr('leases', 'delete', '--sync', 'collect');
+      return new Map(
+        await Promise.all(kinds.map(async (kind) => [kind, lines(await ctr(kind, 'list')).length - 1] as const)),
+      );
     },
   },
   cgroups: {
