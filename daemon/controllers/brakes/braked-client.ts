@@ -21,6 +21,8 @@ export class BrakedError extends Error {
 /** The object as the controller's last write left it. */
 interface LastWrite {
   version: Pick<ObjectMeta, 'resourceVersion' | 'generation'>;
+  /** The text of the write, if it was a patch. */
+  patch: string | undefined;
   /** The object that the event is about. */
   readonly subject: Parameters<ControllerContext['reportLoop']>[0];
 }
@@ -52,6 +54,9 @@ function isProgress({ version }: LastWrite, sent: ObjectMeta, stored: ObjectMeta
   );
 }
 
+const contentOf = (patch: unknown): string =>
+  JSON.stringify(patch, (key, value: unknown) => (key === 'resourceVersion' ? undefined : value));
+
 function subjectOf(resource: Resource, object: KubernetesObject): LastWrite['subject'] {
   const own = { ...object.metadata, apiVersion: apiVersionOf(resource), kind: resource.kind };
   const { apiVersion, kind, name, uid } = controllerOf(object) ?? own;
@@ -71,6 +76,7 @@ export function brakedClient(client: ApiClient, clock: Clock, report: Controller
     target: ObjectMeta,
     verb: 'create' | 'update' | 'patch',
     send: () => Promise<T>,
+    patch?: string,
   ): Promise<T> {
     const free = verb === 'create' ? freeCreates.get(resource.resource) : undefined;
     const brake = free === undefined ? rewrites : creates;
@@ -87,8 +93,11 @@ export function brakedClient(client: ApiClient, clock: Clock, report: Controller
     const stored = await send();
     const { metadata = {} } = stored;
     const version = { resourceVersion: metadata.resourceVersion, generation: metadata.generation };
-    const goesOn = loop !== undefined && verb === 'update' && isProgress(loop.notes, target, metadata);
-    (goesOn ? loop : brake.setback(id, { version, subject: subjectOf(resource, stored) })).notes.version = version;
+    // A patch that was undone is sent again as it was.
+    const goesOn =
+      loop !== undefined && (verb === 'update' ? isProgress(loop.notes, target, metadata) : patch !== loop.notes.patch);
+    const { notes } = goesOn ? loop : brake.setback(id, { version, patch, subject: subjectOf(resource, stored) });
+    Object.assign(notes, { version, patch });
     return stored;
   }
 
@@ -103,7 +112,7 @@ export function brakedClient(client: ApiClient, clock: Clock, report: Controller
     },
     patch(resource, key, patch, options) {
       const send = () => client.patch(resource, key, patch, options);
-      return options.subresource ? send() : write(resource, key, 'patch', send);
+      return options.subresource ? send() : write(resource, key, 'patch', send, contentOf(patch));
     },
   });
 }

@@ -17,8 +17,11 @@ import {
   services,
   statefulsets,
 } from '../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { objectKey } from '../object-key.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
+import { brakedClient } from './braked-client.ts';
 
 const namespace = 'default';
 const named = (name) => ({ namespace, name });
@@ -225,4 +228,24 @@ t.test("a webhook that changes a ReplicaSet's template does not fill the store",
   const { length } = await cluster.all(replicasets);
   t.ok(length > 10 && length < 80, `${length} ReplicaSets`);
   t.match(await throttled(cluster), [{ message: /Its ReplicaSets are created again and again/ }]);
+});
+
+t.test('patches are slowed only if they repeat', async (t) => {
+  const fake = new FakeClient();
+  fake.seed(nodes, node('n1'));
+  const client = brakedClient(fake, new ManualClock(), () => {});
+  async function annotate(valueAt) {
+    for (let count = 0; count < 100; count++)
+      await client.patch(
+        nodes,
+        { name: 'n1' },
+        { metadata: { annotations: { a: valueAt(count) } } },
+        { type: 'merge' },
+      );
+  }
+  await t.resolves(annotate(String), 'as when many volumes of one node are deleted');
+  await t.rejects(
+    annotate(() => 'same'),
+    /Node n1 is written again and again/,
+  );
 });
