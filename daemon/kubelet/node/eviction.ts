@@ -7,6 +7,7 @@ import type { KubeletContext } from '../context.ts';
 import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
 import { removeContainers } from '../pods/clean-up.ts';
 import { graceSecondsOf } from '../pods/grace-period.ts';
+import { MINIMUM_GRACE_SECONDS } from '../pods/kill.ts';
 import { isRunning } from '../pods/pod-runtime.ts';
 import type { Verdict } from '../pods/pod-state.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
@@ -23,7 +24,7 @@ import type { PodStorage } from './pod-storage.ts';
 const limitsIntervalMs = 10_000;
 const reason = 'Evicted';
 const hardGraceSeconds = 1;
-/** This long after its grace period a victim's containers are killed, whatever its worker is busy with. The worker gives them 2 s. */
+/** This long after its grace period, the containers of a victim whose worker is busy with something else are stopped without their hooks. */
 const killAfterMs = 3000;
 /** How long after a victim's grace period nobody else is evicted while it is being cleaned up. */
 const cleanUpTimeoutMs = 30_000;
@@ -179,10 +180,12 @@ export class EvictionManager {
         worker.condemn(verdict, hardGraceSeconds);
       }
       if (performance.now() < graceEndsAt + killAfterMs) continue;
-      if (!isKilled) {
+      if (!isKilled && worker.phase === 'syncing') {
         isKilled = true;
         for (const { status } of worker.state.runtime.containers.filter(isRunning))
-          context.runtime.stopContainer(status.id, 0).catch(this.#warn('cannot kill a container of an evicted pod'));
+          context.runtime
+            .stopContainer(status.id, MINIMUM_GRACE_SECONDS)
+            .catch(this.#warn('cannot kill a container of an evicted pod'));
       } else if ((await this.#shortages()).some(isDiskFull))
         await storage.discard(worker.state).catch(this.#warn('cannot free the disk space of an evicted pod'));
     }

@@ -29,6 +29,7 @@ t.test('a shutdown stops ordinary pods, then critical ones, and admits none', as
   const specs = {
     critical: { priority: 2_000_000_000, terminationGracePeriodSeconds: 900 },
     slow: { terminationGracePeriodSeconds: 900 },
+    deleted: { terminationGracePeriodSeconds: 900 },
     quick: { terminationGracePeriodSeconds: 50 },
   };
   for (const [name, spec] of Object.entries(specs)) await node.create(name, spec);
@@ -42,20 +43,26 @@ t.test('a shutdown stops ordinary pods, then critical ones, and admits none', as
     await held;
     runtime.exit(id, 143);
   };
+  await node.client.delete(pods, { namespace: 'default', name: 'deleted' }, { gracePeriodSeconds: 900 });
+  await eventually('the deleted pod is told', () => graces.has('deleted'));
   const [watch] = watches as [ShutdownWatch];
   t.ok(watch.delayMs >= 300_000);
   const prepared = watch.prepare();
-  await eventually('ordinary pods are told', () => graces.size >= 2);
+  await eventually('ordinary pods are told', () => graces.size >= 3);
   await node.create('late');
   t.match((await node.inPhase('late', 'Failed')).status, { reason: 'NodeShutdown' });
   t.match(await ready(), { status: 'False', message: 'node is shutting down' });
   t.notOk(graces.has('critical'), 'the critical pod waits for the others');
+  const stopping = await node.until('slow', ({ status }) =>
+    status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'False'),
+  );
+  t.equal(stopping.status?.phase, 'Running');
   letGo();
   await prepared;
   // Less the moment that has passed when the runtime is called.
   const tens = Object.keys(specs).map((name) => Math.ceil((graces.get(name) ?? 0) / 10) * 10);
-  t.same(tens, [100, 200, 50]);
-  for (const name of Object.keys(specs)) {
+  t.same(tens, [100, 200, 200, 50]);
+  for (const name of ['critical', 'slow', 'quick']) {
     const { status } = await node.client.get(pods, { namespace: 'default', name });
     t.match(status, { phase: 'Failed', reason: 'Terminated', message: /imminent node shutdown/ }, name);
     t.match(

@@ -38,6 +38,9 @@ t.test('a pod may keep no more on disk than it says', async (t) => {
     await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('1Mi') }), paths, layers),
     undefined,
   );
+  const withSidecar = podWithEmptyDir(undefined, { name: 'c', ...limits('400Ki') });
+  withSidecar.spec.initContainers = [{ name: 's', restartPolicy: 'Always', ...limits('1Mi') }];
+  t.equal(await exceededStorageLimit(withSidecar, paths, layers), undefined, "a sidecar's limit counts");
 });
 
 t.test('what cannot be measured is an error, not empty', async (t) => {

@@ -9,7 +9,7 @@ import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from '.
 import { findContainer, isSidecar } from './restart-policy.ts';
 
 /** However long its hook took, a container has this long to end by itself. */
-const MINIMUM_GRACE_SECONDS = 2;
+export const MINIMUM_GRACE_SECONDS = 2;
 
 export interface KillContext {
   readonly runtime: ContainerRuntime;
