@@ -44,11 +44,10 @@ const [wanted, only = ''] = process.argv.slice(2);
 
 /** These compare kubelets and proxies, in namespaces of their own: the arguments of node for each run. They run only when they are named. */
 const nodeMain = 'test/differential/node/main.ts';
+const endsMain = 'test/differential/node/ends/main.ts';
 const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  node: [
-    [nodeMain, only],
-    [nodeMain, '--containerd-2', only],
-  ],
+  node: [[nodeMain, only], [nodeMain, '--containerd-2', only], ...(only ? [] : [[endsMain]])],
+  'node-ends': [[endsMain, only]],
   proxy: [
     ['test/differential/proxy/main.ts', only],
     [

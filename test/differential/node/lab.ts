@@ -9,6 +9,7 @@ import type { Scope } from '../../bench/common/clean-up.ts';
 import { shieldHost, Testbed } from '../../bench/common/testbed.ts';
 import { createCgroupRoot, startKubelet, startRuntime } from '../../bench/node/kubelet.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
+import type { TestNode } from '../../harness/test-node.ts';
 import { readObjects } from './cases.ts';
 import { type CriCalls, startCriRelay } from './cri-relay.ts';
 import { buildImages } from './images.ts';
@@ -30,11 +31,16 @@ export interface Lab {
   killAndRestart(meanwhile: () => Promise<void>): Promise<void>;
 }
 
+export interface LabOptions {
+  /** Runs before the kubelet starts. Returns more settings: for upstream's configuration, and the same as Balsa's flags. */
+  readonly prepare?: (host: TestNode) => Promise<{ readonly kubelet: object; readonly balsa: readonly string[] }>;
+}
+
 /** Features that 1.34 has, but off, and whose fields Balsa accepts. */
 const featureGates = ['ContainerRestartRules', 'ContainerStopSignals', 'EnvFiles', 'HostnameOverride', 'ImageVolume'];
 
 /** What hostPath and local volumes name. */
-const hostPaths = '/var/lib/oracle';
+export const hostPaths = '/var/lib/oracle';
 
 const nodeFiles = {
   '/etc/resolv.conf': 'nameserver 10.77.0.1\nsearch node.example second.example.\noptions timeout:2\n',
@@ -72,7 +78,7 @@ function prepareFiles(scope: Scope): void {
 }
 
 /** Resolves when the node is Ready and all that the pods refer to exists. Call it in a private network. */
-export async function startLab(scope: Scope, side: Side): Promise<Lab> {
+export async function startLab(scope: Scope, side: Side, { prepare }: LabOptions = {}): Promise<Lab> {
   const runtime = process.env['BALSA_TEST_RUNTIME'] ?? 'runc';
   if (runtime === 'crun') leaveHybridCgroups();
   prepareFiles(scope);
@@ -92,6 +98,7 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
   const relay = join(host.runDir, 'relay.sock');
   const calls = await startCriRelay(scope, relay, socket);
   const containerRuntimeEndpoint = `unix://${relay}`;
+  const settings = await prepare?.(host);
   /** Returns how to kill it. */
   async function start(): Promise<() => Promise<void>> {
     if (side === 'kubelet') {
@@ -99,6 +106,7 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
         containerRuntimeEndpoint,
         allowedUnsafeSysctls: ['net.core.somaxconn'],
         featureGates: Object.fromEntries(featureGates.map((name) => [name, true])),
+        ...settings?.kubelet,
       });
       return () => kubelet.stop();
     }
@@ -107,6 +115,7 @@ export async function startLab(scope: Scope, side: Side): Promise<Lab> {
       `--container-runtime-endpoint=${containerRuntimeEndpoint}`,
       '--allowed-unsafe-sysctls=net.core.somaxconn',
       '--pod-logs-dir=/var/log/pods',
+      ...(settings?.balsa ?? []),
     ]);
     return () => host.kill();
   }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { isApiError } from '../../../daemon/apimachinery/api-error.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Container, Event, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { events, pods } from '../../../daemon/apimachinery/types/resources.ts';
@@ -56,20 +57,34 @@ export const factsOf = (pod: Pod, events: readonly Event[]): string[] => [
   ]),
 ];
 
-/** Returns a map of the namespace's objects by name, which follows the API until `scope` ends. */
+/** Returns a map of the namespace's objects by name, which follows the API until `scope` ends. `onEvent` gets every version. */
 export function follow<T extends KubernetesObject>(
   scope: Scope,
   client: ApiClient,
   resource: Resource<T>,
+  onEvent: (object: T) => void = () => {},
 ): Map<string, T> {
   const objects = new Map<string, T>();
   const controller = new AbortController();
   const { signal } = controller;
+  let resourceVersion: string | undefined;
+  async function watch(): Promise<void> {
+    for await (const { type, object } of client.watch(resource, { namespace, signal, resourceVersion })) {
+      if (type === 'ERROR') resourceVersion = undefined;
+      if (type === 'ADDED' || type === 'MODIFIED') objects.set(object.metadata.name!, object);
+      else if (type === 'DELETED') objects.delete(object.metadata.name!);
+      else continue;
+      resourceVersion = String(Math.max(Number(resourceVersion ?? 0), Number(object.metadata.resourceVersion)));
+      onEvent(object);
+    }
+  }
   const following = (async () => {
     while (!signal.aborted)
-      for await (const { type, object } of client.watch(resource, { namespace, signal }))
-        if (type === 'ADDED' || type === 'MODIFIED') objects.set(object.metadata.name!, object);
-        else if (type === 'DELETED') objects.delete(object.metadata.name!);
+      await watch().catch((error: unknown) => {
+        // On a busy machine the client gives up its connection.
+        if (isApiError(error, 'ServiceUnavailable')) return delay(pollMs);
+        if (!signal.aborted) throw error;
+      });
   })();
   scope.teardown(() => {
     controller.abort();

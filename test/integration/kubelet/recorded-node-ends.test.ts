@@ -1,0 +1,34 @@
+import { fileURLToPath } from 'node:url';
+import t from 'tap';
+import { expectedOn, reasonFor } from '../../differential/node/ends/known-differences.ts';
+import { runEnds } from '../../differential/node/ends/run.ts';
+import { nodePlans } from '../../differential/node/ends/ways.ts';
+import { differences } from '../../differential/node/recording.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { requireRoot } from '../../harness/test-node.ts';
+
+// The ways to end a pod of test/differential/node/ends, against what a real kubelet did when they were last recorded.
+requireRoot();
+process.env['BALSA_LAB_SLOWNESS'] ??= '3';
+const timeout = 850_000;
+const node = process.env['BALSA_ENDS_NODE'];
+/** Time for what must not happen to show. */
+const steadyMs = 1500;
+
+if (node === undefined) {
+  // Each node has a process and a network of its own.
+  t.setTimeout(timeout);
+  t.jobs = Object.keys(nodePlans).length;
+  for (const name of Object.keys(nodePlans)) {
+    const env = { ...process.env, BALSA_ENDS_NODE: name };
+    t.spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url)], { env, timeout }, name);
+  }
+} else if (inPrivateNetwork(t, import.meta.url))
+  await t.test('pods end as they do upstream', async (t) => {
+    t.setTimeout(timeout);
+    const expected = expectedOn(node);
+    const unknown = (title, seen) => differences(seen, expected.get(title)).filter((line) => !reasonFor(title, line));
+    const isFinal = (title, seen, ms) => ms >= steadyMs && unknown(title, seen).length === 0;
+    const seen = await runEnds(node, { side: 'balsa', timeoutMs: 180_000, isFinal });
+    for (const [title, observation] of seen) t.same(unknown(title, observation), [], title);
+  });
