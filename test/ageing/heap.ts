@@ -24,14 +24,11 @@ const ownerDepth = 4;
 /** What V8 keeps for the code that it runs. */
 const engineTypes = ['code', 'object shape'];
 
-export interface HeapCensus {
-  /** V8 numbers objects in the order in which snapshots first see them. */
-  readonly lastId: number;
-  /** The objects after `sinceId`, by the older object that holds them. That is named by the last fields on the way to it, such as `hub.#caches.#history`. */
-  readonly owners: ReadonlyMap<string, number>;
-}
+/** Numbers of objects by their owner: the last fields on the shortest path from a root, such as `hub.#caches.#history`. */
+export type HeapCensus = ReadonlyMap<string, number>;
 
-export async function heapCensus(node: TestNode, sinceId = Number.POSITIVE_INFINITY): Promise<HeapCensus> {
+/** V8's IDs cannot tell which objects are new: balsad's idle collection resets them. */
+export async function heapCensus(node: TestNode): Promise<HeapCensus> {
   const file = await askProbe(node, join(node.directory, 'heap.json'));
   const { snapshot, nodes, edges, strings } = JSON.parse(readFileSync(file, 'utf8'));
   rmSync(file);
@@ -42,28 +39,24 @@ export async function heapCensus(node: TestNode, sinceId = Number.POSITIVE_INFIN
   for (let i = 0; i < snapshot.node_count; i++) firstEdges.push(firstEdges[i] + 3 * read(i, 'edge_count'));
   const paths = new Map<number, readonly string[]>([[0, []]]);
   const owners = new Map<string, number>();
-  let lastId = 0;
   // A Map is iterated in the order of insertion, so this is a breadth-first search.
   for (const [index, path] of paths) {
-    // Native objects have IDs of another sequence.
-    const id = ['native', 'synthetic'].includes(typeOf(index)) ? 0 : read(index, 'id');
-    lastId = Math.max(lastId, id);
-    if (id > sinceId) owners.set(path.join('.'), (owners.get(path.join('.')) ?? 0) + 1);
+    owners.set(path.join('.'), (owners.get(path.join('.')) ?? 0) + 1);
     for (let edge = firstEdges[index]; edge < firstEdges[index + 1]; edge += 3) {
       const type = edgeTypes[0][edges[edge]];
       const target = edges[edge + 2] / fields.length;
       if (type === 'weak' || paths.has(target) || engineTypes.includes(typeOf(target))) continue;
-      const name = id <= sinceId && ['property', 'context'].includes(type) ? strings[edges[edge + 1]] : '';
+      const name = ['property', 'context'].includes(type) ? strings[edges[edge + 1]] : '';
       paths.set(target, /^#?[a-zA-Z_$]+\d*$/.test(name) ? [...path, name].slice(-ownerDepth) : path);
     }
   }
-  return { lastId, owners };
+  return owners;
 }
 
 /** Describes the owners that have gained at least `least` objects, the largest gain first. */
 export function describeGains(before: HeapCensus, after: HeapCensus, least: number): string[] {
-  return [...after.owners]
-    .map(([owner, count]) => ({ owner, count, gain: count - (before.owners.get(owner) ?? 0) }))
+  return [...after]
+    .map(([owner, count]) => ({ owner, count, gain: count - (before.get(owner) ?? 0) }))
     .filter(({ gain }) => gain >= least)
     .sort((a, b) => b.gain - a.gain)
     .map(({ owner, count, gain }) => `${owner}: ${count - gain} -> ${count}`);

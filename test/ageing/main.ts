@@ -40,11 +40,10 @@ const rest = (cluster: Cluster): Promise<void> =>
 
 /** Returns a function that logs what the heaps have gained. A cache that is still filling looks like a leak, so a reader must judge. */
 async function followHeaps({ hosts }: Cluster): Promise<(rounds: number) => Promise<void>> {
-  const first = await Promise.all(hosts.map(({ node }) => heapCensus(node)));
-  const last = [...first];
+  const last = await Promise.all(hosts.map(({ node }) => heapCensus(node)));
   return async (rounds) => {
     for (const [i, { role, node }] of hosts.entries()) {
-      const census = await heapCensus(node, first[i].lastId);
+      const census = await heapCensus(node);
       for (const gain of describeGains(last[i], census, rounds).slice(0, 40))
         log(`in ${rounds} rounds, objects of the ${role}'s ${gain}`);
       last[i] = census;
