@@ -348,8 +348,8 @@ t.test('admission webhooks', async (t) => {
       object: { kind: 'PodExecOptions', command: ['sh'], stdin: true },
       name: 'web',
     });
-    await http.delete(`${base}/validatingwebhookconfigurations/exec`);
     const { text } = await http.get('/metrics');
     t.match(text, /apiserver_admission_webhook_rejection_count\{name="exec.example.com",type="validate",.*\} 1/);
+    await http.delete(`${base}/validatingwebhookconfigurations/exec`);
   });
 });
