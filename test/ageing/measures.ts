@@ -162,7 +162,10 @@ export const measures: Record<string, Measure> = {
     read({ node }) {
       const directory = `/proc/${node.pid}/fd`;
       const open = readdirSync(directory).flatMap((fd) => unlessGone(() => readlinkSync(join(directory, fd))));
-      return tally(open.map((target) => target.replace(node.directory, '')));
+      // RocksDB holds up to 512 of its tables open, from its first flush on.
+      return tally(
+        open.filter((target) => !target.endsWith('.sst')).map((target) => target.replace(node.directory, '')),
+      );
     },
   },
   'metric series': {
