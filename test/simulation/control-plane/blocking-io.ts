@@ -18,7 +18,7 @@ const fileCalls = [
   'unlink',
 ] as const;
 
-/** Makes the product's file and zlib calls finish at once. Virtual time would race ahead of a call that waits for a thread. */
+/** Makes the product's file, zlib and signing calls finish at once. Virtual time would race ahead of a call that waits for a thread. */
 export function blockIo(time: VirtualTime): void {
   for (const name of fileCalls) {
     const call = fs[`${name}Sync`] as (...args: unknown[]) => unknown;
@@ -26,6 +26,8 @@ export function blockIo(time: VirtualTime): void {
   }
   for (const name of ['gzip', 'gunzip'] as const)
     time.replace(zlib, { [name]: (data: Buffer, ...rest) => rest.at(-1)(null, zlib[`${name}Sync`](data)) });
+  // Nothing verifies the tokens that helm gets.
+  time.replace(crypto.subtle, { sign: async () => new ArrayBuffer(64) });
   time.replace(fs, {
     watch() {
       throw new Error('a simulated directory is polled');
