@@ -129,8 +129,11 @@ export const measures: Record<string, Measure> = {
     },
   },
   cgroups: {
-    read: async (host) =>
-      tally(await find({ ...host, node: process }, ...host.cgroups, '-type', 'd', '-printf', '%P\n')),
+    async read(host) {
+      const paths = await find({ ...host, node: process }, ...host.cgroups, '-type', 'd', '-printf', '%P\n');
+      // A node's first pod makes these parents, in whichever round.
+      return tally(paths.filter((path) => !/^kubepods(\/(besteffort|burstable))?$/.test(path)));
+    },
   },
   mounts: {
     read: ({ node }) =>
