@@ -29,6 +29,8 @@ export class LeaderDuties {
   readonly #around: Surroundings;
   readonly #compaction: AutoCompaction | undefined;
   readonly #timers: Periodic[] = [];
+  readonly #reclaim: SpaceReclaim;
+  #isStopped = false;
   #leads = false;
   #lastRevision = 0;
 
@@ -36,8 +38,8 @@ export class LeaderDuties {
     this.#around = around;
     this.#timers.push(every(leaseInterval, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()));
     this.#timers.push(every(2000, { logger: this.#around.logger, isAligned: true }, () => this.#mindSpace()));
-    const reclaim = new SpaceReclaim(around.store, around.setup.dataDir, (revision) => this.#compact(revision));
-    this.#timers.push(every(2000, { logger: around.logger, isAligned: true }, () => reclaim.poll(performance.now())));
+    this.#reclaim = new SpaceReclaim(around.store, around.setup.dataDir, (revision) => this.#compact(revision));
+    this.#timers.push(every(2000, { logger: around.logger, isAligned: true }, () => this.#reclaimSpace()));
     this.#timers.push(every(idle.intervalMs, { logger: this.#around.logger }, () => this.#dropIdleCaches()));
     this.#compaction = autoCompaction(around.setup.autoCompaction);
     if (this.#compaction !== undefined) {
@@ -48,6 +50,7 @@ export class LeaderDuties {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const timer of this.#timers) void timer.stop();
   }
 
@@ -106,6 +109,13 @@ export class LeaderDuties {
     logger.error({ dbSize, quotaBytes }, 'the store is over its space quota: writes are refused');
     const alarm = AlarmRequest.encode({ action: 1, memberID: self, alarm: 1 });
     propose([encodeCommand('alarm', alarm.finish())]);
+  }
+
+  /** A stop closes the store under a rewrite in flight. No failure of a rewrite may end the member. */
+  #reclaimSpace(): Promise<void> {
+    return this.#reclaim.poll(performance.now()).catch((err: unknown) => {
+      if (!this.#isStopped) this.#around.logger.warn({ err }, 'cannot reclaim the space of past revisions; will retry');
+    });
   }
 
   #dropIdleCaches(): void {
