@@ -37,6 +37,13 @@ const alone = [
 
 const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
+  {
+    name: 'limits',
+    match: /^daemon\/(lib\/cache-growth|api\/registry\/(store-quota|storage-reserve|storage-limit))\./,
+    groups: ['slow'],
+    jobs: 2,
+    precompiled: true,
+  },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
   { name: 'docs', match: /^test\/(docs|fields)\//, groups: ['quick'] },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
