@@ -10,9 +10,10 @@ import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
-t.setTimeout(180_000);
+t.setTimeout(400_000);
 
-const quotaBytes = 64 * 2 ** 20;
+/** Its last tenth must exceed a memtable of 8 MiB, which counts twice at the end of its flush. */
+const quotaBytes = 192 * 2 ** 20;
 const path = '/api/v1/namespaces/default/configmaps';
 const configMap = (name: string) => ({
   metadata: { name },
@@ -43,8 +44,8 @@ await t.test("objects do not fill the store's quota", async (t) => {
   const { http, store, createPod, status } = await serve(t);
   let count = 0;
   const add = () => http.post(path, configMap(`c-${count++}`));
-  while ((await add()).code === 201 && count < 1000);
-  t.match((await add()).body, { code: 403, message: /quota of 64Mi, is reached, and configmaps take the most/ });
+  while ((await add()).code === 201 && count < 3000);
+  t.match((await add()).body, { code: 403, message: /quota of 192Mi, is reached, and configmaps take the most/ });
   t.match(status(), { state: 'unhealthy' });
   t.ok((await store.status()).dbSizeInUse < quotaBytes);
   t.equal((await createPod()).code, 201);
