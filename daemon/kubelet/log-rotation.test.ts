@@ -1,4 +1,4 @@
-import fs, { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
@@ -8,13 +8,12 @@ import { rotateLogs } from './log-rotation.ts';
 
 async function runningContainer(t: Test) {
   const runtime = new HollowRuntime({ images: ['i'] });
-  const logDirectory = t.testdir();
+  const logDirectory = t.testdir({ c: {} });
   const sandbox = await runtime.runPodSandbox({ logDirectory, labels: {}, annotations: {} } as never);
   const config = { image: { image: 'i' }, logPath: 'c/0.log', labels: {}, annotations: {}, mounts: [] };
   const id = await runtime.createContainer(sandbox, config as never);
   await runtime.startContainer(id);
   const { logPath } = await runtime.containerStatus(id);
-  mkdirSync(dirname(logPath), { recursive: true });
   runtime.reopenContainerLog = async () => writeFileSync(logPath, '');
   const files = () => readdirSync(dirname(logPath)).sort();
   return { runtime, logPath, files };

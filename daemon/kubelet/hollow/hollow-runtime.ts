@@ -19,6 +19,7 @@ import {
   RuntimeError,
 } from '../runtime.ts';
 import { noFeatures, type RuntimeFeatures } from '../runtime-features.ts';
+import { checkContainer } from './contract.ts';
 
 export interface HollowOptions {
   /** Names of images that need not be pulled. */
@@ -218,6 +219,7 @@ export class HollowRuntime implements ContainerRuntime {
     const sandbox = this.#sandbox(sandboxId);
     if (sandbox.status.state !== PodSandboxState.SANDBOX_READY)
       throw new RuntimeError('Unknown', `sandbox container "${sandboxId}" is not running`);
+    checkContainer(config, sandbox.config);
     const wanted = config.image?.image ?? '';
     const image = await this.imageStatus(wanted);
     if (image === undefined) throw new RuntimeError('NotFound', `failed to resolve image "${wanted}": not found`);

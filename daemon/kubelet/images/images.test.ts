@@ -145,9 +145,10 @@ t.test('garbage collection takes the image longest unused, and never a pinned or
   await collector.observe(0);
   t.strictSame(await collector.collect(false, 1000), { freed: 0, wanted: 600 }, 'all are young');
   const images = [...runtime.images.values()];
-  const sandbox = await runtime.runPodSandbox({ labels: {}, annotations: {} } as never);
+  const sandbox = await runtime.runPodSandbox({ logDirectory: t.testdir(), labels: {}, annotations: {} } as never);
   const id = await runtime.createContainer(sandbox, {
     image: { image: images[1]?.id },
+    logPath: '0.log',
     labels: {},
     annotations: {},
     mounts: [],

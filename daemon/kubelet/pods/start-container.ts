@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, EphemeralContainer, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -81,6 +81,7 @@ async function buildConfig(
 ): Promise<ContainerConfig> {
   const { pod, container, podIps, volumes, runtime } = request;
   verifyRunAsNonRoot(pod, container, image);
+  await mkdir(join(request.sandbox.logDirectory, container.name), { recursive: true, mode: 0o755 });
   const facts = { podIps, hostIps: context.hostIps, nodeAllocatable: context.allocatable() };
   const environment = await containerEnvironment({
     pod,

@@ -1,5 +1,4 @@
-import { appendFileSync, mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { appendFileSync } from 'node:fs';
 import { parseDuration } from '../../../daemon/apimachinery/duration.ts';
 import { milliOf, unitsOf } from '../../../daemon/apimachinery/quantity.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -121,7 +120,6 @@ export class SimulatedRuntime extends HollowRuntime implements Simulation {
     const isNew = output !== undefined && output !== process.behaviour.output;
     process.behaviour = behaviour;
     const lines = isNew ? output.replace(/\n$/, '').split('\n') : [];
-    mkdirSync(dirname(logPath), { recursive: true });
     appendFileSync(logPath, lines.map((line) => `${new Date().toISOString()} stdout F ${line}\n`).join(''));
     clearTimeout(process.exitTimer);
     if (exitCode === undefined) return;
