@@ -5,10 +5,12 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
+import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { ineffectiveOptions } from '../../daemon/config/ineffective-options.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { environmentWarnings } from '../../daemon/config/sources.ts';
+import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/customary-link.ts';
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import {
@@ -133,7 +135,7 @@ export function addInstall(program: Command): void {
     .option('--keep-volumes', 'with --clean: keep local-path volumes, snapshots and your own files')
     .option('--yes', 'with --clean: do not ask before deleting volumes and files')
     .addOption(jsonOption())
-    .action((flags: OutputFlags & { clean?: boolean; keepVolumes?: boolean; yes?: boolean }) => {
+    .action(async (flags: OutputFlags & { clean?: boolean; keepVolumes?: boolean; yes?: boolean }) => {
       const cleanFlags = [...(flags.keepVolumes ? ['--keep-volumes'] : []), ...(flags.yes ? ['--yes'] : [])];
       if (!flags.clean && cleanFlags.length > 0) throw new UsageError('--keep-volumes and --yes need --clean');
       requireRoot();
@@ -149,6 +151,7 @@ export function addInstall(program: Command): void {
         throw new Error(
           `${balsad} --clean did not finish, so balsad is still installed${isService ? ': systemctl enable --now balsad starts it again' : ''}`,
         );
+      await unlinkKubeletDirectory(kubeletLinkOf(defaultDataDir));
       const packaged = !fromArchive && spawnSync('dpkg', ['-S', '/usr/bin/balsad'], { stdio: 'ignore' }).status === 0;
       if (packaged)
         return tell(flags, 'balsad is stopped; the program is a package: apt-get remove balsa', { removed: false });

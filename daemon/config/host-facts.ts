@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
+import { defaultDataDir } from './default-directories.ts';
 
 /** The default name of this node: the host name as a DNS-1123 subdomain. */
 export function defaultNodeName(): string {
@@ -57,7 +58,7 @@ export function defaultNodeIp(): string {
  * pods' logs stay there.
  */
 export const defaultPodLogsDir = (dataDir: string): string =>
-  dataDir === '/var/lib/balsa' ? '/var/log/pods' : join(dataDir, 'logs/pods');
+  dataDir === defaultDataDir ? '/var/log/pods' : join(dataDir, 'logs/pods');
 
 /** An IPv6 address that others can reach, of the link that has `nodeIp`; undefined when it has none. */
 export function ipv6Beside(nodeIp: string): string | undefined {

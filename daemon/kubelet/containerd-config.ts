@@ -16,6 +16,8 @@ export interface ContainerdConfig {
   readonly cniBinDir: string;
   /** containerd 2 then sets a pod's `lo` up itself, without running the plugin `loopback`. */
   readonly internalLoopback?: boolean;
+  /** Pods' network namespaces are in /run/netns, instead of below `state`. */
+  readonly hostNetnsDirectory?: boolean;
   readonly snapshotter: string;
   /** Default: runc. */
   readonly defaultRuntime?: string;
@@ -98,7 +100,7 @@ oom_score = ${config.restrictOomScoreAdj ? 0 : -999}
   enable_unprivileged_ports = true
   enable_unprivileged_icmp = true
   enable_cdi = true
-  netns_mounts_under_state_dir = true
+  netns_mounts_under_state_dir = ${config.hostNetnsDirectory !== true}
   tolerate_missing_hugetlb_controller = true
 
   [plugins."io.containerd.grpc.v1.cri".containerd]

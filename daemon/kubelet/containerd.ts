@@ -10,16 +10,25 @@ import { Supervisor } from '../lib/supervisor/supervisor.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
 import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { type DropIns, mergeDropIns, startWithDropIns, unknownRuntime } from './containerd-drop-ins.ts';
+import {
+  hostNetnsDirectory,
+  linkSocket,
+  removeSocketNames,
+  socketNamesOf,
+  unlinkSocket,
+  usesHostNetnsDirectory,
+} from './containerd-paths.ts';
 import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
+import { shareMounts } from './mount-table.ts';
 import { retryStop } from './pods/retry-stop.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
 export interface ContainerdOptions {
   /** State of this node; containerd's is below `containerd/` in it. */
   readonly dataDir: string;
-  /** For sockets and FIFOs (short: a socket's path holds 107 bytes). Default: /run/balsa. */
-  readonly runDir?: string;
+  /** For sockets and FIFOs (short: a socket's path holds 107 bytes). */
+  readonly runDir: string;
   readonly pauseImage: string;
   readonly cniConfDir: string;
   readonly cniBinDir: string;
@@ -103,6 +112,7 @@ async function writeConfig(
     cniConfDir: options.cniConfDir,
     cniBinDir: options.cniBinDir,
     internalLoopback: true,
+    hostNetnsDirectory: usesHostNetnsDirectory(options.dataDir, options.runDir),
     snapshotter: options.snapshotter ?? 'overlayfs',
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),
@@ -144,6 +154,15 @@ async function answers(socket: string): Promise<boolean> {
   }
 }
 
+/** As `ip netns add` would later. Its mount over a directory that is not shared keeps the namespaces in it from being removed. */
+async function shareNetnsDirectory({ dataDir, runDir, logger }: ContainerdOptions): Promise<void> {
+  if (!usesHostNetnsDirectory(dataDir, runDir)) return;
+  mkdirSync(hostNetnsDirectory, { recursive: true });
+  await shareMounts(hostNetnsDirectory, '.').catch((err: unknown) =>
+    logger.warn({ err }, `no mount propagation: pods that mount ${hostNetnsDirectory} will not see later pods there`),
+  );
+}
+
 /** containerd's reason for exiting follows many lines about its plug-ins. */
 function throwLastWords(error: unknown): never {
   const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(errorMessage(error))?.[1];
@@ -158,7 +177,7 @@ function throwLastWords(error: unknown): never {
 export async function startContainerd(options: ContainerdOptions): Promise<Containerd> {
   const { logger, binary: program = 'containerd' } = options;
   const directory = join(options.dataDir, 'containerd');
-  const state = containerdStateDir(options.dataDir, options.runDir ?? '/run/balsa');
+  const state = containerdStateDir(options.dataDir, options.runDir);
   const socket = join(state, 'containerd.sock');
   const configFile = join(directory, 'config.toml');
   const service: Service = {
@@ -167,7 +186,14 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     pidFile: join(state, 'containerd.pid'),
     gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
   };
-  const isReady = (): Promise<boolean> => answers(socket);
+  const socketNames = socketNamesOf(options.runDir);
+  const isReady = async (): Promise<boolean> => {
+    if (!(await answers(socket))) return false;
+    await linkSocket(socket, socketNames).catch((err: unknown) =>
+      logger.warn({ err }, "cannot link containerd's socket to where add-ons look for it"),
+    );
+    return true;
+  };
   const start = (): Promise<void> => {
     rmSync(socket, { force: true });
     return supervisor.start({ program, args: ['--config', configFile], variables }, isReady);
@@ -192,6 +218,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
       await start().catch(throwLastWords);
     }
   };
+  await shareNetnsDirectory(options);
   const problem = await startWithDropIns(directory, startWith, logger);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);
@@ -211,6 +238,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
       }
       if (!keepContainers) await removeAllPods(`unix://${socket}`);
       await supervisor.stop();
+      await (keepContainers ? unlinkSocket : removeSocketNames)(socketNames);
       // With no containerd left, nobody else would ever end these.
       if (!keepContainers) findShims(socket).forEach(endShim);
     },

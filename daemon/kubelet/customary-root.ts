@@ -2,7 +2,8 @@ import type { KubeletPaths } from './paths.ts';
 
 /**
  * Where the manifests of storage drivers and agents expect the kubelet's directory. Ours is below the data directory, so that
- * several nodes can share a machine: what a pod calls by this name is the directory of the kubelet that runs it.
+ * several nodes can share a machine: what a pod calls by this name is the directory of the kubelet that runs it, with or without
+ * the host's link (customary-link.ts).
  */
 export const customaryRoot = '/var/lib/kubelet';
 

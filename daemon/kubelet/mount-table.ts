@@ -146,16 +146,16 @@ export async function unmountBelow(directory: string, stays: (point: string) => 
 
 /**
  * Makes sure that what pods mount below a directory, with mount propagation `Bidirectional`, appears on the host. Hosts that
- * systemd booted share all of their mounts; others need a mount of the directory itself.
+ * systemd booted share all of their mounts; others need a mount of the directory itself. `inUse` is where running pods have mounts in it.
  */
-export async function shareMounts(directory: string): Promise<void> {
+export async function shareMounts(directory: string, inUse = 'pods'): Promise<void> {
   const path = await realpath(directory);
   const all = await mountPoints();
   const around = all.filter((mount) => isBelow(path, mount.path));
   const depth = Math.max(...around.map((mount) => mount.path.length));
   if (around.findLast((mount) => mount.path.length === depth)?.shared === true) return;
-  // It would hide the volumes of pods that an earlier kubelet left running: the first start after a reboot will do.
-  if (all.some((mount) => isBelow(mount.path, `${path}/pods`))) return;
+  // It would hide the mounts of pods that an earlier kubelet left running: the first start after a reboot will do.
+  if (all.some((mount) => isBelow(mount.path, join(path, inUse)))) return;
   await runProgram('mount', ['--bind', path, path]);
   await runProgram('mount', ['--make-shared', path]);
 }

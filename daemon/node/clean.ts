@@ -9,6 +9,7 @@ import type { Config } from '../config/config.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import { type Containerd, removeAllPods, startContainerd } from '../kubelet/containerd.ts';
+import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../kubelet/mount-table.ts';
@@ -145,6 +146,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   const ours = ['pki', 'containerd'].some((name) => existsSync(join(dataDir, name))) || hasDataFormat(dataDir);
   if (!ours && (await namesIn(dataDir)).some((name) => !leftovers.includes(name)))
     throw new Error(`--clean: ${dataDir} holds files but no state of balsad: not touched`);
+  await refuseSharedDirectory(kubeletLinkOf(dataDir));
   const [keepsAll, isConfirmed] = [flags['keepVolumes'] === true, flags['yes'] === true];
   const root = await realPathOf(dataDir);
   const volumes = await planVolumes(root, keepsAll);
@@ -168,6 +170,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
       if (!['ENOENT', 'ENOTEMPTY', 'ENOTDIR', 'EBUSY'].includes(error.code ?? '')) throw error;
     });
   const kept = [...files.kept, ...moveCasAside(root, files.movedAside)];
+  await unlinkKubeletDirectory(kubeletLinkOf(dataDir));
   await removeState(dataDir, volumes.kept, undefined, kept);
   await removeState(runDir, volumes.kept, (name) => runEntries.test(name), kept);
   // By this a second --clean knows that the directory is balsad's.

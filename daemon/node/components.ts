@@ -17,6 +17,7 @@ import { isDisabled, type Part } from '../config/parts.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
+import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
 import type {
   Component,
   ComponentContext,
@@ -149,6 +150,9 @@ export const nodeComponents = {
   'network-guard': on('agent', { start: prepareNetworkEncryption }),
   'fallback-address': on('agent', { when: canUseFallbackAddress, start: holdFallbackAddress }),
   // It needs a second to come up, and does so beside the store and the API.
+  'kubelet-link': on('agent', {
+    start: (_, { config, logger }) => linkKubeletDirectory(kubeletLinkOf(config.dataDir), logger),
+  }),
   containerd: on('agent', {
     when: (config) => config.containerRuntimeEndpoint === '',
     mode: 'parallel',

@@ -5,6 +5,7 @@ import { wasRemoved } from '../cluster/left-cluster.ts';
 import { claimRunDir, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
 import { connectRuntime } from '../kubelet/cri.ts';
+import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { unmountBelow } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { endShim, findShims } from '../kubelet/stray-shims.ts';
@@ -60,6 +61,7 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   const root = await realpath(config.dataDir);
   // A server that runs no pods has no rules either; those of the host are another node's.
   if (!['kubelet', 'containerd'].some((name) => existsSync(join(root, name)))) return;
+  await refuseSharedDirectory(kubeletLinkOf(config.dataDir));
   const release = claimRunDir(config.runDir);
   try {
     logger.info('stopping pods');
@@ -67,6 +69,7 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
     await unmountBelow(join(root, 'kubelet-memory'));
+    await unlinkKubeletDirectory(kubeletLinkOf(config.dataDir));
     await removeDataPlane(config, logger);
     if (failures.length > 0) throw new Error(`--stop-all: these did not stop in order:\n${failures.join('\n')}`);
   } finally {

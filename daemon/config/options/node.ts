@@ -1,3 +1,4 @@
+import { defaultDataDir, defaultRunDir } from '../default-directories.ts';
 import { partNames } from '../parts.ts';
 import type { OptionGroups } from './row.ts';
 
@@ -7,14 +8,14 @@ export const nodeOptions = {
       name: 'dataDir',
       scope: 'node',
       kind: 'path',
-      fallback: '/var/lib/balsa',
+      fallback: defaultDataDir,
       help: 'directory for all state of this node',
     },
     {
       name: 'runDir',
       scope: 'node',
       kind: 'path',
-      fallback: '/run/balsa',
+      fallback: defaultRunDir,
       help: 'directory for sockets and PID files; keep its path short',
     },
     {
