@@ -1,7 +1,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const directory = process.env['BALSA_TEST_RECORDINGS'] ?? fileURLToPath(new URL('recorded', import.meta.url));
 
 /** What the original has answered to a script or a survey, for `npm test` to compare with where there is no original: a line for each question. */
-const fileOf = (name: string) => new URL(`recorded/${name}.jsonl`, import.meta.url);
+const fileOf = (name: string) => join(directory, `${name}.jsonl`);
 
 export const hasRecording = (name: string): boolean => existsSync(fileOf(name));
 

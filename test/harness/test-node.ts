@@ -15,10 +15,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
+import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import { type CommandResult, killProcesses, runCommand } from './commands.ts';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
+import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -75,6 +78,7 @@ export class TestNode {
   /** Resolves when the process has ended and the log holds all that it said. */
   #ended: Promise<void> = Promise.resolve();
   #detectsAddress = false;
+  #otherRuntime: OtherRuntime | undefined;
 
   constructor(namespace: Namespace, flags: readonly string[] = [], programs = builtPrograms) {
     this.namespace = namespace;
@@ -125,10 +129,25 @@ export class TestNode {
     this.#flags = [...this.#flags, ...flags];
   }
 
+  /** Starts `otherRuntime` on this host, once. */
+  async startOtherRuntime(cni: Pick<RuntimePlace, 'cniConfDir' | 'cniBinDir'>): Promise<OtherRuntime> {
+    this.#otherRuntime ??= new OtherRuntime({ ...cni, directory: this.directory, namespace: this.namespace });
+    await this.#otherRuntime.start();
+    return this.#otherRuntime;
+  }
+
+  /** Returns the flag that puts the node on `otherRuntime`, unless it has been given a runtime. */
+  async #runtimeFlags(flags: readonly string[]): Promise<string[]> {
+    if (flags.some((flag) => flag.startsWith('--container-runtime-endpoint'))) return [];
+    const cni = { cniConfDir: ownCniConfDir(this.dataDir), cniBinDir: defaultCniBinDir() };
+    return [`--container-runtime-endpoint=${(await this.startOtherRuntime(cni)).endpoint}`];
+  }
+
   /** Resolves when balsad says that its node is Ready, with the seconds that took. `once`: further flags, for this start alone. */
   async start(timeoutMs = 90_000, once: readonly string[] = []): Promise<number> {
     const began = performance.now();
     const flags = [...this.#ownFlags(), ...this.#flags, ...once];
+    if (otherRuntime !== undefined) flags.push(...(await this.#runtimeFlags(flags)));
     const [program, args] = this.namespace.enter([...this.programs.balsad, ...flags]);
     // nsenter execs, so this pid is balsad's own.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
@@ -231,7 +250,9 @@ export class TestNode {
   /** Kills everything this node started (balsad, containerd, shims, containers) and removes its directories. */
   async destroy(): Promise<void> {
     await this.kill();
-    killProcesses(this.ownProcesses());
+    const processes = this.ownProcesses();
+    await this.#otherRuntime?.destroy();
+    killProcesses(processes);
     this.namespace.destroy();
     await delay(100);
     unmountBelow(this.directory);

@@ -53,7 +53,7 @@ export function podCgroupParent(pod: Pod, systemd: boolean): string {
 }
 
 /** `kubepods-burstable-podX.slice` lies in `kubepods.slice/kubepods-burstable.slice/`. */
-function slicePath(slice: string): string {
+export function slicePath(slice: string): string {
   const parts = slice.replace(/\.slice$/, '').split('-');
   return parts.map((_, index) => `${parts.slice(0, index + 1).join('-')}.slice`).join('/');
 }

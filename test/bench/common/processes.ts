@@ -10,7 +10,7 @@ export function residentMebibytes(pid: number): number {
 }
 
 /** Returns /proc/PID/`name`, or undefined if the process has ended. */
-function procFile(pid: number, name: string): string | undefined {
+export function procFile(pid: number, name: string): string | undefined {
   try {
     return readFileSync(`/proc/${pid}/${name}`, 'utf8');
   } catch (error) {

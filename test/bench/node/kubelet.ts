@@ -16,6 +16,7 @@ import {
 } from '../../../daemon/kubelet/images/local-images.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
+import { otherRuntime } from '../../harness/other-runtime.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
@@ -45,7 +46,7 @@ export function createCgroupRoot(scope: Scope): void {
   }
 }
 
-/** Starts containerd with the runtime `wanted`, the stock CNI plugins, Balsa's images and `moreImages`. Returns its socket. */
+/** Starts containerd with the OCI runtime `wanted`, or `otherRuntime`, with the stock CNI plugins, Balsa's images and `moreImages`. Returns its socket. */
 export async function startRuntime(
   host: TestNode,
   moreImages: readonly LocalImage[] = [],
@@ -55,6 +56,13 @@ export async function startRuntime(
   const cniConfDir = join(host.directory, 'cni');
   const ipamDir = join(host.directory, 'ipam');
   await writeCniConfig({ confDir: cniConfDir, ipamDir, podCidrs: ['10.244.0.0/24'], mtu: 1450 });
+  const cniBinDir = process.env['BALSA_CNI_BIN_DIR'] ?? defaultCniBinDir();
+  const images = [...localImages(imagesDirectory()), ...moreImages];
+  if (otherRuntime !== undefined) {
+    const other = await host.startOtherRuntime({ cniConfDir, cniBinDir });
+    await other.importImages(images);
+    return other.socket;
+  }
   const logger = pino({ level: 'silent' });
   const places = { path: process.env['PATH'] ?? '', directory: host.directory, stateDir: host.runDir };
   const runtimes = await chooseRuntimes({ wanted, dropIns: {}, ...places, logger });
@@ -64,7 +72,7 @@ export async function startRuntime(
     socket,
     sandboxImage: pauseImage,
     cniConfDir,
-    cniBinDir: process.env['BALSA_CNI_BIN_DIR'] ?? defaultCniBinDir(),
+    cniBinDir,
     snapshotter: 'overlayfs',
     systemdCgroup: false,
     restrictOomScoreAdj: lacksCapSysResource(),
@@ -75,7 +83,7 @@ export async function startRuntime(
   const runtime = connectRuntime(`unix://${socket}`);
   try {
     await eventually('containerd answers', () => runtime.status());
-    await importLocalImages({ runtime, socket, images: [...localImages(imagesDirectory()), ...moreImages], logger });
+    await importLocalImages({ runtime, socket, images, logger });
   } finally {
     runtime.close();
   }
@@ -116,7 +124,7 @@ export async function startKubelet(
     `--node-ip=${host.namespace.address}`,
     `--root-dir=${host.dataDir}/kubelet`,
     `--cert-dir=${host.dataDir}/pki`,
-    `--containerd=${socket}`,
+    ...(otherRuntime === undefined ? [`--containerd=${socket}`] : []),
   );
   await eventually("the kubelet's node is Ready", async () => {
     const { status } = await server.client.get(nodes, { name: host.name });

@@ -2,12 +2,23 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { unitsOf } from '../../../daemon/apimachinery/quantity.ts';
+import { parseLogLine } from '../../../daemon/kubelet/server/cri-log.ts';
 import type { Lab } from './lab.ts';
 
 /** The lines that a container has printed. */
 export function logLines(path: string): string[] {
   if (!existsSync(path)) return [];
-  return [...readFileSync(path, 'utf8').matchAll(/^\S+ stdout F (.*)/gm)].map(([, line]) => line!);
+  const parts = readFileSync(path, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .flatMap((line) => parseLogLine(Buffer.from(line)) ?? [])
+    .filter(({ stream }) => stream === 'stdout');
+  // A terminal ends its lines with CR LF.
+  return parts
+    .map(({ text, partial }) => `${text}${partial ? '' : '\n'}`)
+    .join('')
+    .split(/\r?\n/)
+    .slice(0, -1);
 }
 
 const lines = (text: string): string[] => text.trim().split('\n');

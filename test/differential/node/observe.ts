@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 import type { ContainerStatus, Event, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { CGROUP_ROOT } from '../../../daemon/kubelet/container/cgroups.ts';
+import { CGROUP_ROOT, slicePath } from '../../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
 import type { CreateContainerRequest } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { containerView, environment, logLines } from './container-view.ts';
@@ -123,6 +123,13 @@ function cgroup(path: string): object {
   return Object.fromEntries(values);
 }
 
+/** Each runtime and cgroup driver makes another name of the id. */
+function containerCgroup(parent: string, id: string): string {
+  const names = [`crio-${id}`, `crio-${id}.scope`, `docker-${id}.scope`];
+  const exists = (name: string) => existsSync(join(CGROUP_ROOT, hasCgroup2() ? '' : 'memory', parent, name));
+  return join(parent, names.find(exists) ?? id);
+}
+
 /** The latest request for each container of the pod, in the order of their names. */
 function creations(pod: Pod, { calls }: Lab): Map<string, CreateContainerRequest> {
   const own = calls.createContainer.filter(({ request }) => request.sandboxConfig?.metadata?.uid === pod.metadata.uid);
@@ -176,9 +183,10 @@ function containerSections(pod: Pod, lab: Lab): Observation {
     sections[`view ${name}`] = containerView(name, logPath(request), lab, owners);
     const { state, containerID = '' } = containerStatuses(pod).find((status) => status.name === name) ?? {};
     if (state?.running === undefined) continue;
-    const parent = request.sandboxConfig!.linux!.cgroupParent;
+    const { cgroupParent } = request.sandboxConfig!.linux!;
+    const parent = cgroupParent.endsWith('.slice') ? slicePath(cgroupParent) : cgroupParent;
     sections['cgroup'] = cgroup(parent);
-    sections[`cgroup ${name}`] = cgroup(join(parent, containerID.split('//')[1]!));
+    sections[`cgroup ${name}`] = cgroup(containerCgroup(parent, containerID.split('//')[1]!));
   }
   return sections;
 }

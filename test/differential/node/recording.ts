@@ -1,13 +1,16 @@
 import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
 import { versionOf } from '../../bench/common/processes.ts';
+import { otherRuntime } from '../../harness/other-runtime.ts';
 import { valueDifferences } from '../differences.ts';
 import { hasRecording, readRecording, writeRecording } from '../recordings.ts';
 import type { Observation } from './observe.ts';
 import type { Observations } from './run.ts';
 
-/** The name of the recording for the containerd on PATH and this kernel's cgroups, such as `node-containerd-1.6-cgroup1`. */
+/** The name of the recording for the containerd on PATH and this kernel's cgroups, such as `node-containerd-1.6-cgroup1`. Other runtimes have a directory each. */
 export const ownStack = (): string =>
-  `node-containerd-${versionOf('containerd').replace(/\.\d+$/, '')}-cgroup${hasCgroup2() ? 2 : 1}`;
+  otherRuntime !== undefined
+    ? 'node'
+    : `node-containerd-${versionOf('containerd').replace(/\.\d+$/, '')}-cgroup${hasCgroup2() ? 2 : 1}`;
 
 export function readObservations(stack: string): Observations {
   const observations: Observations = new Map();

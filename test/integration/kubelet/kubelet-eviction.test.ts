@@ -12,7 +12,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const lab = new KubeletLab();
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=150m,nr_inodes=8000', 'tmpfs', lab.dataDir]);
   await lab.start();
-  const runtime = connectRuntime(lab.containerd.endpoint);
+  const runtime = connectRuntime(lab.endpoint);
   t.teardown(async () => {
     runtime.close();
     await lab.destroy();

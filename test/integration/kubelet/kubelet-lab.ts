@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
 import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 
@@ -36,37 +37,54 @@ const cniConfig = (dataDir: string): string =>
     ],
   });
 
-/** One kubelet with its own containerd against an API in memory. Works in network and mount namespaces of the test's own. */
+/** One kubelet with a runtime of its own against an API in memory. Works in network and mount namespaces of the test's own. */
 export class KubeletLab {
   readonly client = new FakeClient();
   readonly dataDir = mkdtempSync(join(tmpdir(), 'balsa-kubelet-lab-'));
   readonly #runDir = mkdtempSync(join(tmpdir(), 'balsa-run-'));
   #pki: Pki | undefined;
   #containerd: Containerd | undefined;
+  #other: OtherRuntime | undefined;
   #kubelet: Kubelet | undefined;
 
-  get containerd(): Containerd {
-    if (this.#containerd === undefined) throw new Error('containerd has not been started');
-    return this.#containerd;
+  get endpoint(): string {
+    return (this.#other ?? this.#containerd)!.endpoint;
   }
 
   async start(): Promise<void> {
-    await this.startContainerd();
+    await this.startRuntime();
     await this.startKubelet();
   }
 
-  async startContainerd(): Promise<void> {
+  async startRuntime(): Promise<void> {
     const cniConfDir = join(this.dataDir, 'cni');
     mkdirSync(cniConfDir, { recursive: true });
     writeFileSync(join(cniConfDir, '10-lab.conflist'), cniConfig(this.dataDir));
+    const cniBinDir = process.env['BALSA_CNI_BIN_DIR'] ?? '/usr/lib/cni';
+    if (otherRuntime !== undefined) {
+      this.#other ??= new OtherRuntime({ directory: this.#runDir, storageIn: this.dataDir, cniConfDir, cniBinDir });
+      return this.#other.start();
+    }
     this.#containerd = await startContainerd({
       dataDir: this.dataDir,
       runDir: this.#runDir,
       pauseImage,
       cniConfDir,
-      cniBinDir: process.env['BALSA_CNI_BIN_DIR'] ?? '/usr/lib/cni',
+      cniBinDir,
       logger,
     });
+  }
+
+  /** Containers keep running. */
+  async stopRuntime(): Promise<void> {
+    await this.#containerd?.stop();
+    await this.#other?.kill();
+  }
+
+  /** The runtime's supervisor starts it again: Balsa's for containerd, and this for another. */
+  async killRuntime(): Promise<void> {
+    if (this.#other !== undefined) return this.#other.kill().then(() => this.startRuntime());
+    process.kill(Number(readFileSync(join(this.#containerd!.socket, '../containerd.pid'), 'utf8')), 'SIGKILL');
   }
 
   async startKubelet(): Promise<void> {
@@ -78,7 +96,7 @@ export class KubeletLab {
       nodeName: 'lab',
       nodeIp: '127.0.0.1',
       dataDir: this.dataDir,
-      host: linuxHost(this.containerd.endpoint),
+      host: linuxHost(this.endpoint),
       serving: {
         host: '127.0.0.1',
         port: 0,
@@ -100,7 +118,8 @@ export class KubeletLab {
   async destroy(): Promise<void> {
     await this.stopKubelet();
     await this.#containerd?.stop({ keepContainers: false });
-    await unmountBelow(this.dataDir);
+    await this.#other?.destroy();
+    for (const directory of [this.dataDir, this.#runDir]) await unmountBelow(directory);
     for (const directory of [this.dataDir, this.#runDir])
       rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
   }

@@ -2,8 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2, usesSystemdCgroups } from '../../../daemon/kubelet/containerd-config.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { otherRuntime } from '../../harness/other-runtime.ts';
 import { inCgroups, makeCgroups, removeCgroup } from '../../harness/own-cgroups.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -13,17 +14,20 @@ t.setTimeout(600_000);
 t.jobs = 1;
 
 const MI = 2 ** 20;
-const root = `balsa-limits-${process.pid}`;
-const cgroups = makeCgroups(root);
+// Another runtime is no child of balsad, and has its cgroups from `npm run test:runtimes`.
+const root = otherRuntime ? '' : `balsa-limits-${process.pid}`;
+const cgroups = otherRuntime ? [] : makeCgroups(root);
 // The last to run.
 t.teardown(async () => {
   for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
 });
-const node = createTestNodesOf(t, { ...builtPrograms, balsad: inCgroups(cgroups, builtPrograms.balsad) }, 1)[0]!;
+const balsad = otherRuntime ? builtPrograms.balsad : inCgroups(cgroups, builtPrograms.balsad);
+const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
+const pods = otherRuntime && usesSystemdCgroups() ? 'kubepods.slice' : 'kubepods';
 const kubepods = (controller: string, v1: string, v2: string = v1): number =>
   Number(
     readFileSync(
-      hasCgroup2() ? `/sys/fs/cgroup/${root}/kubepods/${v2}` : `/sys/fs/cgroup/${controller}/${root}/kubepods/${v1}`,
+      hasCgroup2() ? `/sys/fs/cgroup/${root}/${pods}/${v2}` : `/sys/fs/cgroup/${controller}/${root}/kubepods/${v1}`,
       'utf8',
     ),
   );

@@ -4,6 +4,7 @@ import t from 'tap';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, pods, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import { runtimeName } from '../../harness/other-runtime.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { KubeletLab } from './kubelet-lab.ts';
@@ -26,11 +27,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(pod.status?.podIP, /^10\.77\.0\./);
     t.match(only(pod), {
       image: 'balsa.local/demo:v1',
-      imageID: /^sha256:/,
-      containerID: /^containerd:\/\/[0-9a-f]{64}$/,
+      imageID: /\b[0-9a-f]{64}$/,
+      containerID: new RegExp(`^${runtimeName}://[0-9a-f]{64}$`),
     });
     await lab.delete('web');
-    const runtime = connectRuntime(lab.containerd.endpoint);
+    const runtime = connectRuntime(lab.endpoint);
     t.teardown(() => runtime.close());
     t.strictSame(await runtime.listPodSandboxes(), []);
     t.strictSame(await runtime.listContainers(), []);
@@ -238,12 +239,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await lab.delete('follower', 1);
   });
 
-  await t.test('containers outlive the kubelet and containerd, and are found again', async (t) => {
+  await t.test('containers outlive the kubelet and the runtime, and are found again', async (t) => {
     await lab.create('survivor', {});
     const before = await lab.until('survivor', ready);
     await lab.stopKubelet();
-    await lab.containerd.stop();
-    await lab.startContainerd();
+    await lab.stopRuntime();
+    await lab.startRuntime();
     await lab.startKubelet();
     await lab.create('later', {});
     await lab.until('later', ready);
@@ -254,10 +255,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await lab.delete('later');
   });
 
-  await t.test('containerd that dies is started again; nothing restarts', async (t) => {
+  await t.test('a runtime that dies is started again; nothing restarts', async (t) => {
     const before = await lab.get('survivor');
-    const pid = Number(readFileSync(join(lab.containerd.socket, '../containerd.pid'), 'utf8'));
-    process.kill(pid, 'SIGKILL');
+    await lab.killRuntime();
     await lab.create('after', {});
     await lab.until('after', ready);
     const after = await lab.get('survivor');
@@ -275,7 +275,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       await lab.startKubelet();
     }
     for (const name of names) await lab.until(name, ready);
-    const runtime = connectRuntime(lab.containerd.endpoint);
+    const runtime = connectRuntime(lab.endpoint);
     t.teardown(() => runtime.close());
     const containers = await runtime.listContainers();
     const sandboxes = (await runtime.listPodSandboxes()).filter(({ state }) => state === 0);

@@ -5,6 +5,7 @@ import t from 'tap';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
+import { otherRuntime } from '../../harness/other-runtime.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** Images from a real registry: plain HTTP, a private CA and mirrors, by `hosts.toml` in both of its directories. */
@@ -20,7 +21,7 @@ const registryProgram = join(
 // The daemon sees a directory of the test's as /etc/containerd.
 const withOwnEtc = `for flag; do case $flag in --data-dir=*) mount --bind "\${flag#*=}/../etc" /etc/containerd;; esac; done`;
 const balsad = ['unshare', '--mount', 'sh', '-euc', `${withOwnEtc}; exec "$@"`, 'sh', ...builtPrograms.balsad];
-const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
+const node = createTestNodesOf(t, otherRuntime ? builtPrograms : { ...builtPrograms, balsad }, 1)[0]!;
 const { namespace, directory } = node;
 const [plain, secure] = [`${namespace.address}:5000`, `${namespace.address}:5443`];
 const [certificate, key] = [join(directory, 'registry.crt'), join(directory, 'registry.key')];
@@ -103,13 +104,12 @@ await t.test('a node and two registries start', async (t) => {
   startRegistry('secure', { addr: secure, tls: { certificate, key } });
   configureCredentials();
   await node.start();
-  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
+  t.ok(await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default'])));
+});
+
+await t.test('a private CA is not trusted untold', async (t) => {
   await push('untrusted');
-  t.match(
-    await outcome('untrusted', `${secure}/untrusted:1`),
-    /unknown authority/,
-    'a private CA is not trusted untold',
-  );
+  t.match(await outcome('untrusted', `${secure}/untrusted:1`), /unknown authority/);
 });
 
 const trusting = `[host."https://${secure}"]\n  ca = "${certificate}"\n`;
@@ -128,8 +128,8 @@ for (const { name, place, registry, hosts } of cases)
   });
 
 await t.test('an image volume with the pull policy Always is pulled and mounted', async (t) => {
-  await push('volume');
-  const image = `${plain}/http:1`;
+  for (const name of ['volume', 'reader']) await push(name);
+  const image = `${plain}/reader:1`;
   const volumeMounts = [{ name: 'data', mountPath: '/data' }];
   const spec = {
     volumes: [{ name: 'data', image: { reference: `${plain}/volume:1`, pullPolicy: 'Always' } }],

@@ -1,6 +1,8 @@
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PersistentVolumeClaim, Pod } from '../../../../daemon/apimachinery/types/core-v1.ts';
+import { procFile } from '../../../bench/common/processes.ts';
+import { otherRuntime } from '../../../harness/other-runtime.ts';
 import type { Lab } from '../lab.ts';
 import { type Observation, sent, withoutAccidents } from '../observe.ts';
 import { dataDirectory, driverCalls, kubeletRoot, namespace } from './storage.ts';
@@ -35,9 +37,17 @@ function filesBelow(root: string, pid = process.pid): Record<string, string> {
   return files;
 }
 
+/** The process in a container's cgroup that is process 1 of its own namespace. */
+function firstProcessOf(id: string): number | undefined {
+  const isFirst = (pid: number) => /^NSpid:.*\d\s1$/m.test(procFile(pid, 'status') ?? '');
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  return pids.find((pid) => procFile(pid, 'cgroup')?.includes(id) && procFile(pid, 'cmdline') && isFirst(pid));
+}
+
 /** The process id of a pod's container; undefined unless it runs, whatever its status says. */
 export function containerPid({ status }: Pod, lab: Lab): number | undefined {
   const id = status?.containerStatuses?.[0]?.containerID?.split('//')[1] ?? '';
+  if (otherRuntime !== undefined) return id === '' ? undefined : firstProcessOf(id);
   const file = join(lab.directory, 'run/containerd/io.containerd.runtime.v2.task/k8s.io', id, 'init.pid');
   return existsSync(file) ? Number(readFileSync(file, 'utf8')) : undefined;
 }
