@@ -4,6 +4,7 @@ import { parse } from 'smol-toml';
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
 import { type DropIns, mergeDropIns, startWithDropIns } from './containerd-drop-ins.ts';
+import { describeUnknownKeys } from './containerd-unknown-keys.ts';
 
 const cri = 'plugins."io.containerd.grpc.v1.cri"';
 const base = `# Generated
@@ -25,6 +26,29 @@ t.test('files are merged key by key, and numbers keep their type', async (t) => 
   });
 });
 
+t.test('every version of the format gives the same configuration', async (t) => {
+  const handler = 'containerd.runtimes.own = { runtime_type = "io.containerd.runsc.v1" }';
+  const pulls = 'max_concurrent_downloads = 7\nregistry.config_path = "/certs"';
+  const expected = parse(await mergeDropIns(base, { 'a.toml': `version = 2\n[${cri}]\n${handler}\n${pulls}` }));
+  t.match(expected, { version: 2, plugins: { 'io.containerd.grpc.v1.cri': { max_concurrent_downloads: 7 } } });
+  for (const [version, text] of [
+    [1, `[plugins.cri]\n${handler}\n${pulls}`],
+    [3, `[plugins.'io.containerd.cri.v1.runtime']\n${handler}\n[plugins.'io.containerd.cri.v1.images']\n${pulls}`],
+  ] as const)
+    for (const line of [`version = ${version}\n`, ''])
+      t.strictSame(parse(await mergeDropIns(base, { 'a.toml': line + text })), expected, `${version}: ${line}`);
+});
+
+t.test('keys that containerd has not understood are named', async (t) => {
+  const defaults = `version = 3\n[plugins.'io.containerd.cri.v1.runtime']\nenable_selinux = false\n`;
+  const printed = { defaults, dump: `${defaults}[plugins.'io.containerd.no.v1.such']\nkey = 1` };
+  const describe = (text: string) => describeUnknownKeys(base, { 'a.toml': text }, printed);
+  t.equal(await describe(`[${cri}]\nEnable_SELinux = true\nruntime_root = ""`), undefined);
+  t.equal(await describe(base), undefined, 'a copy of our own keys');
+  t.match(await describe('[plugins.cri]\nenable_selinx = true'), /a\.toml: \S+enable_selinx\. /);
+  t.match(await describe("[plugins.'io.containerd.no.v1.such']\nkey = 1"), /a\.toml: \S+such\.key\. /);
+});
+
 t.test('a bad file is named, and the last good ones run', async (t) => {
   const directory = t.testdir({ 'config.toml.d': { 'a.toml': '\uFEFFa = 1\r\n', 'a.toml~': '[', '.#a.toml': '[' } });
   const file = join(directory, 'config.toml.d/b.toml');
@@ -38,7 +62,9 @@ t.test('a bad file is named, and the last good ones run', async (t) => {
   t.equal(await restart(), undefined);
   for (const [content, says] of [
     ['\npassword = "secret', /d: b\.toml: line 2: (?!.*secret)/s],
-    ['version = 3', /d: b\.toml: version .*version 2/],
+    ['version = 9', /d: b\.toml: version must be 1, 2 or 3/],
+    ['plugins."io.containerd.cri.v1.images".pinned_images.sandbox = "other"', /d: b\.toml: sandbox_image/],
+    ['plugins."io.containerd.cri.v1.runtime".cni.bin_dirs = ["/a", "/b"]', /d: b\.toml: .*--cni-bin-dir/],
     [`${cri}.containerd.snapshotter = "zfs"`, /d: b\.toml: .*--snapshotter/],
     [`${cri}.containerd.runtimes.runc.options.BinaryName = "/none"`, /d: b\.toml: .*\/none, which is not installed/],
     [Buffer.from('\uFEFFa = 1', 'utf16le'), /d: b\.toml: .*utf-8/],

@@ -1,25 +1,31 @@
 // Users' additions to containerd's configuration. They are merged here, because `imports` of containerd 1.x replaces a plug-in's whole section.
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { own } from '../lib/own-keys.ts';
 import { isInstalled } from '../lib/program-path.ts';
 import { replaceFile } from '../lib/replace-file.ts';
+import {
+  cri,
+  defaultRuntimePath,
+  type KeyPath,
+  merge,
+  runtimesPath,
+  type Table,
+  toVersion2,
+  valueAt,
+  without,
+} from './containerd-toml.ts';
 
 /** The text of each file by its name, in the order of merging. */
 export type DropIns = Readonly<Record<string, string>>;
-type Table = Record<string, unknown>;
 
-const cri = ['plugins', 'io.containerd.grpc.v1.cri'];
-const runtimesPath = [...cri, 'containerd', 'runtimes'];
-const useVersion2 =
-  'write the file in version 2, with plugins."io.containerd.grpc.v1.cri"; containerd 2 reads that too';
+const versions: readonly unknown[] = [undefined, 1n, 2n, 3n];
 
 /** What balsad relies on, and a drop-in may only repeat. */
-const reserved: readonly (readonly [path: readonly string[], advice: string])[] = [
-  [['version'], useVersion2],
-  [['plugins', 'io.containerd.cri.v1.runtime'], useVersion2],
+const reserved: readonly (readonly [path: KeyPath, advice: string])[] = [
   [['root'], 'use --data-dir, or mount a disk on that directory'],
   [['state'], 'use --run-dir'],
   [['grpc', 'address'], 'use --run-dir'],
@@ -29,24 +35,11 @@ const reserved: readonly (readonly [path: readonly string[], advice: string])[] 
   [[...cri, 'cni', 'bin_dir'], 'use --cni-bin-dir'],
   [[...cri, 'cni', 'conf_dir'], 'use --disable network and --external-cni-conf-dir'],
   [[...cri, 'containerd', 'snapshotter'], 'use --snapshotter'],
-  [[...cri, 'containerd', 'default_runtime_name'], 'use --default-runtime'],
   [[...runtimesPath, 'runc', 'options', 'SystemdCgroup'], 'leave it out'],
 ];
 
 /** A fault whose message begins with the name of its file. */
 class DropInError extends Error {}
-
-const isTable = (value: unknown): value is Table =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date);
-
-const valueAt = (table: unknown, path: readonly string[]): unknown =>
-  path.reduce((value, key) => (isTable(value) ? own(value, key) : undefined), table);
-
-function merge(base: unknown, addition: unknown): unknown {
-  if (!isTable(base) || !isTable(addition)) return addition;
-  const merged = Object.entries(addition).map(([key, value]) => [key, merge(own(base, key), value)]);
-  return { ...base, ...Object.fromEntries(merged) };
-}
 
 /** Gives runc-like runtimes the kubelet's cgroup driver. Throws if the default one could start no pod. */
 function completeRuntimes(config: unknown): void {
@@ -55,7 +48,7 @@ function completeRuntimes(config: unknown): void {
   for (const runtime of Object.values(runtimes))
     if (runtime['runtime_type'] === 'io.containerd.runc.v2')
       runtime['options'] = merge(driver, runtime['options'] ?? {});
-  const name = String(valueAt(config, [...cri, 'containerd', 'default_runtime_name']));
+  const name = String(valueAt(config, defaultRuntimePath));
   const runtime = own(runtimes, name);
   if (runtime === undefined) throw unknownRuntime(name, Object.keys(runtimes));
   const shim = String(runtime['runtime_type']).replace(/^[^/]*\.([^.]+)\.([^.]+)$/, 'containerd-shim-$1-$2');
@@ -66,23 +59,35 @@ function completeRuntimes(config: unknown): void {
 
 export const unknownRuntime = (name: string, known: readonly string[]): Error =>
   new Error(
-    `--default-runtime: ${name} is not one of ${known.join(', ')}: install it, or define it in a drop-in file of containerd`,
+    `the default runtime ${name}, from --default-runtime or a drop-in, is not one of ${known.join(', ')}: install it, or define it in a drop-in file of containerd`,
   );
 
-/** Merges tables key by key; any other value replaces the earlier one. */
-export async function mergeDropIns(baseText: string, dropIns: DropIns): Promise<string> {
-  const { parse, stringify, TomlError } = await import('smol-toml');
-  const base = parse(baseText, { integersAsBigInt: true });
-  let config: unknown = base;
-  for (const [name, text] of Object.entries(dropIns)) {
+/** Returns each file's settings in version 2. */
+export async function parseDropIns(dropIns: DropIns): Promise<[name: string, settings: Table][]> {
+  if (Object.keys(dropIns).length === 0) return [];
+  const { parse, TomlError } = await import('smol-toml');
+  return Object.entries(dropIns).map(([name, text]) => {
     try {
-      config = merge(config, parse(text, { integersAsBigInt: true }));
+      const table = parse(text, { integersAsBigInt: true });
+      if (!versions.includes(table['version'])) throw new DropInError(`${name}: version must be 1, 2 or 3`);
+      return [name, toVersion2(table)];
     } catch (error) {
       if (!(error instanceof TomlError)) throw error;
       // Further lines quote the file, which may hold passwords.
       throw new DropInError(`${name}: line ${error.line}: ${error.message.split('\n')[0]}`);
     }
-    const [path, advice] = reserved.find(([path]) => valueAt(config, path) !== valueAt(base, path)) ?? [];
+  });
+}
+
+/** The default runtime stays that of `baseText`, for which default-runtime.ts has read the drop-ins. */
+export async function mergeDropIns(baseText: string, dropIns: DropIns): Promise<string> {
+  const { parse, stringify } = await import('smol-toml');
+  const base = parse(baseText, { integersAsBigInt: true });
+  let config: unknown = base;
+  for (const [name, settings] of await parseDropIns(dropIns)) {
+    config = merge(config, without(settings, defaultRuntimePath));
+    const [path, advice] =
+      reserved.find(([path]) => !isDeepStrictEqual(valueAt(config, path), valueAt(base, path))) ?? [];
     if (path !== undefined) throw new DropInError(`${name}: ${path.at(-1)} cannot be set here: ${advice}`);
   }
   completeRuntimes(config);

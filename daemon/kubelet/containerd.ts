@@ -18,6 +18,7 @@ import {
   unlinkSocket,
   usesHostNetnsDirectory,
 } from './containerd-paths.ts';
+import { reportUnknownKeys } from './containerd-unknown-keys.ts';
 import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
 import { shareMounts } from './mount-table.ts';
@@ -42,7 +43,7 @@ export interface Containerd {
   /** The CRI socket, as `unix://` URL. */
   readonly endpoint: string;
   readonly socket: string;
-  /** Why the drop-in files are not in effect. */
+  /** Why the drop-in files, or some of their keys, are not in effect. */
   readonly problem: string | undefined;
   /**
    * Ends containerd. Containers live on under their shims when `keepContainers` is set (the default) and are found again by
@@ -82,19 +83,19 @@ function isNearlyFull(directory: string): boolean {
   return (blocks > 0 && bavail * bsize < 1024 * 1024) || (files > 0 && ffree < 64);
 }
 
-/** Returns whether the file has changed. */
+/** Returns whether the file has changed, and its text without the drop-ins. */
 async function writeConfig(
   options: ContainerdOptions,
   configFile: string,
   socket: string,
   dropIns: DropIns,
-): Promise<boolean> {
+): Promise<{ hasChanged: boolean; base: string }> {
   const directory = dirname(configFile);
   const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
   for (const path of [directory, state, registryConfigDir, options.cniConfDir]) mkdirSync(path, { recursive: true });
   const { runtimeHandlers, defaultRuntime } = await chooseRuntimes({
-    wanted: options.defaultRuntime ?? 'runc',
+    wanted: options.defaultRuntime,
     dropIns,
     path: process.env['PATH'] ?? '',
     directory,
@@ -123,7 +124,7 @@ async function writeConfig(
   const config = hasDropIns ? await mergeDropIns(base, dropIns) : base;
   try {
     // A drop-in may hold a registry's password.
-    return replaceFile(configFile, config, 0o600);
+    return { hasChanged: replaceFile(configFile, config, 0o600), base };
   } catch (error) {
     // Without containerd nobody could evict the pod that filled the disk.
     if (!isDiskFull(error) || !existsSync(configFile)) throw error;
@@ -131,7 +132,7 @@ async function writeConfig(
       { err: error },
       'the disk is full: containerd keeps its previous configuration until balsad restarts',
     );
-    return false;
+    return { hasChanged: false, base };
   }
 }
 
@@ -194,9 +195,11 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     );
     return true;
   };
+  const stopped = new AbortController();
   const start = (): Promise<void> => {
+    stopped.signal.throwIfAborted();
     rmSync(socket, { force: true });
-    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady);
+    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady).catch(throwLastWords);
   };
   const supervisor = new Supervisor({
     ...service,
@@ -205,31 +208,45 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     // A cold start on a machine that is short of everything takes half a minute and more.
     startTimeoutMs: 180_000,
     backoff: { initialMs: 500, maxMs: 30_000, stableMs: 10_000 },
-    restart: start,
+    // Installers, such as NVIDIA's operator, write a drop-in and end containerd to have it read.
+    restart: () => configure(start),
     logger,
   });
 
-  const startWith = async (dropIns: DropIns): Promise<void> => {
-    const hasChanged = await writeConfig(options, configFile, socket, dropIns);
+  const adoptOrStart = async (hasChanged: boolean): Promise<void> => {
     const earlier = recordedPid(service);
     const isUsable = earlier !== undefined && !hasChanged && (hasOurPullVariables(earlier) || isNearlyFull(directory));
     if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
       await supervisor.stop();
-      await start().catch(throwLastWords);
+      await start();
     }
   };
+  let problem: string | undefined;
+  const configure = async (launch: (hasChanged: boolean) => Promise<void>): Promise<void> => {
+    let unknownKeys: string | undefined;
+    const launchWith = async (dropIns: DropIns): Promise<void> => {
+      stopped.signal.throwIfAborted();
+      const { hasChanged, base } = await writeConfig(options, configFile, socket, dropIns);
+      await launch(hasChanged);
+      unknownKeys = await reportUnknownKeys({ program, configFile, base, dropIns, logger });
+    };
+    problem = (await startWithDropIns(directory, launchWith, logger)) ?? unknownKeys;
+  };
   await shareNetnsDirectory(options);
-  const problem = await startWithDropIns(directory, startWith, logger);
+  await configure(adoptOrStart);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);
 
   return {
     endpoint: `unix://${socket}`,
     socket,
-    problem,
+    get problem() {
+      return problem;
+    },
     async stop({ keepContainers = true, evenOnFullDisk = false } = {}) {
       const { pid } = supervisor;
       stopShimChecks();
+      stopped.abort();
       supervisor.release();
       if (pid === undefined) return;
       if (keepContainers && !evenOnFullDisk && existsSync(directory) && isNearlyFull(directory)) {

@@ -4,6 +4,8 @@ import t from 'tap';
 import { chooseRuntimes } from './default-runtime.ts';
 
 const runtimes = 'plugins."io.containerd.grpc.v1.cri".containerd.runtimes';
+const copyWith = (name: string): string =>
+  `plugins."io.containerd.grpc.v1.cri".containerd.default_runtime_name = "${name}"\n${runtimes}.runc = {}`;
 const cases = [
   { title: 'crun works', expected: 'crun' },
   { title: 'the probe fails', exitCode: 1, expected: 'runc' },
@@ -15,6 +17,10 @@ const cases = [
     dropIn: `[${runtimes}.own]\nruntime_type = "io.containerd.runc.v2"`,
     expected: 'crun',
   },
+  { title: 'a drop-in copies our section', dropIn: copyWith('crun'), expected: 'crun' },
+  { title: 'the probe fails after that copy', dropIn: copyWith('crun'), exitCode: 1, expected: 'runc' },
+  { title: 'a drop-in names the default', dropIn: copyWith('nvidia'), expected: 'nvidia' },
+  { title: 'the option overrides a drop-in', wanted: 'nvidia', dropIn: copyWith('crun'), expected: 'nvidia' },
   { title: "the host's crun keeps its handler", host: { crun: '' }, expected: 'balsa-crun' },
 ];
 
@@ -32,5 +38,5 @@ for (const { title, wanted = 'auto', exitCode = 0, dropIn = '', host = {}, expec
       logger: pino({ level: 'silent' }),
     });
     t.equal(defaultRuntime, expected);
-    if (expected !== 'runc') t.has(runtimeHandlers.at(-1), { name: expected, binary: `${directory}/crun/crun` });
+    if (expected.endsWith('crun')) t.has(runtimeHandlers.at(-1), { name: expected, binary: `${directory}/crun/crun` });
   });

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type ContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
-import type { DropIns } from './containerd-drop-ins.ts';
+import { type DropIns, parseDropIns } from './containerd-drop-ins.ts';
+import { defaultRuntimePath, valueAt } from './containerd-toml.ts';
 import { installedRuntimeHandlers, runcShim } from './runtime-handlers.ts';
 import { findShippedCrun, installLauncher, probeCrun } from './shipped-crun.ts';
 
 export interface RuntimeChoice {
-  /** A handler's name, or `auto`. */
-  readonly wanted: string;
+  /** A handler's name, or `auto`. Undefined, for a containerd that starts no pod: runc. */
+  readonly wanted: string | undefined;
   readonly dropIns: DropIns;
   /** As the environment's PATH. */
   readonly path: string;
@@ -25,21 +26,38 @@ export type Runtimes = Required<Pick<ContainerdConfig, 'runtimeHandlers' | 'defa
 const namesRuntime = (dropIn: string): boolean =>
   /\b(runc|crun)\b/.test(dropIn.replaceAll(runcShim, '').replace(/^\s*#.*/gm, ''));
 
-/** `auto` becomes the archive's crun if that can run a container on this host, and otherwise runc. */
+/** The last `default_runtime_name` of the drop-ins. nvidia-ctk and others copy it there from our configuration. */
+async function namedDefault(dropIns: DropIns): Promise<{ file: string; name: string } | undefined> {
+  const names = (await parseDropIns(dropIns)).map(([file, table]) => ({
+    file,
+    name: valueAt(table, defaultRuntimePath),
+  }));
+  const last = names.findLast(({ name }) => name !== undefined);
+  return last && { file: last.file, name: String(last.name) };
+}
+
+/** `auto` becomes the runtime that a drop-in names, or else the archive's crun if that can run a container on this host, or else runc. */
 export async function chooseRuntimes(choice: RuntimeChoice): Promise<Runtimes> {
-  const { wanted, dropIns, path, logger } = choice;
+  const { dropIns, path, logger } = choice;
   const runtimeHandlers = [...installedRuntimeHandlers(path)];
-  const fallback = { runtimeHandlers, defaultRuntime: wanted === 'auto' ? 'runc' : wanted };
   const crun = findShippedCrun(path);
+  const name = runtimeHandlers.some(({ name }) => name === 'crun') ? 'balsa-crun' : 'crun';
+  const named = await namedDefault(dropIns);
+  const option = choice.wanted ?? 'runc';
+  // The archive's crun is probed even if a drop-in names it: the drop-in may be older than a change of the host.
+  const namesOther = named !== undefined && (crun === undefined || named.name !== name);
+  const wanted = option === 'auto' && namesOther ? named.name : option;
+  if (named !== undefined && ![undefined, 'auto', named.name].includes(choice.wanted))
+    logger.warn(`--default-runtime ${option} overrides default_runtime_name in the drop-in ${named.file}`);
+  const fallback = { runtimeHandlers, defaultRuntime: wanted === 'auto' ? 'runc' : wanted };
   if (crun === undefined) return fallback;
   try {
-    const name = runtimeHandlers.some(({ name }) => name === 'crun') ? 'balsa-crun' : 'crun';
     if (wanted !== name) await probeCrun(crun, choice.stateDir, usesSystemdCgroups());
     const binary = await installLauncher(crun, join(choice.directory, 'crun'));
     runtimeHandlers.push({ name, type: runcShim, binary });
     if (wanted !== 'auto') return fallback;
     const [file] = Object.entries(dropIns).find(([, text]) => namesRuntime(text)) ?? [];
-    if (file !== undefined) throw new Error(`the drop-in ${file} names runc or crun`);
+    if (file !== undefined && named === undefined) throw new Error(`the drop-in ${file} names runc or crun`);
     logger.info('the default runtime is crun');
     return { runtimeHandlers, defaultRuntime: name };
   } catch (error) {
