@@ -83,7 +83,8 @@ const byReason: Readonly<Record<string, string>> = {
   UnsupportedBackend: 'replace backend.resource with backend.service',
   NameNotResolved: 'use a name that resolves on the nodes, to an address that is neither loopback nor link-local',
   RejectedByHAProxy: 'replace the certificate or the rule that HAProxy quotes; an RSA key needs 2048 bits',
-  PortUnavailable: 'stop the program that has the port on that node, which ss -ltnp names, or use another port',
+  PortUnavailable:
+    'use another port, or remove what has it: the pod or Service in the message, or else the program that ss -ltnp names on that node',
   NotServed: 'install HAProxy on that node; balsactl doctor there checks it',
   // HelmChart
   UpgradeBlocked: 'restore the values that keep the claim; the quoted command gives up its data instead',

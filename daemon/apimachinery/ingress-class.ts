@@ -16,13 +16,12 @@ export const servingLabel = 'balsa.io/ingress';
 export const classNameOf = ({ spec, metadata }: Ingress): string | undefined =>
   spec.ingressClassName ?? metadata.annotations?.['kubernetes.io/ingress.class'];
 
+export const isOurClass = ({ metadata, spec }: IngressClass): boolean =>
+  spec.controller === controllerName || metadata.annotations?.[servedAnnotation] !== undefined;
+
 export function isOurs(ingress: Ingress, classes: readonly IngressClass[]): boolean {
   const name = classNameOf(ingress);
-  return classes.some(
-    ({ metadata, spec }) =>
-      metadata.name === name &&
-      (spec.controller === controllerName || metadata.annotations?.[servedAnnotation] !== undefined),
-  );
+  return classes.some((one) => one.metadata.name === name && isOurClass(one));
 }
 
 /** The annotations that name a Secret with a `ca.crt`. */

@@ -1,18 +1,13 @@
 import { networkInterfaces } from 'node:os';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { endpointslices, namespaces, networkpolicies, pods, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { Informer, SharedInformers } from '../client/informer.ts';
-import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
+import { LazyWatches } from './lazy-watches.ts';
 import { type ClusterNetwork, mayReach } from './reachability.ts';
 import { onChange, serviceOf } from './referenced-objects.ts';
 import type { Problem, Route, Upstream } from './routing.ts';
-
-/** Objects that cannot be read hold up the other routes this long, once. */
-const firstReadTimeoutMs = 10_000;
 
 export interface NetworkPoliciesOptions {
   /** Reads Services and EndpointSlices. */
@@ -33,11 +28,11 @@ export const externalsOf = ({ action: { to, externalAuth } }: Route): NonNullabl
 /** Holds external names to NetworkPolicies. It watches the policies only while a route has such a name, and pods only once there is a policy. */
 export class NetworkPolicies {
   readonly #options: NetworkPoliciesOptions;
-  readonly #watches = new Map<object, { informers: SharedInformers; informer: unknown }>();
-  #stopped = false;
+  readonly #watches: LazyWatches;
 
   constructor(options: NetworkPoliciesOptions) {
     this.#options = options;
+    this.#watches = new LazyWatches(options.logger, options.changed);
   }
 
   /** `addresses`: those of all external names of `routes`. */
@@ -46,21 +41,14 @@ export class NetworkPolicies {
     addresses: ReadonlyMap<string, readonly string[]>,
     nodes: readonly Node[],
   ): Promise<{ routes: readonly Route[]; problems: Problem[] }> {
-    if (addresses.size === 0) await this.#unwatch();
+    if (addresses.size === 0) await this.#watches.unwatch();
     else if ((await this.#list(this.#options.policyClient, networkpolicies))?.length !== 0)
       return withinPolicies(routes, addresses, await this.#network(nodes));
     return { routes, problems: [] };
   }
 
   stop(): Promise<void> {
-    this.#stopped = true;
-    return this.#unwatch();
-  }
-
-  async #unwatch(): Promise<void> {
-    const watches = [...this.#watches.values()];
-    this.#watches.clear();
-    await Promise.all(watches.map(({ informers }) => informers.stop()));
+    return this.#watches.stop();
   }
 
   async #network(nodes: readonly Node[]): Promise<ClusterNetwork | undefined> {
@@ -87,21 +75,12 @@ export class NetworkPolicies {
   }
 
   /** Returns undefined until the objects are read. */
-  async #list<T extends KubernetesObject>(
+  #list<T extends KubernetesObject>(
     client: ApiClient,
     resource: Resource<T>,
     same?: (a: T, b: T) => boolean,
   ): Promise<readonly T[] | undefined> {
-    const { logger, changed } = this.#options;
-    if (!this.#stopped && !this.#watches.has(resource)) {
-      const informers = createSharedInformers(client, logger);
-      const informer = informers.informer(resource);
-      onChange(informer, changed, same);
-      this.#watches.set(resource, { informers, informer });
-      await Promise.race([informers.start().then(changed), delay(firstReadTimeoutMs, undefined, { ref: false })]);
-    }
-    const informer = this.#watches.get(resource)?.informer as Informer<T> | undefined;
-    return informer?.hasSynced() ? informer.lister.list() : undefined;
+    return this.#watches.list(client, resource, (informer) => onChange(informer, this.#options.changed, same));
   }
 }
 

@@ -15,6 +15,7 @@ import { digest, socketName } from './encoding.ts';
 import { ExternalNames } from './external-names.ts';
 import { Haproxy, type HaproxyOptions, NotInstalled } from './haproxy.ts';
 import { externalsOf, NetworkPolicies } from './network-policies.ts';
+import { PortUsers } from './port-users.ts';
 import { onChange, ReferencedObjects, type References } from './referenced-objects.ts';
 import {
   type Listener,
@@ -35,7 +36,7 @@ export interface RouterOptions extends Omit<HaproxyOptions, 'onLost'> {
   readonly client: ApiClient;
   /** May read NetworkPolicies, pods and namespaces. */
   readonly policyClient: ApiClient;
-  /** May annotate this node. */
+  /** May annotate this node, and read its pods. */
   readonly nodeClient: ApiClient;
   readonly nodeName: string;
   /** The sources that this node runs. Where two ask for the same, the first wins. */
@@ -81,6 +82,7 @@ export class Router {
   readonly #loop: SyncLoop;
   readonly #haproxy: Haproxy;
   readonly #policies: NetworkPolicies;
+  readonly #portUsers: PortUsers;
   readonly #references: ReferencedObjects;
   readonly #names: ExternalNames;
   readonly #challenges: ChallengeWatch;
@@ -114,6 +116,7 @@ export class Router {
     });
     this.#haproxy = new Haproxy({ ...options, onLost: changed });
     this.#policies = new NetworkPolicies({ ...options, changed });
+    this.#portUsers = new PortUsers({ ...options, changed });
     this.#references = new ReferencedObjects(client, logger, changed);
     this.#names = new ExternalNames({ ...options, changed });
     this.#challenges = new ChallengeWatch(client, logger, changed);
@@ -142,7 +145,8 @@ export class Router {
   /** Leaves HAProxy running. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    await Promise.all([this.#loop.stop(), this.#references.stop(), this.#policies.stop(), this.#informers.stop()]);
+    const parts = [this.#loop, this.#references, this.#policies, this.#portUsers, this.#informers];
+    await Promise.all(parts.map((part) => part.stop()));
     await this.#names.follow(new Set());
     await this.#challenges.stop();
     this.#haproxy.release();
@@ -226,7 +230,7 @@ export class Router {
     held: readonly number[];
   }> {
     const held = this.#haproxy.ports;
-    const errors = new Map<number, string | undefined>(held.map((port) => [port, undefined]));
+    const errors = new Map<number, string | undefined>();
     const routings = new Map<SourceName, Routing>();
     const closed = [];
     for (const source of this.#options.sources) {
@@ -235,7 +239,8 @@ export class Router {
       for (const listener of routing.listeners) {
         const { port } = listener;
         const reserved = source === 'gateway' ? this.#options.reserved(listener) : undefined;
-        if (reserved === undefined && !errors.has(port)) errors.set(port, await listenError(port));
+        if (reserved === undefined && !errors.has(port))
+          errors.set(port, await this.#portError(port, held.includes(port)));
         const why = reserved ?? errors.get(port);
         if (why === undefined) open.add(socketName(listener));
         else closed.push({ source, listener, why });
@@ -249,7 +254,13 @@ export class Router {
         problems: routing.problems,
       });
     }
+    if (errors.size === 0) await this.#portUsers.unwatch();
     return { routings, closed, held };
+  }
+
+  async #portError(port: number, isHeld: boolean): Promise<string | undefined> {
+    const conflict = await this.#portUsers.conflict(port, isHeld);
+    return conflict ?? (isHeld ? undefined : listenError(port));
   }
 
   async #apply(routing: Routing, held: readonly number[], challenges?: readonly string[]): Promise<void> {

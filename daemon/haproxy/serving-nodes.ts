@@ -56,6 +56,12 @@ function reportOf(text: string): NodeReport {
   }
 }
 
+/** The ports that a node's HAProxy served when the node last reported, also if it is not Ready. */
+export function reportedPorts({ metadata }: Node): number[] {
+  const text = metadata.annotations?.[reportAnnotation];
+  return text === undefined ? [] : Object.values(reportOf(text).ports).flat();
+}
+
 /** The Ready ones of `nodes`, by name. */
 export function servingNodes(nodes: readonly Node[]): ServingNode[] {
   return nodes

@@ -1,9 +1,9 @@
 // What the nodes and the leader share when LoadBalancer Services are served on the nodes' own addresses.
 import { findCondition } from '../apimachinery/conditions.ts';
+import { nodeLoadBalancerCondition } from '../apimachinery/node-load-balancer.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 
-/** On a Service that the leader looks after: whether it is served, and why not. */
-export const conditionType = 'balsa.io/NodeLoadBalancer';
+export const conditionType = nodeLoadBalancerCondition;
 /** On a Node: the state of each port that a Service asks for, as `22/TCP=host,9090/TCP=free`. */
 export const portsAnnotation = 'balsa.io/load-balancer-ports';
 export const fieldManager = 'balsa-node-load-balancer';

@@ -12,9 +12,12 @@ import {
   configmaps,
   ingressclasses,
   ingresses,
+  pods,
   secrets,
+  serviceaccounts,
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { stopHaproxy } from '../../../daemon/haproxy/haproxy.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { ask, base64, dnsAddress, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
 
@@ -88,6 +91,44 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const squatter of squatters) await once(squatter.close(), 'close');
     await applied();
     await until('the address', async () => (await addressesOf('plain')) === nodeAddress);
+  });
+
+  await t.test("another controller's pod or Service has ports without a socket", async (t) => {
+    const key = { namespace: 'default', name: 'nginx' };
+    const ports = [80, 443].map((port) => ({ containerPort: port, hostPort: port }));
+    const runPod = (hostNetwork) =>
+      admin.create(pods, {
+        metadata: key,
+        spec: { nodeName: 'one', hostNetwork, containers: [{ name: 'nginx', image: 'nginx', ports }] },
+      });
+    const deletePod = () => admin.delete(pods, key, { gracePeriodSeconds: 0 });
+    await admin.create(ingressclasses, { metadata: { name: 'theirs' }, spec: { controller: 'k8s.io/ingress-nginx' } });
+    const spec = { type: 'LoadBalancer', ports: [80, 443].map((port) => ({ name: `p${port}`, port })) };
+    await admin.create(services, { metadata: key, spec });
+    const lastTransitionTime = '2026-01-01T00:00:00Z';
+    const waiting = { type: 'balsa.io/NodeLoadBalancer', status: 'False', reason: 'Waiting', lastTransitionTime };
+    await admin.patch(services, key, { status: { conditions: [waiting] } }, { type: 'merge', subresource: 'status' });
+    await admin.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
+    await runPod(true);
+    await lab.stop();
+    await stopHaproxy(lab.directory, lab.directory);
+    await lab.start({ sources: ['ingress'] });
+    await applied();
+    t.pass('HAProxy has its ports back after a reboot');
+
+    await deletePod();
+    await runPod(false);
+    await until('no address', async () => (await addressesOf('plain')) === '');
+    t.match(await lab.event('plain', 'PortUnavailable', /pod/), /is a hostPort of the pod default\/nginx/);
+    await deletePod();
+    await lab.start({ sources: ['ingress'] });
+    t.match(
+      await lab.event('plain', 'PortUnavailable', /Service/),
+      /Service default\/nginx has it, .* IngressClass theirs/,
+    );
+    await admin.delete(ingressclasses, { name: 'theirs' });
+    await until('the address', async () => (await addressesOf('plain')) === nodeAddress);
+    await admin.delete(services, key);
   });
 
   await t.test('only safe methods are sent again', async (t) => {

@@ -209,12 +209,12 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
     },
 
     /** Waits for a Warning event of an object, and returns its message. */
-    event: (name: string, reason: string): Promise<string> =>
+    event: (name: string, reason: string, message = /./): Promise<string> =>
       until(`the event ${reason} of ${name}`, async () => {
         const { items } = await admin.list(resources.events, {
           fieldSelector: `involvedObject.name=${name},type=Warning`,
         });
-        return items.find((event) => event.reason === reason)?.message;
+        return items.find((event) => event.reason === reason && message.test(event.message ?? ''))?.message;
       }),
   };
   t.teardown(async () => {
