@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Registry } from 'prom-client';
+import { services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -12,6 +13,7 @@ import { followCustomConfig } from './custom-config.ts';
 import { ensureDnsService, metricsPort } from './dns-service.ts';
 import { hostResolvers } from './host-resolvers.ts';
 import { MetricsListener, type PodNetworkRanges } from './metrics-listener.ts';
+import { PortSharing, takesOver } from './port-sharing.ts';
 import { dnsDirectory, Responder } from './responder.ts';
 import { ZoneDirectory } from './zone-directory.ts';
 import { apexFile, isValidName, rulesFile, upstreamsFile } from './zone-format.ts';
@@ -53,7 +55,7 @@ const resyncMs = 600_000;
 
 /**
  * The cluster DNS of this node. Every node answers the DNS Service's address itself, on a link of its own, so that a query
- * crosses neither another node nor address translation. balsad writes the zone's files; a responder process serves them.
+ * does not leave the node. balsad writes the zone's files; a responder process serves them.
  */
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { client, runDir, listen, provideService = true, program = nativeProgram('balsa-dns'), logger } = options;
@@ -70,6 +72,15 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     onChange: () => zone.request(),
   });
   const responder = new Responder({ program, runDir, listen, domain, onLost: () => serving.request(), logger });
+  const serviceLister = informers.informer(services).lister;
+  const sharing = provideService
+    ? new PortSharing({
+        listen,
+        isTakenOver: () => serviceLister.list().some((one) => takesOver(one, listen.host)),
+        onChange: () => serving.request(),
+        logger,
+      })
+    : undefined;
   const resolvers =
     options.upstreams === undefined ? hostResolvers([listen.host], options.resolvConf) : () => options.upstreams ?? [];
   const metrics = (): Promise<string> => responder.metrics();
@@ -116,7 +127,8 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
         );
       } finally {
         // The cluster's names do not depend on the host's resolv.conf.
-        await responder.ensure();
+        await sharing?.sync();
+        await responder.ensure(sharing?.socketPort ?? listen.port);
       }
       await podListener?.sync();
     },
@@ -141,6 +153,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     // Informers that are stopped stop waiting too. Their empty caches must not replace the zone.
     if (isStopped) return;
     isSynced = true;
+    serving.request();
     await zone.completed();
     isWritten = true;
   });
@@ -154,6 +167,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     async stop() {
       isStopped = true;
       excludeMetrics();
+      sharing?.stop();
       await Promise.all([zone.stop(), serving.stop(), service.stop(), custom.stop(), address?.stop()]);
       await informers.stop();
       responder.release();

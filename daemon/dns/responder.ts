@@ -60,12 +60,12 @@ export class Responder {
     });
   }
 
-  /** Resolves when the right responder runs and answers. */
-  async ensure(): Promise<void> {
+  /** Resolves when the right responder runs and answers, with its sockets on `socketPort`. */
+  async ensure(socketPort: number): Promise<void> {
     const { program, runDir, listen, domain, logger } = this.#options;
     this.#version ??= createHash('sha256').update(readFileSync(program)).digest('hex');
     // A responder keeps its root directory, even when that is removed and made again.
-    const id = `${this.#socketsId}${this.#version},${domain},${statSync(join(this.#directory, 'zone')).ino}`;
+    const id = `${this.#socketsId}${this.#version},${domain},${statSync(join(this.#directory, 'zone')).ino},${socketPort}`;
     const isReady = async (): Promise<boolean> => (await this.#identify()) === id;
     // Twice: the first timeout may be our own, if this process was frozen.
     const running = (await this.#identify()) ?? (await this.#identify());
@@ -76,7 +76,7 @@ export class Responder {
     }
     const isReplacement = running?.startsWith(this.#socketsId) === true;
     if (!isReplacement) await this.#supervisor.stop();
-    const args = [this.#directory, `${listen.host}#${listen.port}`, domain, id];
+    const args = [this.#directory, `${listen.host}#${listen.port}`, domain, id, `${listen.host}#${socketPort}`];
     await this.#supervisor.start({ program, args }, isReady);
     logger.info(listen, isReplacement ? 'replaced the DNS responder' : 'started the DNS responder');
   }

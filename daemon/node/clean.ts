@@ -6,6 +6,7 @@ import { claimDataFormat, hasDataFormat } from '../cluster/data-format.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
+import { removePortSharing } from '../dns/port-sharing.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import { type Containerd, removeAllPods, startContainerd } from '../kubelet/containerd.ts';
@@ -116,6 +117,7 @@ export async function removeDataPlane(config: Config, logger: Logger): Promise<v
   for (const pool of [config.loadBalancerPool, clusterPool]) await removeAnnouncedAddresses(pool, [config.nodeIp]);
   await stopHaproxy(dataDir, runDir);
   await stopResponder(runDir);
+  await removePortSharing();
 }
 
 /** Plain `--clean` spares only what is mounted, and what others have at the top of a whole disk. */

@@ -19,6 +19,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled, type Part, partNames } from '../config/parts.ts';
 import { dnsServiceName, isOwnDnsService } from '../dns/dns-service.ts';
+import { removePortSharing } from '../dns/port-sharing.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { gatewayResource } from '../gateway/gateway-objects.ts';
 import { withdrawFromGateways } from '../gateway/gateway-status.ts';
@@ -49,6 +50,7 @@ import { administrator } from './identities.ts';
 const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<unknown>>> = {
   async dns({ runDir, clusterDns, podCidr }) {
     await stopResponder(runDir);
+    await removePortSharing();
     await removeServiceAddress(clusterDns);
     await removeServiceAddressesIn(podCidr.split(','));
   },

@@ -36,12 +36,18 @@ void RaiseFileLimit() {
 
 bool Send(const Fd& connection, Request request) { return send(connection.get(), &request, 1, MSG_NOSIGNAL) == 1; }
 
-void Serve(const Address& address, const std::string& domain, const std::string& id) {
+bool IsBoundTo(const Fd& fd, const Address& address) {
+  Address bound;
+  return getsockname(fd.get(), &bound.any, &bound.size) == 0 && bound.v4.sin_port == address.v4.sin_port;
+}
+
+/// Clients ask `address`, and the kernel hands their packets to `socket_address`.
+void Serve(const Address& address, const Address& socket_address, const std::string& domain, const std::string& id) {
   RaiseFileLimit();
   Fd previous = ConnectControl(kControlPath);
   std::optional<Sockets> sockets;
   if (previous && Send(previous, kRequestSockets)) sockets = ReceiveSockets(previous.get());
-  if (!sockets) sockets = Listen(address, kControlPath);
+  if (!sockets || !IsBoundTo(sockets->tcp, socket_address)) sockets = Listen(socket_address, kControlPath);
   DropPrivileges();
 
   EventLoop loop;
@@ -65,11 +71,12 @@ void Serve(const Address& address, const std::string& domain, const std::string&
 
 int main(int argc, char** argv) {
   using namespace balsa::dns;
-  const auto address = argc == 5 ? Address::Parse(argv[2]) : std::nullopt;
-  if (!address || !EncodeName(argv[3])) {
-    fputs("usage: balsa-dns <directory> <address>[#<port>] <cluster domain> <id>\n", stderr);
+  const auto address = argc == 5 || argc == 6 ? Address::Parse(argv[2]) : std::nullopt;
+  const auto socket_address = argc == 6 ? Address::Parse(argv[5]) : address;
+  if (!address || !socket_address || !EncodeName(argv[3])) {
+    fputs("usage: balsa-dns <directory> <address>[#<port>] <cluster domain> <id> [<address>#<socket port>]\n", stderr);
     return 2;
   }
   if (chdir(argv[1]) != 0) Fail(argv[1]);
-  Serve(*address, argv[3], argv[4]);
+  Serve(*address, *socket_address, argv[3], argv[4]);
 }

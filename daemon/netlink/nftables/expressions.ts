@@ -74,8 +74,25 @@ export const loadOriginalDestination = (key: keyof typeof originalKeys, dreg: nu
   dreg,
 });
 
-/** The destination port is at the same place in TCP, UDP and SCTP. */
-export const loadDestinationPort = (dreg: number): NftablesExpression => loadPayload('transport', 2, 2, dreg);
+/** The ports are at the same place in TCP, UDP and SCTP. */
+const portOffsets = { source: 0, destination: 2 } as const;
+export const loadPort = (end: keyof typeof portOffsets, dreg: number): NftablesExpression =>
+  loadPayload('transport', portOffsets[end], 2, dreg);
+export const loadDestinationPort = (dreg: number): NftablesExpression => loadPort('destination', dreg);
+export const portBytes = (port: number): Buffer => Buffer.from([port >> 8, port & 0xff]);
+export const loadValue = (data: Uint8Array, dreg: number): NftablesExpression => ({ kind: 'immediate', dreg, data });
+
+/** Changes a port of a TCP or UDP packet and its checksum, without connection tracking. */
+export const setPort = (end: keyof typeof portOffsets, port: number): NftablesExpression[] => [
+  loadValue(portBytes(port), firstRegister),
+  { kind: 'payload', base: 2, offset: portOffsets[end], length: 2, sreg: firstRegister, checksumFlags: 1 },
+];
+
+/** Goes on only if an ordinary socket would receive the packet: `socket transparent 0`. */
+export const hasSocket = (register: number): NftablesExpression[] => [
+  { kind: 'socket', key: 0, dreg: register },
+  compare(register, 'equal', Buffer.from([0])),
+];
 
 const comparisons = { equal: 0, notEqual: 1 } as const;
 export const compare = (sreg: number, op: keyof typeof comparisons, data: Uint8Array): NftablesExpression => ({
@@ -155,7 +172,7 @@ export const destinationNat = (
 ): NftablesExpression => ({ kind: 'nat', type: 1, family: family === 'ip' ? 2 : 10, addressRegister, portRegister });
 
 export const sourceNat = (address: Uint8Array, register: number): NftablesExpression[] => [
-  { kind: 'immediate', dreg: register, data: address },
+  loadValue(address, register),
   { kind: 'nat', type: 0, family: address.length === 4 ? 2 : 10, addressRegister: register },
 ];
 

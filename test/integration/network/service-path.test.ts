@@ -9,8 +9,12 @@ import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../../daemon/dns/dns.ts';
-import { stopResponder } from '../../../daemon/dns/responder.ts';
+import { removePortSharing } from '../../../daemon/dns/port-sharing.ts';
+import { Responder, stopResponder } from '../../../daemon/dns/responder.ts';
+import { frame, question } from '../../../daemon/dns/testing/test-dns.ts';
 import { apiMetricsText } from '../../../daemon/lib/metrics/metrics.ts';
+import { nativeProgram } from '../../../daemon/lib/native-addon.ts';
+import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { removeNetwork } from '../../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../../daemon/proxy/proxy.ts';
@@ -65,14 +69,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
     logger,
   });
   const runDir = mkdtempSync(join(tmpdir(), 'balsa-dns-'));
-  const dns = await startDns({
+  const dnsOptions = {
     client,
     runDir,
     listen: { host: dnsIp, port: 53 },
     clusterDomain: 'cluster.local',
     upstreams: [],
     logger,
-  });
+  };
+  let dns = await startDns(dnsOptions);
   t.teardown(async () => {
     await Promise.all([proxy.stop(), dns.stop(), lab.stop()]);
     await stopResponder(runDir);
@@ -134,6 +139,75 @@ if (inPrivateNetwork(t, import.meta.url)) {
       ),
       /NXDOMAIN/,
     );
+  });
+
+  await t.test('port 53 is shared with other DNS servers, whichever starts first', async (t) => {
+    const query = frame(question('cluster.local', 'SOA'));
+    const clusterDnsAnswers = async (when: string) => {
+      for (const namespace of ['', 'bn-pod0']) {
+        t.match(await lookUp(namespace, 'cluster.local', 'soa'), /hostmaster/, `${when}, over UDP`);
+        const enter = namespace === '' ? [] : [`--net=/run/netns/${namespace}`];
+        const { stdout } = await runProgram('nsenter', [...enter, 'busybox', 'nc', dnsIp, '53'], {
+          input: query,
+          timeoutMs: 20_000,
+        });
+        t.match(stdout, /hostmaster/, `${when}, over TCP`);
+      }
+    };
+    const otherServerIs = async (name: string) => {
+      for (const protocol of ['UDP', 'TCP'] as const)
+        t.same(await lab.outside.whoAnswers(nodeIp, 53, 1, { protocol }), [name], protocol);
+    };
+
+    await dns.stop();
+    const program = nativeProgram('balsa-dns');
+    const earlier = new Responder({ ...dnsOptions, program, domain: 'cluster.local', onLost: () => {} });
+    await earlier.ensure(53);
+    earlier.release();
+    await clusterDnsAnswers('on port 53, as an earlier release listens');
+    dns = await startDns(dnsOptions);
+    await dns.listening;
+    await lastAnswer(
+      async () => run('ss', '-Hlntu', 'sport', '53'),
+      (sockets) => sockets === '',
+    );
+
+    for (const protocol of ['UDP', 'TCP'] as const) await lab.node.listen(53, protocol, '0.0.0.0');
+    await clusterDnsAnswers('beside a server on all addresses');
+    await dns.stop();
+    await stopResponder(runDir);
+    await removePortSharing();
+    dns = await startDns(dnsOptions);
+    await Promise.all([dns.listening, dns.synced]);
+    await clusterDnsAnswers('after that server');
+    await otherServerIs('node');
+
+    // As the CNI plug-in portmap and Docker publish a port.
+    for (const chain of ['PREROUTING', 'OUTPUT'])
+      for (const protocol of ['udp', 'tcp'])
+        run(
+          'sh',
+          '-c',
+          `iptables -t nat -I ${chain} -p ${protocol} --dport 53 -m addrtype --dst-type LOCAL -j DNAT --to ${Lab.podIp(1)}:8080`,
+        );
+    await clusterDnsAnswers('beside a host port');
+    await otherServerIs('pod1');
+
+    run(
+      'sh',
+      '-c',
+      'iptables -A INPUT -p udp ! --dport 53 -i pod0 -j DROP; iptables -A INPUT -p tcp ! --dport 53 -i pod0 -j DROP',
+    );
+    await clusterDnsAnswers('behind a firewall that opens only port 53');
+    run('sh', '-c', 'iptables -F INPUT; iptables -t nat -F');
+
+    run('sh', '-c', 'nft list table ip balsa-dns | nft --check -f -');
+    run('nft', 'flush', 'table', 'ip', 'balsa-dns');
+    await lastAnswer(
+      async () => run('nft', 'list', 'table', 'ip', 'balsa-dns'),
+      (rules) => rules.includes('dnat'),
+    );
+    await clusterDnsAnswers('after a flush');
   });
 
   await t.test('the DNS Service is there for users to see', async (t) => {
@@ -205,6 +279,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await dns.stop();
     await removeProxyRules(logger);
     await removeNetwork(logger);
+    await removePortSharing();
     t.equal(run('nft', 'list', 'ruleset'), '');
     t.notMatch(run('ip', 'link'), /balsa/);
   });
