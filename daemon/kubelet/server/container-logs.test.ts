@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import t from 'tap';
 import { parseLogOptions, readContainerLog } from './container-logs.ts';
-import { parseLogLine, readLogTail, tailOffset } from './cri-log.ts';
+import { parseLogLine, readLogTail } from './cri-log.ts';
 
 const root = t.testdir();
 const file = (text: string): string => {
@@ -64,8 +64,19 @@ t.test('any tail is the end of the whole', async (t) => {
   );
   const path = file(line('x'.repeat(200_000)) + line('last'));
   t.equal(await read(path, 'tailLines=1'), 'last\n', 'also where lines are longer than a block');
-  t.equal(await tailOffset(path, 5, 0), 0);
+  t.equal(await read(file(''), 'tailLines=5'), '');
   t.equal(await readLogTail(file(line('first') + line('last')), 80, 7), 't\nlast\n');
+});
+
+t.test('a tail has as many lines as asked for while the container writes', async (t) => {
+  const path = file(`${line('one') + line('two')}${line('half').slice(0, 40)}`);
+  t.equal(await read(path, 'tailLines=1'), 'two\n', 'a line that is half written is not one of them');
+  const growing = file(line('one') + line('two'));
+  const options = parseLogOptions(new URLSearchParams('tailLines=1'));
+  const chunks: string[] = [];
+  for await (const chunk of readContainerLog(growing, options, ended, new AbortController().signal))
+    if (chunks.push(chunk.toString()) < 5) appendFileSync(growing, line('later'));
+  t.same(chunks, ['two\n']);
 });
 
 t.test('following goes on after a rotation and stops with the container', async (t) => {

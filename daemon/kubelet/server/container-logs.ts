@@ -85,7 +85,7 @@ function render({ timestamp, text, partial }: LogLine, options: LogOptions, cont
 }
 
 /**
- * The text of a container's log, chunk by chunk. With `follow` it goes on until the container has ended and all is read, or
+ * The text of a container's log as it is now, chunk by chunk. With `follow` it goes on until the container has ended and all is read, or
  * the signal is aborted; a log that is rotated meanwhile is followed into the new file.
  */
 export async function* readContainerLog(
@@ -97,17 +97,18 @@ export async function* readContainerLog(
   let file: FileHandle = await open(path, 'r');
   try {
     const { size } = await file.stat();
-    let position = options.tailLines === undefined ? 0 : await tailOffset(path, options.tailLines, size);
+    let position = options.tailLines === undefined ? 0 : await tailOffset(file, options.tailLines, size);
     let left = options.limitBytes ?? Number.POSITIVE_INFINITY;
     const reader = new LineReader();
     const continues = { stdout: false, stderr: false };
     const buffer = Buffer.alloc(CHUNK);
     let last = false;
     while (!signal.aborted && left > 0) {
-      const { bytesRead } = await file.read(buffer, 0, CHUNK, position);
+      const length = options.follow ? CHUNK : Math.min(CHUNK, size - position);
+      const { bytesRead } = await file.read(buffer, 0, length, position);
       if (bytesRead === 0) {
         if (!options.follow || last) return;
-        const next = await reopened(path, file);
+        const next = await reopened(path, file, position);
         if (next !== undefined) {
           await file.close();
           file = next;
@@ -139,9 +140,10 @@ export async function* readContainerLog(
   }
 }
 
-/** The new file when the log at `path` is no longer the one that is open. */
-async function reopened(path: string, current: FileHandle): Promise<FileHandle | undefined> {
-  const [before, now] = await Promise.all([current.stat(), stat(path).catch(() => undefined)]);
-  if (now === undefined || now.ino === before.ino) return undefined;
+/** The new file when the log at `path` is no longer the one that is open, and that one has been read to its end. */
+async function reopened(path: string, current: FileHandle, position: number): Promise<FileHandle | undefined> {
+  const now = await stat(path).catch(() => undefined);
+  const before = await current.stat();
+  if (now === undefined || now.ino === before.ino || before.size > position) return undefined;
   return open(path, 'r');
 }

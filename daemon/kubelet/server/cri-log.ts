@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 
 /** One line of a log file in the CRI format: `<RFC 3339 time> <stdout|stderr> <P|F> <text>`. */
 export interface LogLine {
@@ -44,45 +44,25 @@ export function parseLogLine(line: Buffer): LogLine | undefined {
   };
 }
 
-/** Where the last `count` lines of the first `size` bytes of a file begin. */
-export async function tailOffset(path: string, count: number, size: number): Promise<number> {
-  const handle = await open(path, 'r');
-  try {
-    const block = Buffer.alloc(64 * 1024);
-    let found = 0;
-    // The newline that ends the last line does not begin another.
-    let end = size;
-    let last = true;
-    if (count === 0) return size;
-    while (end > 0) {
-      const start = Math.max(0, end - block.length);
-      const { bytesRead } = await handle.read(block, 0, end - start, start);
-      for (let at = bytesRead - 1; at >= 0; at--) {
-        if (block[at] !== NEWLINE) continue;
-        if (last && start + at === size - 1) continue;
-        if (++found === count) return start + at + 1;
-      }
-      last = end === size;
-      end = start;
-    }
-    return 0;
-  } finally {
-    await handle.close();
+/** Where the last `count` lines of the first `size` bytes of a file begin. A line that still lacks its newline is not counted. */
+export async function tailOffset(file: FileHandle, count: number, size: number): Promise<number> {
+  const block = Buffer.alloc(64 * 1024);
+  let newlines = 0;
+  for (let end = size; end > 0; end -= block.length) {
+    const start = Math.max(0, end - block.length);
+    const { bytesRead } = await file.read(block, 0, end - start, start);
+    for (let at = bytesRead - 1; at >= 0; at--)
+      if (block[at] === NEWLINE && newlines++ === count) return start + at + 1;
   }
+  return 0;
 }
 
 /** The text of the last lines of a log, at most so many lines and bytes. */
 export async function readLogTail(path: string, lines: number, bytes: number): Promise<string> {
-  const handle = await open(path, 'r');
-  let size: number;
-  try {
-    size = (await handle.stat()).size;
-  } finally {
-    await handle.close();
-  }
-  const from = await tailOffset(path, lines, size);
   const reader = await open(path, 'r');
   try {
+    const { size } = await reader.stat();
+    const from = await tailOffset(reader, lines, size);
     const start = Math.max(from, size - bytes * 4 - 4096);
     const { buffer, bytesRead } = await reader.read(Buffer.alloc(size - start), 0, size - start, start);
     let out = Buffer.alloc(0);
