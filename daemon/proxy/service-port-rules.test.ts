@@ -53,6 +53,13 @@ t.test('ready endpoints, else those that still serve while terminating', async (
   t.same(cluster({}, [at('10.0.0.1', terminating), at('10.0.0.3', { conditions: { ready: false } })]), ['10.0.0.1']);
 });
 
+t.test('an endpoint without a node may reach itself here, but serves no Local policy', async (t) => {
+  const endpoints = [at('10.0.0.1', { nodeName: undefined }), at('10.0.0.2', away)];
+  const [rule] = serviceRules(service({}), [slice(endpoints)], topology);
+  t.match(rule.clusterEndpoints, [{ local: true }, { local: false }]);
+  t.same(local({ internalTrafficPolicy: 'Local' }, endpoints), []);
+});
+
 t.test('local endpoints under a Local policy only, with the same fallback', async (t) => {
   const spec = { internalTrafficPolicy: 'Local' };
   t.same(local({}, [at('10.0.0.1')]), []);

@@ -26,6 +26,8 @@ const headlessLabel = 'service.kubernetes.io/headless';
 const defaultAffinitySeconds = 10800;
 
 interface KnownEndpoint extends RuleEndpoint {
+  /** Its slice names this node. Only such endpoints serve a Local policy. */
+  readonly isOnNode: boolean;
   readonly ready: boolean;
   readonly serving: boolean;
   readonly terminating: boolean;
@@ -206,7 +208,8 @@ function knownEndpoint(endpoint: Endpoint, ip: string, port: number, topology: N
   return {
     ip,
     port,
-    local: endpoint.nodeName !== undefined && endpoint.nodeName === topology.nodeName,
+    local: !endpoint.nodeName || endpoint.nodeName === topology.nodeName,
+    isOnNode: endpoint.nodeName === topology.nodeName,
     ready,
     serving: endpoint.conditions?.serving ?? true,
     terminating: endpoint.conditions?.terminating ?? false,
@@ -241,7 +244,7 @@ function hinted(
 }
 
 function localEndpoints(known: readonly KnownEndpoint[]): KnownEndpoint[] {
-  const ready = known.filter((endpoint) => endpoint.local && endpoint.ready);
+  const ready = known.filter((endpoint) => endpoint.isOnNode && endpoint.ready);
   if (ready.length > 0) return ready;
-  return known.filter((endpoint) => endpoint.local && endpoint.serving && endpoint.terminating);
+  return known.filter((endpoint) => endpoint.isOnNode && endpoint.serving && endpoint.terminating);
 }

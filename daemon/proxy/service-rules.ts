@@ -15,7 +15,7 @@ export interface ServiceRules {
 export interface RuleEndpoint {
   readonly ip: string;
   readonly port: number;
-  /** On this node. */
+  /** May be on this node: it names this node, or none. */
   readonly local: boolean;
 }
 
