@@ -168,7 +168,11 @@ export function createPodParts(
     crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
     clusterDns: { servers: options.clusterDns, domain: options.clusterDomain, resolvConf: options.resolvConf },
     hostIps,
-    node: { memoryBytes: resources.memoryBytes, cgroup2: cgroups.cgroup2 },
+    node: {
+      memoryBytes: resources.memoryBytes,
+      cgroup2: cgroups.cgroup2,
+      hasSwapController: cgroups.hasSwapController,
+    },
     cgroups,
     bindSubPath: host.bindSubPath,
     allowedSysctls: options.allowedUnsafeSysctls ?? [],

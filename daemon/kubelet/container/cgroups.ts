@@ -10,6 +10,7 @@ import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties
 import { uidOf } from './labels.ts';
 import { type QosClass, qosClass } from './qos.ts';
 import { podLinuxResources } from './resources.ts';
+import { hasSwapController } from './swap.ts';
 
 /** Where the kernel shows cgroups; on v1 there is a directory for each controller. */
 export const CGROUP_ROOT = '/sys/fs/cgroup';
@@ -27,13 +28,22 @@ export interface Cgroups extends CgroupHost {
   /** A value that the kernel refuses is passed over, unless `strict` is set. */
   set(name: readonly string[], resources: CgroupResources, options?: { strict: boolean }): Promise<void>;
   removePod(uid: string): Promise<void>;
+  /** To be asked once a pod's cgroup exists. Absent: no. */
+  readonly hasSwapController?: () => boolean;
 }
 
-export const linuxCgroups = (host: CgroupHost): Cgroups => ({
-  ...host,
-  set: (name, resources, options) => setCgroup(name, resources, host, options?.strict ?? false),
-  removePod: (uid) => removePodCgroup(uid, host),
-});
+export function linuxCgroups(host: CgroupHost): Cgroups {
+  let hasSwap: boolean | undefined;
+  return {
+    ...host,
+    set: (name, resources, options) => setCgroup(name, resources, host, options?.strict ?? false),
+    removePod: (uid) => removePodCgroup(uid, host),
+    hasSwapController() {
+      hasSwap ??= hasSwapController(CGROUP_ROOT, host.cgroup2);
+      return hasSwap;
+    },
+  };
+}
 
 export const qosTiers: readonly QosClass[] = ['Guaranteed', 'Burstable', 'BestEffort'];
 

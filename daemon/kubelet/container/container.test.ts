@@ -167,6 +167,11 @@ t.test('resources', async (t) => {
   });
   t.match(resources, { cpuShares: 1024n, cpuQuota: 100_000n, memoryLimitInBytes: 1_073_741_824n });
   t.strictSame(resources.unified, { 'memory.oom.group': '1' });
+  const withSwap = (one: Pod, cgroup2: boolean) =>
+    linuxResources(one, one.spec.containers[0], { memoryBytes: 1, cgroup2, hasSwapController: () => true });
+  for (const one of [guaranteed, burstable, webPod()])
+    t.equal(withSwap(one, true).unified['memory.swap.max'], '0', 'no container swaps');
+  t.equal(withSwap(guaranteed, false).memorySwapLimitInBytes, 1_073_741_824n);
   const shared = webPod({
     containers: [{ name: 'c', resources: { requests: list('1', '1Gi') } }, { name: 'd' }],
     resources: { requests: list('2', '3Gi'), limits: { cpu: '2' } },

@@ -14,6 +14,7 @@ const MIN_QUOTA_US = 1000;
 export interface NodeResources {
   readonly memoryBytes: number;
   readonly cgroup2: boolean;
+  readonly hasSwapController?: (() => boolean) | undefined;
 }
 
 export function milliCpuToShares(milli: number): number {
@@ -72,8 +73,12 @@ function withLimitsOfPod(pod: Pod, { resources }: Container): ResourceRequiremen
 }
 
 export function linuxResources(pod: Pod, container: Container, node: NodeResources): LinuxContainerResources {
+  const limits = cpuAndMemory(withLimitsOfPod(pod, container));
+  // Upstream's NoSwap. cgroup v1 limits only the sum of memory and swap.
+  const noSwap = node.hasSwapController?.() === true;
   return LinuxContainerResources.fromPartial({
-    ...cpuAndMemory(withLimitsOfPod(pod, container)),
+    ...limits,
+    ...(noSwap && !node.cgroup2 && { memorySwapLimitInBytes: limits.memoryLimitInBytes ?? 0n }),
     oomScoreAdj: BigInt(oomScoreAdjust(pod, container, node.memoryBytes)),
     hugepageLimits: Object.entries(container.resources?.limits ?? {})
       .filter(([name]) => name.startsWith('hugepages-'))
@@ -83,7 +88,7 @@ export function linuxResources(pod: Pod, container: Container, node: NodeResourc
         limit: BigInt(unitsOf(value)),
       })),
     // One process out of memory ends its container, not a random part of it.
-    unified: node.cgroup2 ? { 'memory.oom.group': '1' } : {},
+    unified: node.cgroup2 ? { 'memory.oom.group': '1', ...(noSwap && { 'memory.swap.max': '0' }) } : {},
   });
 }
 
