@@ -1,8 +1,10 @@
 import { CommanderError } from 'commander';
+import { allowSlowLinks } from '../daemon/transport/slow-links.ts';
 import { exitCodes, explainFailure } from './command-line/exit-codes.ts';
 import { guardTerminal } from './output/terminal.ts';
 import { program } from './program.ts';
 
+allowSlowLinks();
 guardTerminal(process.stdout);
 guardTerminal(process.stderr);
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -23,9 +23,12 @@ import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { enableAcceptors } from './transport/acceptors.ts';
+import { allowSlowLinks } from './transport/slow-links.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;
+
+allowSlowLinks();
 
 let flags: Record<string, unknown> = {};
 let given: GivenOptions = new Map();

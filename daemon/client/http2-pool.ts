@@ -8,8 +8,10 @@ import {
   type SecureClientSessionOptions,
 } from 'node:http2';
 import { errorMessage } from '../lib/errors.ts';
+import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
+import { connectTimeoutFor } from '../transport/slow-links.ts';
 
 export interface Http2PoolOptions {
   /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */
@@ -194,10 +196,13 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     const socketOptions = { ...tls, ALPNProtocols: ['h2'], signal: connecting.signal };
     const session = connect(server, socketOptions);
     const timeOut = (): void => failed(new Error(`no connection to ${server} in time`));
-    let timer = setTimeout(() => {
-      if (session.destroyed || session.socket.connecting) timeOut();
-      else timer = setTimeout(timeOut, handshakeTimeoutMs);
-    }, connectTimeoutMs);
+    let timer = setTimeout(
+      () => {
+        if (session.destroyed || session.socket.connecting) timeOut();
+        else timer = setTimeout(timeOut, handshakeTimeoutMs);
+      },
+      connectTimeoutFor(unbracketHost(new URL(server).hostname), connectTimeoutMs),
+    );
     const giveUp = (): void => failed(signal?.reason);
     signal?.addEventListener('abort', giveUp, { once: true });
     const settle = (): void => {

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { runningTimeout } from '../lib/running-timeout.ts';
+import { connectTimeoutFor } from './slow-links.ts';
 
 async function established<T extends Socket>(socket: T, event: string, signal: AbortSignal | undefined): Promise<T> {
   // It can break before its user listens, who then finds it destroyed.
@@ -23,6 +24,8 @@ export async function dialTcp({ host, port }: { host: string; port: number }, si
 /** As `dialTcp`, with a handshake. */
 export async function dialTls(options: ConnectionOptions, timeoutMs: number, signal?: AbortSignal): Promise<TLSSocket> {
   const socket = connectTls(options);
-  const cancel = runningTimeout(timeoutMs, () => socket.destroy(new Error('no connection in time')));
+  const cancel = runningTimeout(connectTimeoutFor(options.host ?? '', timeoutMs), () =>
+    socket.destroy(new Error('no connection in time')),
+  );
   return established(socket, 'secureConnect', signal).finally(cancel);
 }

@@ -4,6 +4,7 @@ import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
+import { connectTimeoutFor } from '../../transport/slow-links.ts';
 import { Readiness, type ReadinessOptions } from './server-readiness.ts';
 
 export interface ApiRelayOptions extends ReadinessOptions {
@@ -28,7 +29,9 @@ function reach(server: string): Promise<Socket> {
       noDelay: true,
       ...tcpKeepalive,
     });
-    socket.setTimeout(connectWithinMs, () => socket.destroy(new Error('no connection in time')));
+    socket.setTimeout(connectTimeoutFor(unbracketHost(hostname), connectWithinMs), () =>
+      socket.destroy(new Error('no connection in time')),
+    );
     socket.once('error', reject);
     socket.once('connect', () => {
       socket.setTimeout(0);

@@ -10,7 +10,8 @@ export interface AdvertisedServers {
   readonly externalAddresses: string;
 }
 
-const probeTimeoutMs = 2000;
+/** TCP and TLS take a round trip each, of up to a second. */
+const probeTimeoutMs = 3500;
 const joinProbes = 5;
 const joinProbeIntervalMs = 100;
 

@@ -11,6 +11,7 @@ import type { ConfigChange } from '../../raft/config-change.ts';
 import { RaftDriver } from '../../raft/driver.ts';
 import { askUntilAnswered, notLeading } from '../../raft/leader-question.ts';
 import type { connectPeers, PeerServer } from '../../raft/peer-transport.ts';
+import { allowSlowLinks } from '../../transport/slow-links.ts';
 import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import { describeFailure } from './failure.ts';
@@ -27,6 +28,8 @@ import {
   type ToRaftThread,
   unpackBatch,
 } from './raft-thread-protocol.ts';
+
+allowSlowLinks();
 
 // Copied, never transferred: large buffers from the addon are external memory, which cannot change threads.
 const tell = (message: FromRaftThread): void => parentPort?.postMessage(message);

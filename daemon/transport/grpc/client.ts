@@ -11,6 +11,7 @@ import { errorCode, Http2Error } from '../http2/frames.ts';
 import type { Headers } from '../http2/headers.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
+import { connectTimeoutFor } from '../slow-links.ts';
 import { AdaptiveTimeout, within } from './adaptive-timeout.ts';
 import { frame, Unframer } from './framing.ts';
 import { GrpcError, grpcStatus } from './status.ts';
@@ -159,7 +160,9 @@ export class GrpcSession {
     const { isThirdParty = false } = this.#options;
     const socket = this.#connect();
     if (!isThirdParty) {
-      const made = within(connectTimeout, () => socket.destroy(new Error('no connection in time')));
+      const made = within(connectTimeoutFor(this.#address.host, connectTimeout), () =>
+        socket.destroy(new Error('no connection in time')),
+      );
       socket.once('connect', made);
       socket.once('close', made);
     }

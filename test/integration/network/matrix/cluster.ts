@@ -32,18 +32,21 @@ const stackFlags: Record<IpStack, string[]> = {
 };
 
 export const curl = async (node: TestNode, ...args: string[]) =>
-  JSON.parse(await node.namespace.exec(['curl', '-sSg', '--noproxy', '*', '--max-time', '10', ...args]));
+  JSON.parse(await node.namespace.exec(['curl', '-sSg', '--noproxy', '*', '--max-time', '30', ...args]));
 
 /** Has the pod run an action of pod-server.mjs. Its own node asks it, so the question crosses no network. */
 export const ask = ({ node, ips }: Pick<EchoPod, 'node' | 'ips'>, action: string, input: object = {}) =>
   curl(node, '-d', JSON.stringify(input), `http://${ips[0]}:8080/${action}`);
 
-function echoObjects(name: string, nodeName: string, { cert, key }: KeyPair): object[] {
+function echoObjects(name: string, nodeName: string, { cert, key }: KeyPair, { roundTripMs = 0 }: Network): object[] {
   const script = fileURLToPath(new URL('pod-server.mjs', import.meta.url));
   const paths = [...new Set(['/usr', '/lib', '/lib64', dirname(dirname(process.execPath)), script])].filter(existsSync);
   const container = {
     command: [process.execPath, script],
-    env: Object.entries({ CERT: cert, KEY: key }).map(([name, value]) => ({ name, value })),
+    env: Object.entries({ CERT: cert, KEY: key, TIMEOUT_MS: String(3000 + 20 * roundTripMs) }).map(([name, value]) => ({
+      name,
+      value,
+    })),
     volumeMounts: paths.map((mountPath, index) => ({ name: `host-${index}`, mountPath, readOnly: true })),
   };
   const volumes = paths.map((path, index) => ({ name: `host-${index}`, hostPath: { path } }));
@@ -60,9 +63,15 @@ function echoObjects(name: string, nodeName: string, { cert, key }: KeyPair): ob
   ];
 }
 
-async function startEchoPod(server: TestNode, node: TestNode, name: string, ca: KeyPair): Promise<EchoPod> {
+async function startEchoPod(
+  server: TestNode,
+  node: TestNode,
+  name: string,
+  ca: KeyPair,
+  network: Network,
+): Promise<EchoPod> {
   const request = { commonName: name, names: [`${name}.default.svc`], usages: ['server'], days: 1 } as const;
-  const objects = echoObjects(name, node.name, await issue(ca, request, new Date()));
+  const objects = echoObjects(name, node.name, await issue(ca, request, new Date()), network);
   await eventually(`${name} is created`, () => server.apply(...objects));
   await server.kubectl(['wait', '--for=condition=Ready', `pod/${name}`, '--timeout=110s']);
   const [{ status }, { spec }] = JSON.parse(await server.kubectl(['get', 'pod,service', name, '-ojson'])).items;
@@ -94,7 +103,9 @@ export async function startCluster(t: Test, network: Network, stack: IpStack): P
   const cluster = { topology, server, nodes, pods: [], caBundle: btoa(ca.cert) };
   await network.prepare?.(cluster);
   const workers = nodes.filter((_, index) => machines[index].runsPods !== false);
-  const pods = await Promise.all(workers.map((node, index) => startEchoPod(server, node, `echo-${index}`, ca)));
+  const pods = await Promise.all(
+    workers.map((node, index) => startEchoPod(server, node, `echo-${index}`, ca, network)),
+  );
   for (const { name, ips } of pods) t.equal(ips.length, stack === 'IPv4' ? 1 : 2, `${name} is ${stack}`);
   return { ...cluster, pods };
 }

@@ -11,6 +11,7 @@ import {
   filterForcedRoute,
   lowerMtuAsAdvised,
 } from './path-faults.ts';
+import { slowLink } from './slow-link.ts';
 import { filterFrames, sh, type Topology } from './topology.ts';
 import { inVpn, sourceFilter } from './underlays.ts';
 
@@ -33,6 +34,8 @@ export interface Network {
   readonly name: string;
   /** The stack with which CI runs this row. */
   readonly inCi?: IpStack;
+  /** Pods wait longer for each other on a slow network. */
+  readonly roundTripMs?: number;
   /** Each agent joins once the one before is Ready, so that the server knows that one's address. */
   readonly joinsInTurn?: boolean;
   /** Returns the machines, the server first. The webhook and the aggregated API run on the last. */
@@ -56,6 +59,7 @@ export const networks: readonly Network[] = [
   ...natNetworks,
   noAddress,
   cloudProvider,
+  slowLink,
   {
     name: 'source filter',
     inCi: 'dual-stack',

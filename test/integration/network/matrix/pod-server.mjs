@@ -7,7 +7,7 @@ import https from 'node:https';
 import { hostname } from 'node:os';
 import { json, text } from 'node:stream/consumers';
 
-const timeout = () => ({ signal: AbortSignal.timeout(3000) });
+const timeout = () => ({ signal: AbortSignal.timeout(Number(process.env.TIMEOUT_MS)) });
 const actions = {
   echo: ({ padding }, { socket }) => ({
     pod: hostname(),

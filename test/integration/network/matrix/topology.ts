@@ -14,6 +14,7 @@ let namespaces = 0;
 export class Topology {
   readonly subnets: Switch[] = [];
   #cables = 0;
+  readonly #onDestroy: (() => void)[] = [];
 
   /** A switch, whose namespace is also the gateway `.1`. `prefix`: the first three octets. */
   subnet(prefix: string): Switch {
@@ -41,9 +42,15 @@ export class Topology {
 
   /** Routes between two subnets, over a cable between their gateways. Neither knows the pods' ranges. */
   route(a: Switch, b: Switch, mtu = 1500): void {
-    const cable = `cable${++this.#cables}`;
-    const end = (subnet: Switch): string => `10.76.${this.#cables}.${subnet === a ? 1 : 2}`;
+    const cable = `cable${this.#cables + 1}`;
     sh(a, `ip link add ${cable} type veth peer name ${cable} netns ${b.name}`);
+    this.routeOver(cable, a, b, mtu);
+  }
+
+  /** As `route`, over the link that both gateways have under this name. */
+  routeOver(cable: string, a: Switch, b: Switch, mtu = 1500): void {
+    this.#cables++;
+    const end = (subnet: Switch): string => `10.76.${this.#cables}.${subnet === a ? 1 : 2}`;
     for (const near of [a, b]) {
       const far = near === a ? b : a;
       sh(
@@ -57,7 +64,12 @@ export class Topology {
     }
   }
 
+  onDestroy(step: () => void): void {
+    this.#onDestroy.push(step);
+  }
+
   destroy(): void {
+    for (const step of this.#onDestroy) step();
     for (const subnet of this.subnets) subnet.destroy();
   }
 }
