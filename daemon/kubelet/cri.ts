@@ -29,6 +29,17 @@ async function ignoreNotFound(action: Promise<unknown>): Promise<void> {
   }
 }
 
+/** cri-dockerd reports a container or sandbox that is gone as Unknown. If `list` does not find it, the error becomes NotFound. */
+async function unlessUnlisted<T>(action: Promise<T>, list: () => Promise<readonly unknown[]>): Promise<T> {
+  try {
+    return await action;
+  } catch (error) {
+    if (isRuntimeError(error, 'Unknown') && (await list()).length === 0)
+      throw new RuntimeError('NotFound', error.details);
+    throw error;
+  }
+}
+
 function required<T>(value: T | undefined, what: string): T {
   if (value === undefined) throw new RuntimeError('Internal', `the runtime answered without ${what}`);
   return value;
@@ -68,6 +79,14 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
   };
 
   const imageSpec = (image: string): ImageSpec => ImageSpec.fromPartial({ image });
+  const listPodSandboxes: ContainerRuntime['listPodSandboxes'] = async (filter) =>
+    (await call(Runtime.listPodSandbox, { filter: filter && PodSandboxFilter.fromPartial(filter) })).items;
+  const listContainers: ContainerRuntime['listContainers'] = async (filter) =>
+    (await call(Runtime.listContainers, { filter: filter && ContainerFilter.fromPartial(filter) })).containers;
+  const onSandbox = <T>(id: string, action: Promise<T>): Promise<T> =>
+    unlessUnlisted(action, () => listPodSandboxes({ id }));
+  const onContainer = <T>(id: string, action: Promise<T>): Promise<T> =>
+    unlessUnlisted(action, () => listContainers({ id }));
 
   return {
     version: () => call(Runtime.version, { version: 'v1' }),
@@ -94,17 +113,17 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     },
     stopPodSandbox: (podSandboxId) =>
       despiteTornCniCache(podSandboxId, () =>
-        ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS)),
+        ignoreNotFound(onSandbox(podSandboxId, call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS))),
       ),
     removePodSandbox: (podSandboxId) =>
-      despiteTornCniCache(podSandboxId, () => ignoreNotFound(call(Runtime.removePodSandbox, { podSandboxId }))),
+      despiteTornCniCache(podSandboxId, () =>
+        ignoreNotFound(onSandbox(podSandboxId, call(Runtime.removePodSandbox, { podSandboxId }))),
+      ),
     async podSandboxStatus(podSandboxId) {
-      const response = await call(Runtime.podSandboxStatus, { podSandboxId, verbose: false });
+      const response = await onSandbox(podSandboxId, call(Runtime.podSandboxStatus, { podSandboxId, verbose: false }));
       return required(response.status, 'a sandbox status');
     },
-    async listPodSandboxes(filter) {
-      return (await call(Runtime.listPodSandbox, { filter: filter && PodSandboxFilter.fromPartial(filter) })).items;
-    },
+    listPodSandboxes,
 
     async createContainer(podSandboxId, config, sandboxConfig) {
       return (await call(Runtime.createContainer, { podSandboxId, config, sandboxConfig })).containerId;
@@ -112,20 +131,16 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     async startContainer(containerId) {
       await call(Runtime.startContainer, { containerId });
     },
-    stopContainer: (containerId, timeoutSeconds) =>
-      ignoreNotFound(
-        call(
-          Runtime.stopContainer,
-          { containerId, timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) },
-          timeoutSeconds * 1000 + DEFAULT_TIMEOUT_MS,
-        ),
-      ),
-    removeContainer: (containerId) => ignoreNotFound(call(Runtime.removeContainer, { containerId })),
-    async listContainers(filter) {
-      return (await call(Runtime.listContainers, { filter: filter && ContainerFilter.fromPartial(filter) })).containers;
+    stopContainer(containerId, timeoutSeconds) {
+      const request = { containerId, timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) };
+      const stop = call(Runtime.stopContainer, request, timeoutSeconds * 1000 + DEFAULT_TIMEOUT_MS);
+      return ignoreNotFound(onContainer(containerId, stop));
     },
+    removeContainer: (containerId) =>
+      ignoreNotFound(onContainer(containerId, call(Runtime.removeContainer, { containerId }))),
+    listContainers,
     async containerStatus(containerId) {
-      const response = await call(Runtime.containerStatus, { containerId, verbose: false });
+      const response = await onContainer(containerId, call(Runtime.containerStatus, { containerId, verbose: false }));
       return required(response.status, 'a container status');
     },
     async updateContainerResources(containerId, linux) {

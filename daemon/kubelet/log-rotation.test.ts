@@ -9,9 +9,10 @@ import { rotateLogs } from './log-rotation.ts';
 async function runningContainer(t: Test) {
   const runtime = new HollowRuntime({ images: ['i'] });
   const logDirectory = t.testdir({ c: {} });
-  const sandbox = await runtime.runPodSandbox({ logDirectory, labels: {}, annotations: {} } as never);
+  const sandboxConfig = { logDirectory, labels: {}, annotations: {} } as never;
+  const sandbox = await runtime.runPodSandbox(sandboxConfig);
   const config = { image: { image: 'i' }, logPath: 'c/0.log', labels: {}, annotations: {}, mounts: [] };
-  const id = await runtime.createContainer(sandbox, config as never);
+  const id = await runtime.createContainer(sandbox, config as never, sandboxConfig);
   await runtime.startContainer(id);
   const { logPath } = await runtime.containerStatus(id);
   runtime.reopenContainerLog = async () => writeFileSync(logPath, '');

@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
-import { CgroupDriver, RuntimeServiceService } from '../../proto/generated/cri/runtime/v1/api.ts';
+import {
+  CgroupDriver,
+  Container,
+  PodSandbox,
+  RuntimeServiceService,
+} from '../../proto/generated/cri/runtime/v1/api.ts';
+import { pods } from '../apimachinery/types/resources.ts';
 import { connectRuntime } from './cri.ts';
 import { hollowHost } from './hollow/hollow-host.ts';
 import { HollowRuntime } from './hollow/hollow-runtime.ts';
@@ -46,6 +52,21 @@ t.test('CRI-O gets the built-in images, slices, and image volumes to mount', asy
   t.same([hostPath, image?.image, imageSubPath, readonly], ['', runtime.images.get('data:v1')?.id, 'etc', true]);
 });
 
+t.test('a pod gets its AppArmor profile, and a privileged debugging container', async (t) => {
+  const node = await startHollowNode(t);
+  const securityContext = { appArmorProfile: { type: 'Unconfined' } };
+  const { config } = await node.run('p', { securityContext });
+  t.equal(config.linux?.securityContext?.apparmorProfile, 'unconfined');
+  const ephemeralContainers = [{ name: 'debug', image: 'app:v1', securityContext: { privileged: true } }];
+  await node.client.patch(
+    pods,
+    { namespace: 'default', name: 'p' },
+    { spec: { ephemeralContainers } },
+    { type: 'merge' },
+  );
+  await node.until('p', ({ status }) => status?.ephemeralContainerStatuses?.[0]?.state?.running);
+});
+
 t.test('Docker has no image volumes, and the pod is told', async (t) => {
   const node = await start(t, runtimeCalled('docker', 'cgroupfs'));
   t.match(readFileSync(copies, 'utf8'), / docker-daemon:balsa.local\/demo:v1$/m);
@@ -86,6 +107,39 @@ t.test('the cgroup driver and streaming URLs on the wire', async (t) => {
   answers.push({ url: '//127.0.0.1:4000/cri/portforward/t' }, { url: 'https://127.0.0.1:4000/portforward/t' });
   t.equal(await runtime.portForward('s', [80]), 'http://127.0.0.1:4000/cri/portforward/t');
   await t.rejects(runtime.portForward('s', [80]), /uses TLS: turn that off/);
+});
+
+t.test('what a runtime does not list is gone, whatever its error', async (t) => {
+  const endpoint = `unix://${directory}/gone.sock`;
+  // cri-dockerd passes Docker's errors on as Unknown.
+  const fail = (_: unknown, done: sendUnaryData<object>) => done({ code: 2, details: 'an error of Docker' });
+  const list = (field: string, type) => (call, done: sendUnaryData<object>) =>
+    done(null, { [field]: call.request.filter.id === 'there' ? [type.fromPartial({ id: 'there' })] : [] });
+  const calls = [
+    'containerStatus',
+    'podSandboxStatus',
+    'stopContainer',
+    'removeContainer',
+    'stopPodSandbox',
+    'removePodSandbox',
+  ];
+  const server = new Server();
+  server.addService(RuntimeServiceService, {
+    ...Object.fromEntries(calls.map((name) => [name, fail])),
+    listContainers: list('containers', Container),
+    listPodSandbox: list('items', PodSandbox),
+  });
+  await new Promise((resolve) => server.bindAsync(endpoint, ServerCredentials.createInsecure(), resolve));
+  const runtime = connectRuntime(endpoint);
+  t.teardown(() => {
+    runtime.close();
+    server.forceShutdown();
+  });
+  for (const name of calls) {
+    await t.rejects(runtime[name]('there', 0), { code: 'Unknown' }, name);
+    if (name.endsWith('Status')) await t.rejects(runtime[name]('gone'), { code: 'NotFound' }, name);
+    else await t.resolves(runtime[name]('gone', 0), name);
+  }
 });
 
 t.test("Docker's log format", async (t) => {

@@ -220,12 +220,14 @@ t.test('who a container runs as', async (t) => {
   t.throws(check(rootImage, { securityContext: { runAsUser: 0 } }), /container's runAsUser breaks non-root policy/);
   t.doesNotThrow(check(rootImage, { securityContext: { runAsUser: 7 } }));
   t.doesNotThrow(check(rootImage, { securityContext: { runAsNonRoot: false } }));
+  const appArmorProfile = { type: 'Localhost', localhostProfile: 'strict' };
   const context = containerSecurityContext({
     pod: webPod({ securityContext: { runAsUser: 5, fsGroup: 9, supplementalGroups: [8] }, hostNetwork: true }),
-    container: { name: 'c', securityContext: { privileged: true, allowPrivilegeEscalation: false } },
+    container: { name: 'c', securityContext: { appArmorProfile, allowPrivilegeEscalation: false } },
     image: rootImage,
     seccompDirectory: '/s/',
   });
-  t.match(context, { runAsUser: { value: 5n }, supplementalGroups: [8n, 9n], noNewPrivs: true, maskedPaths: [] });
+  t.match(context, { runAsUser: { value: 5n }, supplementalGroups: [8n, 9n], noNewPrivs: true });
+  t.match(context, { apparmor: { localhostRef: 'strict' }, apparmorProfile: 'localhost/strict' });
   t.equal(context.namespaceOptions?.network, 2);
 });

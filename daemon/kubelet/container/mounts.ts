@@ -75,7 +75,7 @@ async function volumeMount(mount: VolumeMount, index: number, options: MountOpti
   }
   const containerPath = isAbsolute(mount.mountPath) ? mount.mountPath : join('/', mount.mountPath);
   if (volume.image !== undefined)
-    return Mount.fromPartial({ containerPath, readonly: true, image: { image: volume.image }, imageSubPath: below });
+    return Mount.fromPartial({ containerPath, readonly: true, image: volume.image, imageSubPath: below });
   await volume.verify?.();
   let hostPath = volume.path;
   if (below !== '') {

@@ -51,7 +51,7 @@ export function sandboxConfig(options: SandboxOptions): PodSandboxConfig {
     hostname: hostNetwork ? '' : podHostname(pod, options.clusterDomain).hostname,
     logDirectory: options.logDirectory,
     dnsConfig: options.dns,
-    portMappings: hostNetwork ? [] : portMappings(pod),
+    portMappings: portMappings(pod),
     labels: sandboxLabels(pod),
     annotations: sandboxAnnotations(pod, options.seen),
     linux: {

@@ -9,11 +9,17 @@ import {
   SupplementalGroupsPolicy,
   type UserNamespace,
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import type { Container, Pod, SeccompProfile, SecurityContext } from '../../apimachinery/types/core-v1.ts';
+import type {
+  AppArmorProfile,
+  Container,
+  Pod,
+  SeccompProfile,
+  SecurityContext,
+} from '../../apimachinery/types/core-v1.ts';
 import type { Image } from '../runtime.ts';
 import { formatPod } from './labels.ts';
 
-/** Hidden from containers, or shown read-only, unless `procMount` is Unmasked or they are privileged. */
+/** Hidden from containers, or shown read-only, unless `procMount` is Unmasked. Runtimes leave privileged ones alone. */
 const maskedPaths = [
   '/proc/asound',
   '/proc/acpi',
@@ -58,6 +64,12 @@ function securityProfile(profile: SeccompProfile | undefined, directory: string)
   return SecurityProfile.fromPartial({ profileType, localhostRef });
 }
 
+/** For CRI's deprecated field, the only one that cri-dockerd reads. */
+function appArmorName({ type, localhostProfile }: AppArmorProfile): string {
+  if (type === 'Localhost') return `localhost/${localhostProfile}`;
+  return type === 'RuntimeDefault' ? 'runtime/default' : 'unconfined';
+}
+
 export function namespaceOptions(
   pod: Pod,
   usernsOptions: UserNamespace | undefined,
@@ -87,7 +99,11 @@ const groupsPolicy = (pod: Pod): SupplementalGroupsPolicy =>
 
 export function sandboxSecurityContext(pod: Pod, userNamespace?: UserNamespace): LinuxSandboxSecurityContext {
   const { runAsUser, runAsGroup, seLinuxOptions } = pod.spec?.securityContext ?? {};
-  const all = [...(pod.spec?.containers ?? []), ...(pod.spec?.initContainers ?? [])];
+  const all = [
+    ...(pod.spec?.containers ?? []),
+    ...(pod.spec?.initContainers ?? []),
+    ...(pod.spec?.ephemeralContainers ?? []),
+  ];
   return SandboxContext.fromPartial({
     namespaceOptions: namespaceOptions(pod, userNamespace),
     ...(seLinuxOptions && { selinuxOptions: seLinuxOptions }),
@@ -133,7 +149,7 @@ export function containerSecurityContext(options: SecurityOptions): LinuxContain
   const { pod, container, image } = options;
   const context = effectiveSecurityContext(pod, container);
   const { capabilities, privileged = false, seLinuxOptions } = context;
-  const unmasked = privileged || context.procMount === 'Unmasked';
+  const unmasked = context.procMount === 'Unmasked';
   // Without a user in the spec, that of the image. Root is named too: the runtime refuses a group without a user.
   const user =
     context.runAsUser !== undefined
@@ -161,9 +177,9 @@ export function containerSecurityContext(options: SecurityOptions): LinuxContain
     noNewPrivs: context.allowPrivilegeEscalation === false,
     maskedPaths: unmasked ? [] : maskedPaths,
     readonlyPaths: unmasked ? [] : readonlyPaths,
-    seccomp: privileged
-      ? securityProfile(undefined, '')
-      : securityProfile(context.seccompProfile, options.seccompDirectory),
-    ...(profile === undefined ? {} : { apparmor: securityProfile(profile, '') }),
+    seccomp: securityProfile(context.seccompProfile, options.seccompDirectory),
+    ...(profile === undefined
+      ? {}
+      : { apparmor: securityProfile(profile, ''), apparmorProfile: appArmorName(profile) }),
   });
 }

@@ -57,8 +57,8 @@ const SIGKILLED = 137;
 
 /**
  * A runtime that runs nothing: sandboxes, containers and images are entries in memory. For unit tests, and for clusters of
- * many nodes on one machine. It keeps the rules of a real one: names are taken once, a container needs a ready sandbox and
- * a present image, what has exited stays until it is removed.
+ * many nodes on one machine. It keeps the rules of the strictest real one: names are taken once in a pod, a container needs a ready
+ * sandbox, a present image and all of `contract.ts`, what has exited stays until it is removed.
  */
 export class HollowRuntime implements ContainerRuntime {
   readonly sandboxes = new Map<string, HollowSandbox>();
@@ -140,6 +140,13 @@ export class HollowRuntime implements ContainerRuntime {
     return container;
   }
 
+  #running(id: string): HollowContainer {
+    const container = this.#container(id);
+    if (container.status.state !== ContainerState.CONTAINER_RUNNING)
+      throw new RuntimeError('Unknown', `container ${id} is not running`);
+    return container;
+  }
+
   async version() {
     return { version: '0.1.0', runtimeName: 'hollow', runtimeVersion: '1.0.0', runtimeApiVersion: 'v1' };
   }
@@ -215,17 +222,17 @@ export class HollowRuntime implements ContainerRuntime {
       );
   }
 
-  async createContainer(sandboxId: string, config: ContainerConfig): Promise<string> {
+  async createContainer(sandboxId: string, config: ContainerConfig, sandboxConfig: PodSandboxConfig): Promise<string> {
     const sandbox = this.#sandbox(sandboxId);
     if (sandbox.status.state !== PodSandboxState.SANDBOX_READY)
       throw new RuntimeError('Unknown', `sandbox container "${sandboxId}" is not running`);
-    checkContainer(config, sandbox.config);
+    checkContainer(config, sandboxConfig);
     const wanted = config.image?.image ?? '';
     const image = await this.imageStatus(wanted);
     if (image === undefined) throw new RuntimeError('NotFound', `failed to resolve image "${wanted}": not found`);
     for (const other of this.containers.values())
       if (
-        other.sandboxId === sandboxId &&
+        this.sandboxes.get(other.sandboxId)?.config.metadata?.uid === sandbox.config.metadata?.uid &&
         other.config.metadata?.name === config.metadata?.name &&
         other.config.metadata?.attempt === config.metadata?.attempt
       )
@@ -244,6 +251,7 @@ export class HollowRuntime implements ContainerRuntime {
         createdAt: this.#now(),
         image: { image: image.repoTags[0] ?? wanted },
         imageRef: image.id,
+        imageId: image.id,
         labels: config.labels,
         annotations: config.annotations,
         mounts: config.mounts,
@@ -296,11 +304,18 @@ export class HollowRuntime implements ContainerRuntime {
     return this.#container(id).status;
   }
 
-  async updateContainerResources(): Promise<void> {}
-  async reopenContainerLog(): Promise<void> {}
+  async updateContainerResources(id: string): Promise<void> {
+    // containerd would keep the values for a start that never comes.
+    if (this.#container(id).status.state === ContainerState.CONTAINER_EXITED)
+      throw new RuntimeError('Unknown', `container ${id} is not running or created`);
+  }
+
+  async reopenContainerLog(id: string): Promise<void> {
+    this.#running(id);
+  }
 
   async execSync(id: string, command: readonly string[]): Promise<ExecResult> {
-    const { config } = this.#container(id);
+    const { config } = this.#running(id);
     const answer = this.#options.exec?.(config.metadata?.name ?? '', command);
     return { exitCode: 0, stdout: Buffer.alloc(0), stderr: Buffer.alloc(0), ...answer };
   }
@@ -352,6 +367,10 @@ export class HollowRuntime implements ContainerRuntime {
   }
 
   async removeImage(name: string): Promise<void> {
+    const image = await this.imageStatus(name);
+    // containerd would remove it from under the container.
+    if ([...this.containers.values()].some(({ status }) => status.imageId === image?.id))
+      throw new RuntimeError('Unknown', `image ${name} is in use by a container`);
     for (const [key, { id }] of this.images) if (key === name || id === name) this.images.delete(key);
     this.record(`remove-image ${name}`);
   }

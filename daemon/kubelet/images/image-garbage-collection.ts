@@ -52,7 +52,7 @@ export class ImageGarbageCollector {
   /** Notes which images are in use; called regularly so that ages are known when space runs out. */
   async observe(now: number = performance.now()): Promise<readonly Image[]> {
     const [images, containers] = await Promise.all([this.#runtime.listImages(), this.#runtime.listContainers()]);
-    const used = new Set(containers.flatMap(({ imageRef, image }) => [imageRef, image?.image ?? '']));
+    const used = new Set(containers.flatMap(({ imageId, imageRef, image }) => [imageId, imageRef, image?.image ?? '']));
     const present = new Set(images.map(({ id }) => id));
     for (const id of this.#records.keys()) if (!present.has(id)) this.#records.delete(id);
     const imported = this.#importedIds();

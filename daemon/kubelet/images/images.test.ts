@@ -145,14 +145,10 @@ t.test('garbage collection takes the image longest unused, and never a pinned or
   await collector.observe(0);
   t.strictSame(await collector.collect(false, 1000), { freed: 0, wanted: 600 }, 'all are young');
   const images = [...runtime.images.values()];
-  const sandbox = await runtime.runPodSandbox({ logDirectory: t.testdir(), labels: {}, annotations: {} } as never);
-  const id = await runtime.createContainer(sandbox, {
-    image: { image: images[1]?.id },
-    logPath: '0.log',
-    labels: {},
-    annotations: {},
-    mounts: [],
-  } as never);
+  const sandboxConfig = { logDirectory: t.testdir(), labels: {}, annotations: {} } as never;
+  const sandbox = await runtime.runPodSandbox(sandboxConfig);
+  const config = { image: { image: images[1]?.id }, logPath: '0.log', labels: {}, annotations: {}, mounts: [] };
+  const id = await runtime.createContainer(sandbox, config as never, sandboxConfig);
   await collector.observe(5000);
   await runtime.removeContainer(id);
   t.match(await collector.collect(false, 500_000), { freed: 1000 });

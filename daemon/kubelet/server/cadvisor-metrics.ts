@@ -144,15 +144,14 @@ export async function cadvisorMetrics(context: KubeletContext): Promise<string> 
       context.status.current(its[labels.podUid] ?? '') ?? {};
     const statuses = [...containerStatuses, ...initContainerStatuses];
     const sandbox = await findContainerCgroup(cgroup, id, cgroups);
-    if (sandbox !== undefined) {
-      const subject = { ...pod, id: sandbox, image: pauseImage, name: id };
-      await addCgroup(subject);
-      const pid = await processOf(sandbox, cgroups);
-      if (pid !== undefined) await addInterfaces(subject, pid);
-    }
+    const ofSandbox = { ...pod, id: sandbox ?? cgroup, image: pauseImage, name: id };
+    if (sandbox !== undefined) await addCgroup(ofSandbox);
+    // CRI-O's sandbox has no process, unless the pod shares its process namespace.
+    let pid = sandbox === undefined ? undefined : await processOf(sandbox, cgroups);
     for (const container of containers.filter(({ podSandboxId }) => podSandboxId === id)) {
       const path = await findContainerCgroup(cgroup, container.id, cgroups);
       if (path === undefined) continue;
+      pid ??= await processOf(path, cgroups);
       const name = container.labels[labels.containerName] ?? '';
       await addCgroup({
         ...pod,
@@ -162,6 +161,7 @@ export async function cadvisorMetrics(context: KubeletContext): Promise<string> 
         name: container.id,
       });
     }
+    if (pid !== undefined) await addInterfaces(ofSandbox, pid);
   }
   addMachine(registry);
   return countersOf(await registry.metrics());

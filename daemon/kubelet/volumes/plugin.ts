@@ -73,7 +73,7 @@ export interface MountedVolume {
   /** Rejects if the volume has gone since it was set up. The runtime would make an empty directory in its place. */
   readonly verify?: (() => Promise<void>) | undefined;
   /** The runtime mounts this image instead of `path`. */
-  readonly image?: string;
+  readonly image?: { readonly image: string; readonly userSpecifiedImage: string };
 }
 
 /** How full a volume is. Absent: whoever keeps it does not say. */

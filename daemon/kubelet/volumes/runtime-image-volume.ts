@@ -21,16 +21,16 @@ export function createRuntimeImageVolumes({ images, runtime, runtimeName }: Runt
     async setUp({ pod, volume, directory, signal }) {
       if (traitsOf(runtimeName).imageVolumes !== 'runtime')
         throw new Error(`the container runtime ${runtimeName} has no image volumes: use containerd or CRI-O`);
+      const { reference = '', pullPolicy } = volume.image ?? {};
       // The pod keeps the image that it got first, whatever its tag means later.
       const file = join(directory, 'image');
       let image = await readFile(file, 'utf8').catch(ifMissing(''));
       if (image === '' || (await runtime.imageStatus(image)) === undefined) {
-        const { reference = '', pullPolicy } = volume.image ?? {};
         const wanted = { name: '', image: reference, ...(pullPolicy && { imagePullPolicy: pullPolicy }) };
         image = (await images.ensure(pod, wanted, { signal })).ref;
         await replaceFileAsync(file, image, 0o644, { directoryMode: 0o750 });
       }
-      return { path: directory, readOnly: true, image };
+      return { path: directory, readOnly: true, image: { image, userSpecifiedImage: reference } };
     },
     tearDown: removeTree,
   };

@@ -165,10 +165,14 @@ export class SimulatedRuntime extends HollowRuntime implements Simulation {
     return super.pullImage(image);
   }
 
-  override async createContainer(sandboxId: string, config: ContainerConfig): Promise<string> {
+  override async createContainer(
+    sandboxId: string,
+    config: ContainerConfig,
+    sandbox: PodSandboxConfig,
+  ): Promise<string> {
     const behaviours = this.#pods.get(config.labels[labels.podUid] ?? '')?.behaviours;
     if (typeof behaviours === 'string') throw new RuntimeError('InvalidArgument', behaviours);
-    return super.createContainer(sandboxId, config);
+    return super.createContainer(sandboxId, config, sandbox);
   }
 
   override async startContainer(id: string): Promise<void> {

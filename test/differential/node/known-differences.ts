@@ -57,14 +57,11 @@ const meant: readonly KnownDifference[] = [
   },
   { why: "an annotation of Balsa's own tells which resizes need a restart", line: /\.annotations\.balsa\.io\// },
   {
-    why: 'not sent, because containerd does the same without it',
+    why: 'not sent: to CRI it means the same, and the sandboxes of earlier releases lack it',
     line: new RegExp(
       [
         '(usernsOptions is undefined, not |namespaceOptions is undefined, not \\{"usernsOptions":)\\{"mode":2\\}+$',
-        '\\.apparmorProfile is undefined, not "unconfined"$',
         '\\.memorySwapLimitInBytes is undefined',
-        '^create privileged\\.security\\.(maskedPaths|readonlyPaths|seccomp\\.profileType) ',
-        '^sandbox\\.config\\.portMappings is undefined, not \\[\\{"containerPort":9090,"hostPort":9090\\}\\]$',
       ].join('|'),
     ),
   },
