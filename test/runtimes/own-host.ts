@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
@@ -7,7 +7,7 @@ import { inCgroups, makeCgroups, removeCgroup } from '../harness/own-cgroups.ts'
 
 /** `$0` is a scratch directory, and the parts of /run in `$KEPT` stay. The shell stays too: as process 1 it reaps orphans. */
 const ownFiles = `
-mkdir "$0/run" "$0/etc" "$0/lib" "$0/log" "$0/tmp"
+mkdir "$0/run" "$0/etc" "$0/lib" "$0/log"
 mount -t tmpfs -o mode=755 run "$0/run"
 for name in $KEPT; do
   if [ -d "/run/$name" ]; then mkdir "$0/run/$name"; mount --rbind "/run/$name" "$0/run/$name"; fi
@@ -19,9 +19,14 @@ mount -t overlay -o "lowerdir=/etc,upperdir=$0/etc/upper,workdir=$0/etc/work" et
 rm -rf /etc/crio /etc/docker /etc/containers /etc/cni
 mount --bind "$0/lib" /var/lib
 mount --bind "$0/log" /var/log
+# On cgroup v1, CRI-O would use the controllers that the kernel has but the host has not mounted.
+if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
+  awk '$2 != 0' /proc/cgroups > "$0/cgroups"
+  mount --bind "$0/cgroups" /proc/cgroups
+fi
 mount --make-rshared /
 ip link set lo up
-TMPDIR=$0/tmp BALSA_PRIVATE_NETWORK=1 "$@"
+BALSA_PRIVATE_NETWORK=1 "$@"
 exit $?`;
 
 /**
@@ -30,8 +35,6 @@ exit $?`;
  */
 export async function onOwnHost<T>(command: readonly string[], run: (command: string[]) => Promise<T>): Promise<T> {
   const scratch = mkdtempSync(join(tmpdir(), 'cri-'));
-  // The root of a user namespace must reach its container's files.
-  chmodSync(scratch, 0o755);
   const withSystemd = usesSystemdCgroups();
   const cgroups = withSystemd ? [] : makeCgroups(`balsa-runtime-${process.pid}`);
   const unshare = ['unshare', '--net', '--mount', ...(withSystemd ? [] : ['--pid', '--kill-child', '--mount-proc'])];
