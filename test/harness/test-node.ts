@@ -16,12 +16,14 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
+import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import { type CommandResult, killProcesses, runCommand } from './commands.ts';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.ts';
+import { isOnOwnHost } from './own-host.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -68,9 +70,8 @@ export class TestNode {
   readonly namespace: Namespace;
   readonly name: string;
   readonly directory: string;
-  readonly dataDir: string;
-  readonly runDir: string;
-  readonly kubeconfig: string;
+  dataDir: string;
+  runDir: string;
   #flags: readonly string[];
   /** For the next start or command. */
   programs: Programs;
@@ -87,10 +88,13 @@ export class TestNode {
     this.directory = mkdtempSync(join(tmpdir(), 'balsa-node-'));
     this.dataDir = join(this.directory, 'data');
     this.runDir = join(this.directory, 'run');
-    this.kubeconfig = join(this.dataDir, 'admin.kubeconfig');
     this.#flags = flags;
     this.programs = programs;
     mkdirSync(this.dataDir, { recursive: true });
+  }
+
+  get kubeconfig(): string {
+    return join(this.dataDir, 'admin.kubeconfig');
   }
 
   get log(): string {
@@ -358,6 +362,12 @@ export function createTestNode(t: Teardown, ...flags: string[]): TestNode {
   const [node] = createTestNodes(t, 1, ...flags);
   if (node === undefined) throw new Error('one node was asked for');
   return node;
+}
+
+/** As `createTestNode`, with the default directories. */
+export function createDefaultNode(t: Teardown): TestNode {
+  if (!isOnOwnHost()) throw new Error("a node with the default directories would use this host's: call onOwnHost");
+  return Object.assign(createTestNode(t), { dataDir: defaultDataDir, runDir: defaultRunDir });
 }
 
 export { type CommandResult, eventually, onEtcd };

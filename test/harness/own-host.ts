@@ -1,0 +1,50 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { TAP } from 'tap';
+
+const marker = 'BALSA_OWN_HOST';
+const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
+/** The shell stays as process 1, to reap orphans. */
+const init = ['sh', '-c', '"$@" & wait $!', 'sh'];
+
+const mount = (...args: string[]): void => void execFileSync('mount', ['--no-mtab', ...args]);
+
+function enter(directory: string): void {
+  const made = (path: string): string => {
+    mkdirSync(join(directory, path), { recursive: true });
+    return join(directory, path);
+  };
+  // The checkout, Node.js or the cache may be in what is about to be hidden.
+  const needed = [process.cwd(), process.execPath, process.env['HOME'] ?? '', directory];
+  for (const kept of new Set(needed.flatMap((path) => /^\/var\/lib\/[^/]+/.exec(path)?.[0] ?? [])))
+    if (existsSync(kept)) mount('--rbind', kept, made(kept));
+  for (const path of ['/var/log', '/var/lib']) mount('--rbind', made(path), path);
+  for (const path of ['/etc', '/opt'])
+    mount('-t', 'overlay', '-o', `lowerdir=${path},upperdir=${made(path)},workdir=${made(`work${path}`)}`, 'own', path);
+  mount('-t', 'tmpfs', '-o', 'mode=755', 'own', '/run');
+  // As under systemd. The mounts have no peers outside.
+  mount('--make-rshared', '/');
+}
+
+/**
+ * Runs a test file as on a host of its own, for a node with the default directories: /run, /var/lib and /var/log are empty, changes
+ * to /etc and /opt stay inside, and all processes end with the test. True in there; outside, the file is run as a child.
+ */
+export function onOwnHost(t: TAP, testFile: string, timeoutMs: number): boolean {
+  t.setTimeout(timeoutMs);
+  const given = process.env[marker];
+  if (given !== undefined) {
+    enter(given);
+    return true;
+  }
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
+  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const command = [...unshare, ...init, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
+  t.spawn('unshare', command, { env: { ...process.env, [marker]: directory }, timeout: timeoutMs }, 'on its own host');
+  return false;
+}
+
+export const isOnOwnHost = (): boolean => process.env[marker] !== undefined;
