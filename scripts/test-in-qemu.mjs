@@ -1,6 +1,7 @@
-// node scripts/test-in-qemu.mjs [--precompile] <file.test.ts> [<argument>...]: runs one test file under Debian's own kernel in an emulated machine, for what the
+// node scripts/test-in-qemu.mjs [--precompile] [--systemd] <file.test.ts> [<argument>...]: runs one test file under Debian's own kernel in an emulated machine, for what the
 // running kernel lacks (IPVS, cgroup v2, WireGuard). The guest sees this machine's files read-only, so there is no image to build. Needs root
 // and the package sources of Debian. --precompile saves the guest from running tsx, for a file that starts no other TypeScript program.
+// --systemd makes this machine's systemd process 1, on a root that can be written to, with this PATH and the BALSA_TEST_ variables.
 import { execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,
@@ -45,6 +46,7 @@ const wantedModules = [
   ...['ip_vs', 'ip_vs_rr', 'ip_vs_lc', 'ip_vs_sh'],
   ...['overlay', 'vxlan', 'nft_fib_inet', 'nft_hash', 'nft_limit', 'nft_redir'],
   ...['wireguard', 'nft_compat', 'xt_comment', 'xt_conntrack', 'xt_mark', 'xt_tcpudp'],
+  ...['xt_MASQUERADE', 'xt_addrtype', 'xt_multiport', 'xt_nat', 'nft_counter', 'br_netfilter'],
 ];
 
 const run = (program, args, options = {}) => execFileSync(program, args, { encoding: 'utf8', ...options });
@@ -100,13 +102,33 @@ function initramfs(modules, nodeArguments) {
     // The guest has no network card, and a second start would run the source.
     ...(precompiles ? ['BALSA_PRIVATE_NETWORK=1', 'TAP_TIMEOUT=3000'] : []),
   ];
+  if (withSystemd) {
+    const inherited = Object.entries(process.env).filter(([name]) =>
+      /^(PATH|BALSA_TEST_.*|TAP_(GREP|INVERT))$/.test(name),
+    );
+    environment.push('TMPDIR=/var/tmp', ...inherited.map((entry) => entry.join('=')));
+  }
   const command = ['/usr/bin/env', '-C', root, ...environment, process.execPath, ...nodeArguments];
-  const script = `#!/bin/busybox sh
-b=/bin/busybox
-$b mount -t proc none /proc; $b mount -t sysfs none /sys; $b mount -t devtmpfs none /dev
-${modules.map((module) => `$b insmod /modules/${basename(module)} || echo "no ${basename(module)}"`).join('\n')}
-$b mount -t 9p -o trans=virtio,version=9p2000.L,msize=524288,cache=loose,ro host /host
-for d in proc sys dev; do $b mount --move /$d /host/$d; done
+  const runAndPowerOff = (
+    prefix,
+    guestRoot,
+  ) => `{ ${prefix} ${command.map(quote).join(' ')}; echo "# guest exit code $?"; } | $b cat
+# Setting the terminal waits for its output.
+$b stty -onlcr
+echo o > ${guestRoot}/proc/sysrq-trigger; $b sleep 10`;
+  const unit = '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sh /run/test\nTasksMax=infinity\n';
+  writeFileSync(join(directory, 'test.service'), unit);
+  writeFileSync(
+    join(directory, 'test'),
+    `b=/usr/bin/busybox\nexec </dev/console >/dev/console 2>&1\n$b stty -onlcr\n${runAndPowerOff('', '')}\n`,
+  );
+  const bootSystemd = `$b mkdir /changes /new; $b mount -t tmpfs none /changes; $b mkdir /changes/upper /changes/work
+$b mount -t overlay -o lowerdir=/host,upperdir=/changes/upper,workdir=/changes/work none /new
+for d in proc sys dev; do $b mount --move /$d /new/$d; done
+for d in run var/tmp var/lib var/log; do $b mount -t tmpfs none /new/$d; done
+$b mkdir -p /new/run/systemd/system; $b cp /test.service /new/run/systemd/system; $b cp /test /new/run
+exec $b switch_root /new /lib/systemd/systemd --unit=test.service`;
+  const runAlone = `for d in proc sys dev; do $b mount --move /$d /host/$d; done
 $b mount -t cgroup2 none /host/sys/fs/cgroup
 for c in $($b cat /host/sys/fs/cgroup/cgroup.controllers); do echo +$c > /host/sys/fs/cgroup/cgroup.subtree_control; done
 $b mkdir /whole; $b mount --bind /host /whole
@@ -114,10 +136,13 @@ ${scratch.map((one) => `$b mount -t tmpfs none /host/${one}`).join('\n')}
 for d in ${kept.join(' ')}; do $b mkdir -p "/host$d"; $b mount --bind "/whole$d" "/host$d"; done
 $b mount -t tmpfs none /host${quote(join(root, '.tap'))}
 $b ip link set lo up; $b stty -onlcr
-{ $b chroot /host ${command.map(quote).join(' ')}; echo "# guest exit code $?"; } | $b cat
-# Setting the terminal waits for its output.
-$b stty -onlcr
-echo o > /host/proc/sysrq-trigger; $b sleep 10
+${runAndPowerOff('$b chroot /host', '/host')}`;
+  const script = `#!/bin/busybox sh
+b=/bin/busybox
+$b mount -t proc none /proc; $b mount -t sysfs none /sys; $b mount -t devtmpfs none /dev
+${modules.map((module) => `$b insmod /modules/${basename(module)} || echo "no ${basename(module)}"`).join('\n')}
+$b mount -t 9p -o trans=virtio,version=9p2000.L,msize=524288,cache=loose,ro host /host
+${withSystemd ? bootSystemd : runAlone}
 `;
   writeFileSync(join(directory, 'init'), script);
   chmodSync(join(directory, 'init'), 0o755);
@@ -129,10 +154,11 @@ echo o > /host/proc/sysrq-trigger; $b sleep 10
   return archive;
 }
 
-const precompiles = process.argv[2] === '--precompile';
-const [testFile, ...testArguments] = process.argv.slice(precompiles ? 3 : 2);
+const words = process.argv.slice(2);
+const [precompiles, withSystemd] = ['--precompile', '--systemd'].map((option) => words[0] === option && words.shift());
+const [testFile, ...testArguments] = words;
 if (testFile === undefined || !existsSync(join(root, testFile))) {
-  console.error('usage: node scripts/test-in-qemu.mjs [--precompile] <test file> [<argument>...]');
+  console.error('usage: node scripts/test-in-qemu.mjs [--precompile] [--systemd] <test file> [<argument>...]');
   process.exit(2);
 }
 mkdirSync(join(root, '.tap'), { recursive: true });

@@ -83,6 +83,7 @@ runtime_root = "/run/runc"
       '/etc/docker/daemon.json': JSON.stringify({
         runtimes: { plain: { path: runc } },
         'default-runtime': 'plain',
+        'exec-opts': [`native.cgroupdriver=${usesSystemdCgroups() ? 'systemd' : 'cgroupfs'}`],
         'exec-root': join(place.directory, 'docker'),
         pidfile: join(place.directory, 'docker.pid'),
         'insecure-registries': [`${addressOf(place)}/32`],

@@ -1,18 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { inCgroups, makeCgroups, removeCgroup } from '../harness/own-cgroups.ts';
 
-/** `$0` is a scratch directory, and the parts of /run in `$KEPT` stay. The shell stays too: as process 1 it reaps orphans. */
+/** `$0` is a scratch directory. The shell stays: as process 1 it reaps orphans. */
 const ownFiles = `
-mkdir "$0/run" "$0/etc" "$0/lib" "$0/log"
-mount -t tmpfs -o mode=755 run "$0/run"
-for name in $KEPT; do
-  if [ -d "/run/$name" ]; then mkdir "$0/run/$name"; mount --rbind "/run/$name" "$0/run/$name"; fi
-done
-mount --no-mtab --move "$0/run" /run
+mkdir "$0/etc" "$0/lib" "$0/log"
+mount -t tmpfs -o mode=755 run /run
 mount -t tmpfs etc "$0/etc"
 mkdir "$0/etc/upper" "$0/etc/work"
 mount -t overlay -o "lowerdir=/etc,upperdir=$0/etc/upper,workdir=$0/etc/work" etc /etc
@@ -29,27 +24,14 @@ ip link set lo up
 BALSA_PRIVATE_NETWORK=1 "$@"
 exit $?`;
 
-/**
- * Calls `run` with a command line that runs `command` on a host of its own: network, /etc, /run, /var/lib and /var/log, and also processes
- * and cgroups. Those two are the host's where systemd manages cgroup v2, as the runtime must tell it process ids.
- */
+const unshare = ['unshare', '--net', '--mount', '--pid', '--kill-child', '--mount-proc'];
+
+/** Calls `run` with a command line that gives `command` a host of its own: network, processes, cgroups, /etc, /run, /var/lib and /var/log. */
 export async function onOwnHost<T>(command: readonly string[], run: (command: string[]) => Promise<T>): Promise<T> {
-  const scratch = mkdtempSync(join(tmpdir(), 'cri-'));
-  const withSystemd = usesSystemdCgroups();
-  const cgroups = withSystemd ? [] : makeCgroups(`balsa-runtime-${process.pid}`);
-  const unshare = ['unshare', '--net', '--mount', ...(withSystemd ? [] : ['--pid', '--kill-child', '--mount-proc'])];
-  const inside = [
-    ...unshare,
-    'env',
-    `KEPT=${withSystemd ? 'systemd dbus' : ''}`,
-    'sh',
-    '-ec',
-    ownFiles,
-    scratch,
-    ...command,
-  ];
+  const scratch = mkdtempSync(join(tmpdir(), 'balsa-host-'));
+  const cgroups = makeCgroups(`balsa-runtime-${process.pid}`);
   try {
-    return await run(withSystemd ? inside : inCgroups(cgroups, inside));
+    return await run(inCgroups(cgroups, [...unshare, 'sh', '-ec', ownFiles, scratch, ...command]));
   } finally {
     for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
     rmSync(scratch, { recursive: true, force: true });

@@ -4,7 +4,12 @@ import { pino } from 'pino';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
 import { CGROUP_ROOT } from '../../../daemon/kubelet/container/cgroups.ts';
-import { hasCgroup2, lacksCapSysResource, renderContainerdConfig } from '../../../daemon/kubelet/containerd-config.ts';
+import {
+  hasCgroup2,
+  lacksCapSysResource,
+  renderContainerdConfig,
+  usesSystemdCgroups,
+} from '../../../daemon/kubelet/containerd-config.ts';
 import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
 import { chooseRuntimes } from '../../../daemon/kubelet/default-runtime.ts';
 import {
@@ -101,7 +106,8 @@ export async function startKubelet(
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
     containerRuntimeEndpoint: `unix://${socket}`,
-    cgroupRoot,
+    // It takes the cgroup driver from the runtime, and would look for a slice.
+    cgroupRoot: otherRuntime !== undefined && usesSystemdCgroups() ? '/' : cgroupRoot,
     cgroupDriver: 'cgroupfs',
     clusterDNS: ['10.96.0.10'],
     clusterDomain: 'cluster.local',
