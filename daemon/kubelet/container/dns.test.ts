@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { hostDns } from './dns.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
+import { hostDns, podDns } from './dns.ts';
 
 t.test("the node's resolv.conf may be missing, but not unreadable", async (t) => {
   const directory = t.testdir({ stub: 'nameserver 127.0.0.53\n', unreadable: {} });
@@ -13,4 +14,14 @@ t.test("the node's resolv.conf may be missing, but not unreadable", async (t) =>
   t.same((await hostDns(stub, missing)).servers, ['127.0.0.53']);
   await t.rejects(hostDns(unreadable, missing), /cannot read the node's .*unreadable: EISDIR/);
   await t.rejects(hostDns(stub, unreadable), /cannot read the node's/);
+});
+
+t.test("dnsPolicy Default reaches a resolver on the node's loopback interface through the cluster DNS", async (t) => {
+  const host = { servers: ['127.0.0.11'], searches: ['lan'], options: ['ndots:0'] };
+  const cluster = { servers: ['10.96.0.10'], domain: 'cluster.local' };
+  const inheriting = pod('a', { dnsPolicy: 'Default' });
+  t.same(podDns(inheriting, cluster, host), { ...host, servers: ['10.96.0.10'] });
+  t.same(podDns(pod('a', { hostNetwork: true }), cluster, host), host);
+  t.same(podDns(inheriting, { ...cluster, resolvConf: '/chosen' }, host), host);
+  t.same(podDns(inheriting, { ...cluster, servers: [] }, host), host);
 });

@@ -29,6 +29,8 @@ export function parseResolvConf(text: string): DNSConfig {
   return config;
 }
 
+const isLoopback = (server: string): boolean => server.startsWith('127.') || server === '::1';
+
 const RESOLVED_UPSTREAM = '/run/systemd/resolve/resolv.conf';
 
 /**
@@ -43,7 +45,7 @@ export async function hostDns(file = '/etc/resolv.conf', upstreamFile = RESOLVED
         throw new Error(`cannot read the node's ${path}: ${cause.message}`, { cause });
       });
   const own = parseResolvConf(await read(file));
-  if (!own.servers.every((server) => server.startsWith('127.') || server === '::1')) return own;
+  if (!own.servers.every(isLoopback)) return own;
   const upstream = parseResolvConf(await read(upstreamFile));
   return upstream.servers.length > 0 ? upstream : own;
 }
@@ -73,6 +75,13 @@ function withinLimits(config: DNSConfig, warn: Warn): DNSConfig {
   return { ...config, servers: config.servers.slice(0, MAX_NAMESERVERS), searches };
 }
 
+/** A pod reaches resolvers on the node's loopback interface, such as Docker's, only through the cluster DNS, which forwards to them. */
+function inheritedServers(servers: string[], cluster: ClusterDns, hostNetwork: boolean): string[] {
+  if (servers.length === 0) return ['127.0.0.1'];
+  const isOutOfReach = !hostNetwork && cluster.resolvConf === undefined && servers.every(isLoopback);
+  return isOutOfReach && cluster.servers.length > 0 ? [...cluster.servers] : servers;
+}
+
 /** What a pod's resolv.conf says, by its `dnsPolicy` and `dnsConfig`. `host` is the node's own. */
 export function podDns(pod: Pod, cluster: ClusterDns, host: DNSConfig, warn: Warn = () => {}): DNSConfig {
   const { dnsPolicy = 'ClusterFirst', dnsConfig, hostNetwork = false } = pod.spec ?? {};
@@ -89,7 +98,7 @@ export function podDns(pod: Pod, cluster: ClusterDns, host: DNSConfig, warn: War
       searches: unique([...searches, ...host.searches]),
       options: ['ndots:5'],
     };
-  } else base = { ...host, servers: host.servers.length === 0 ? ['127.0.0.1'] : host.servers };
+  } else base = { ...host, servers: inheritedServers(host.servers, cluster, hostNetwork) };
   const options = new Map(base.options.map((option) => [option.split(':')[0], option]));
   for (const { name, value } of dnsConfig?.options ?? [])
     options.set(name ?? '', value === undefined || value === '' ? (name ?? '') : `${name}:${value}`);
