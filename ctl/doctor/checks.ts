@@ -61,6 +61,15 @@ function judgeCgroups({ cgroups }: HostFacts): Judgement {
   return problem === undefined ? ok(`version ${cgroups.version}`) : failure(problem.found, problem.advice);
 }
 
+function judgeUserNamespace({ userNamespace }: HostFacts): Judgement {
+  if (userNamespace === undefined) return ok('none');
+  if (userNamespace.problem !== undefined) return failure(userNamespace.problem.found, userNamespace.problem.advice);
+  return warning(
+    'pods run, without AppArmor, NFS, block devices or protection from the OOM killer',
+    'use a virtual machine if you need those',
+  );
+}
+
 function judgeOverlay(facts: HostFacts): Judgement {
   const { snapshotter = 'overlayfs' } = facts;
   if (snapshotter !== 'overlayfs') return ok(`not needed with the snapshotter ${snapshotter}`);
@@ -163,6 +172,7 @@ export const checks: readonly Check[] = [
     },
   },
   { name: 'cgroups', judge: judgeCgroups },
+  { name: 'user namespace', judge: judgeUserNamespace },
   { name: 'D-Bus', judge: judgeSystemdBus },
   { name: 'overlay', judge: judgeOverlay },
   kernelCheck('veth', 'making veth pairs', 'failure', remedies.veth),

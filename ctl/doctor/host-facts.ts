@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
+import { type HostProblem, userNamespaceProblem } from '../../daemon/kubelet/node/host-checks.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
@@ -26,6 +27,7 @@ import {
   vethProblem,
 } from '../../daemon/kubelet/node/host-probes.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { isInUserNamespace } from '../../daemon/lib/id-maps.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';
 import { isInstalled } from '../../daemon/lib/program-path.ts';
 import { runProgram } from '../../daemon/lib/run-program.ts';
@@ -49,6 +51,8 @@ export interface HostFacts {
   /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`. */
   readonly probes: Readonly<Record<string, ProbeResult>>;
   readonly cgroups: CgroupFacts;
+  /** Only if this host is a container with a user namespace. */
+  readonly userNamespace?: { readonly problem: HostProblem | undefined } | undefined;
   /** Whether systemd answers on D-Bus. Undefined where it does not manage the cgroups, and balsad does not ask it. */
   readonly systemdBus: { readonly problem: ProbeResult } | undefined;
   /** Default: overlayfs. */
@@ -189,6 +193,7 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     probes: { ...Object.fromEntries(probes), veth: await vethProblem(), overlay: await overlayProblem(target.dataDir) },
     snapshotter: target.snapshotter,
     cgroups: cgroupFacts(),
+    userNamespace: isInUserNamespace() ? { problem: await userNamespaceProblem() } : undefined,
     systemdBus: usesSystemdCgroups() ? { problem: await systemdBusProblem() } : undefined,
     hasDefaultRoute: /^\S+\t00000000\t/m.test(readText('/proc/net/route')),
     now: new Date(),

@@ -1,4 +1,5 @@
 import { readFileSync, statfsSync } from 'node:fs';
+import { isInUserNamespace } from '../lib/id-maps.ts';
 import { architecture } from './node/host-facts.ts';
 
 import type { CgroupDriver } from './runtime.ts';
@@ -23,6 +24,8 @@ export interface ContainerdConfig {
   readonly defaultRuntime?: string;
   readonly systemdCgroup: boolean;
   readonly restrictOomScoreAdj: boolean;
+  /** Root of a user namespace cannot load profiles. */
+  readonly disableAppArmor?: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
   readonly registryConfigDirs: readonly string[];
   /** Besides runc. */
@@ -52,8 +55,9 @@ export const cgroupHost = (driver: CgroupDriver | undefined): { systemd: boolean
   cgroup2: hasCgroup2(),
 });
 
-/** Lowering `oom_score_adj` needs CAP_SYS_RESOURCE; without it runc fails unless containerd clamps the value. */
+/** Lowering `oom_score_adj` needs the host's CAP_SYS_RESOURCE; without it runc fails unless containerd clamps the value. */
 export function lacksCapSysResource(): boolean {
+  if (isInUserNamespace()) return true;
   const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   return ((BigInt(`0x${effective}`) >> CAP_SYS_RESOURCE) & 1n) === 0n;
 }
@@ -93,7 +97,7 @@ oom_score = ${config.restrictOomScoreAdj ? 0 : -999}
 
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = ${text(config.sandboxImage)}
-  restrict_oom_score_adj = ${config.restrictOomScoreAdj}
+  restrict_oom_score_adj = ${config.restrictOomScoreAdj}${config.disableAppArmor ? '\n  disable_apparmor = true' : ''}
   max_container_log_line_size = 16384
   stream_server_address = "127.0.0.1"
   stream_server_port = "0"

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorMessage } from '../lib/errors.ts';
+import { isInUserNamespace } from '../lib/id-maps.ts';
 import type { Logger } from '../lib/logger.ts';
 import { environmentOf } from '../lib/processes.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
@@ -117,6 +118,7 @@ async function writeConfig(
     snapshotter: options.snapshotter ?? 'overlayfs',
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),
+    disableAppArmor: isInUserNamespace(),
     registryConfigDirs: [registryConfigDir, '/etc/containerd/certs.d'],
     runtimeHandlers,
     defaultRuntime,

@@ -1,6 +1,7 @@
 import t from 'tap';
 import { NamespaceMode, StatusResponse } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { events, nodes } from '../apimachinery/types/resources.ts';
+import { parseIdMap } from '../lib/id-maps.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { freeIdBlock } from './container/user-namespace.ts';
 import { featuresOf } from './runtime-features.ts';
@@ -123,6 +124,9 @@ t.test('host IDs avoid those of other users, or are those of the user kubelet', 
   t.equal(freeIdBlock(new Set(), 'alice:100000:65536\n'), 196_608);
   t.equal(freeIdBlock(new Set([655_360]), 'kubelet:655360:131072'), 720_896);
   t.throws(() => freeIdBlock(new Set([655_360]), 'kubelet:655360:65536'), /no host IDs are free/);
+  const only = (text: string) => ({ uid: parseIdMap(text), gid: parseIdMap(text) });
+  t.throws(() => freeIdBlock(new Set(), '', only('0 100000 65536')), /user namespace with only 0-65535/);
+  t.equal(freeIdBlock(new Set(), '', only('0 100000 65536\n  200000 500000 200000\n')), 262_144);
 });
 
 t.test('a bandwidth limit is set once for each sandbox, and a failure is reported', async (t) => {

@@ -90,7 +90,11 @@ Error Socket::Send(const MessageWriter& message) {
   // The whole buffer becomes one socket buffer in the kernel, which SO_SNDBUF bounds.
   if (message.size() > static_cast<size_t>(kMinimumSocketBuffer) / 8) {
     const int size = static_cast<int>(message.size()) + kMinimumSocketBuffer;
-    if (setsockopt(fd_, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) < 0) return Fail("enlarge netlink send buffer");
+    // Root of a user namespace may not force a size, and gets at most twice net.core.wmem_max.
+    if (setsockopt(fd_, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) < 0 &&
+        setsockopt(fd_, SOL_SOCKET, SO_SNDBUF, &size, sizeof size) < 0) {
+      return Fail("enlarge netlink send buffer");
+    }
   }
   sockaddr_nl kernel{};
   kernel.nl_family = AF_NETLINK;
@@ -98,6 +102,9 @@ Error Socket::Send(const MessageWriter& message) {
   do {
     sent = sendto(fd_, message.bytes().data(), message.size(), 0, reinterpret_cast<sockaddr*>(&kernel), sizeof kernel);
   } while (sent < 0 && errno == EINTR);
+  if (sent < 0 && errno == EMSGSIZE) {
+    return Fail("send netlink message (in a user namespace, raise net.core.wmem_max on the host)");
+  }
   if (sent < 0) return Fail("send netlink message");
   return Error{};
 }

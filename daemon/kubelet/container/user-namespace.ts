@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { NamespaceMode, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { formatIds, hasIds, type IdMaps, isInUserNamespace, ownIdMaps } from '../../lib/id-maps.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing, namesIn } from '../files.ts';
@@ -27,9 +28,13 @@ async function firstIdOf(file: string): Promise<number | undefined> {
 
 /**
  * The first host ID of a free block. `subordinateIds` is the text of /etc/subuid and /etc/subgid: pods get the IDs of the user
- * `kubelet` if it has any, and otherwise those that no user has.
+ * `kubelet` if it has any, and otherwise those that no user has. `maps`: the IDs that exist on this node.
  */
-export function freeIdBlock(taken: ReadonlySet<number | undefined>, subordinateIds: string): number {
+export function freeIdBlock(
+  taken: ReadonlySet<number | undefined>,
+  subordinateIds: string,
+  maps: IdMaps = ownIdMaps(),
+): number {
   const ranges = [...subordinateIds.matchAll(/^([^:#\n]+):(\d+):(\d+)$/gm)].map(([, user, first, count]) => ({
     user,
     start: Number(first),
@@ -38,8 +43,14 @@ export function freeIdBlock(taken: ReadonlySet<number | undefined>, subordinateI
   const own = ranges.find(({ user }) => user === 'kubelet');
   const others = ranges.filter(({ user }) => user !== 'kubelet');
   const start = Math.max(1, Math.ceil((own?.start ?? 0) / idsPerPod)) * idsPerPod;
+  const exists = (id: number): boolean => hasIds(maps.uid, id, idsPerPod) && hasIds(maps.gid, id, idsPerPod);
   for (let id = start; id + idsPerPod <= Math.min(own?.end ?? endOfIds, endOfIds); id += idsPerPod)
-    if (!taken.has(id) && !others.some((range) => range.start < id + idsPerPod && id < range.end)) return id;
+    if (exists(id) && !taken.has(id) && !others.some((range) => range.start < id + idsPerPod && id < range.end))
+      return id;
+  if (isInUserNamespace(maps))
+    throw new Error(
+      `hostUsers: false needs ${idsPerPod} free IDs, and this node runs in a user namespace with only ${formatIds(maps.uid)}: map more IDs into the node's container`,
+    );
   throw new Error(
     'no host IDs are free for a user namespace: give the user "kubelet" more in /etc/subuid and /etc/subgid',
   );

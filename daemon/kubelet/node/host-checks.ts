@@ -5,15 +5,18 @@ import { cniPluginNames } from '../../config/cni-bin-dir.ts';
 import type { Config } from '../../config/options.ts';
 import { isDisabled } from '../../config/parts.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
+import { isInUserNamespace } from '../../lib/id-maps.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { usesSystemdCgroups } from '../containerd-config.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
+  nestingProblem,
   overlayProblem,
   podControllers,
   systemdBusProblem,
+  undelegatedCgroups,
   vethProblem,
 } from './host-probes.ts';
 
@@ -57,6 +60,18 @@ const ownsNetwork = (config: Config): boolean => !isDisabled(config, 'network');
 const ifRefused = (found: string | undefined, refusal: RegExp, advice: string): HostProblem | undefined =>
   found !== undefined && refusal.test(found) ? { found, advice } : undefined;
 
+/** What the container around this node must allow, if that has a user namespace. */
+export async function userNamespaceProblem(): Promise<HostProblem | undefined> {
+  const undelegated = undelegatedCgroups();
+  if (undelegated.length > 0)
+    return {
+      found: `${undelegated.join(', ')} cannot be written to`,
+      advice: 'delegate cgroups to this container (LXC: lxc.mount.auto = cgroup:rw:force)',
+    };
+  const advice = 'allow nesting for this container (Proxmox: nesting=1; Incus and LXD: security.nesting=true)';
+  return ifRefused(await nestingProblem(), /not permitted|permission denied|too revealing/i, advice);
+}
+
 const programCheck = (name: string, packageName: string): HostCheck => ({
   name,
   run: () =>
@@ -65,6 +80,7 @@ const programCheck = (name: string, packageName: string): HostCheck => ({
 
 const hostChecks: readonly HostCheck[] = [
   { name: 'cgroups', once: true, run: () => cgroupProblem(cgroupFacts()) },
+  { name: 'user namespace', once: true, applies: () => isInUserNamespace(), run: userNamespaceProblem },
   {
     name: 'D-Bus',
     once: true,

@@ -1,5 +1,5 @@
 // Asks the kernel and systemd for what pods need. The node and `balsactl doctor` both judge the answers.
-import { existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { programDirectories } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -55,6 +55,37 @@ export async function overlayProblem(dataDir: string): Promise<ProbeResult> {
   const problem = await problemOf('unshare', ['--mount', 'sh', '-c', script, 'sh', directory]);
   // The random name would change the Node's condition at every probe.
   return problem?.replace(/\/\.balsa-doctor-\w+\/merged/, '');
+}
+
+/** Mounts /proc and /sys as each container does. A user namespace may do so only where no part of them is covered. */
+export const nestingProblem = (): Promise<ProbeResult> =>
+  problemOf('unshare', [
+    '--net',
+    '--pid',
+    '--fork',
+    '--mount-proc',
+    'mount',
+    '-t',
+    'sysfs',
+    '-o',
+    'ro',
+    'sysfs',
+    '/sys/kernel',
+  ]);
+
+/** The cgroup hierarchies that pods need and that this process cannot write to. */
+export function undelegatedCgroups(): string[] {
+  const names = cgroupFacts().version === 2 ? [''] : podControllers;
+  return names.map((name) => join('/sys/fs/cgroup', name)).filter((path) => existsSync(path) && !isWritable(path));
+}
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Reaches systemd as the kubelet does for the slices of pods: with busctl, over the system bus. */

@@ -11,6 +11,7 @@ import { reportLostMountOptions } from '../container/lost-mount-options.ts';
 import { withMountRemedy } from '../container/mount-remedies.ts';
 import { containerDevices, containerMounts, type MountOptions } from '../container/mounts.ts';
 import { verifyRunAsNonRoot } from '../container/security-context.ts';
+import { unmappedIdAdvice } from '../container/unmapped-ids.ts';
 import type { KubeletContext } from '../context.ts';
 import { deviceAccess } from '../devices/container-access.ts';
 import { namesIn } from '../files.ts';
@@ -170,7 +171,11 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   try {
     await runtime.startContainer(id);
   } catch (error) {
-    throw fail('RunContainerError', withMountRemedy(details(error)));
+    throw fail(
+      'RunContainerError',
+      withMountRemedy(details(error)) +
+        unmappedIdAdvice(pod, Number(config.linux?.securityContext?.runAsUser?.value ?? 0)),
+    );
   }
   events.container(pod, container, 'Normal', 'Started', 'Container started');
   context.metrics.startedContainers.inc({ container_type: containerType(pod, container) });

@@ -8,6 +8,7 @@ import { inheritedDns, podDns } from '../container/dns.ts';
 import { checkHostname } from '../container/hosts-file.ts';
 import { containerHash, formatPod, uidOf } from '../container/labels.ts';
 import { sandboxConfig } from '../container/sandbox-config.ts';
+import { unmappedIdAdvice } from '../container/unmapped-ids.ts';
 import { userNamespaceOf } from '../container/user-namespace.ts';
 import type { KubeletContext } from '../context.ts';
 import { ImageError } from '../images/image-manager.ts';
@@ -82,7 +83,7 @@ async function setUpVolumes(
     if (error instanceof VolumePending) throw stillPending(context, state, error);
     const { cause } = error as Error;
     if (cause instanceof ImageError) throw await withoutImage(context, state, cause);
-    context.events.pod(pod, 'Warning', 'FailedMount', errorMessage(error));
+    context.events.pod(pod, 'Warning', 'FailedMount', errorMessage(error) + unmappedIdAdvice(pod));
     throw new SyncError(errorMessage(error));
   }
   state.volumesPending = undefined;
@@ -165,7 +166,7 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
     context.metrics.startedPods.inc();
   } catch (error) {
     state.ending.signal.throwIfAborted();
-    const message = `Failed to create pod sandbox: ${errorMessage(error)}`;
+    const message = `Failed to create pod sandbox: ${errorMessage(error)}${unmappedIdAdvice(pod)}`;
     context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', message);
     throw new SyncError(message);
   }

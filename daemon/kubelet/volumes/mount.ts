@@ -1,8 +1,11 @@
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { isInUserNamespace } from '../../lib/id-maps.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 
 /** Longer than mount.nfs tries by default, so that its own reason reaches the user. */
 const timeoutMs = 300_000;
+const userNamespaceAdvice =
+  "This node runs in a user namespace, which cannot mount NFS, block devices or hugetlbfs: mount it on the container's host, pass the directory in, and use that as a hostPath\n";
 
 /** Runs `mount`; a failure says all that upstream's does, because users search for those words. */
 export async function mount(
@@ -24,7 +27,8 @@ export async function mount(
     if (!(error instanceof ProgramError)) throw error;
     const { reason, stdout, stderr } = error;
     const command = `Mounting command: mount\nMounting arguments: ${args.join(' ')}`;
-    throw new Error(`mount failed: ${reason}\n${command}\nOutput: ${stdout}${stderr}`, { cause: error });
+    const advice = isInUserNamespace() && type !== 'tmpfs' ? userNamespaceAdvice : '';
+    throw new Error(`mount failed: ${reason}\n${command}\nOutput: ${stdout}${stderr}${advice}`, { cause: error });
   }
 }
 
