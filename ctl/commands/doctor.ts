@@ -1,10 +1,14 @@
 import type { Command } from 'commander';
+import { type RuntimeOptions, usesOwnContainerd } from '../../daemon/config/runtime-options.ts';
+import { readRuntimeRecord } from '../../daemon/kubelet/runtime-record.ts';
 import { parsePrefix } from '../../daemon/lib/ip.ts';
+import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
+import { examineRuntime } from '../doctor/runtime-checks.ts';
 import { type Colour, paint } from '../output/colours.ts';
 import { jsonOption } from '../output/output.ts';
 
@@ -13,6 +17,8 @@ interface DoctorFlags {
   readonly runDir: string;
   readonly cniBinDir?: string;
   readonly snapshotter: string;
+  readonly docker?: boolean;
+  readonly containerRuntimeEndpoint?: string;
   readonly podCidr?: string;
   readonly serviceCidr?: string;
   readonly role: string;
@@ -40,6 +46,12 @@ function cidrs(text: string): string {
   throw new UsageError(`'${text}' is not a CIDR such as 10.244.0.0/16, nor two of them separated by a comma`);
 }
 
+function runtimeOf({ docker = false, containerRuntimeEndpoint = '', dataDir }: DoctorFlags): RuntimeOptions {
+  const given = { docker, containerRuntimeEndpoint };
+  // The record is closed to other users.
+  return (usesOwnContainerd(given) && process.getuid?.() === 0 && readRuntimeRecord(dataDir)) || given;
+}
+
 /** `balsactl doctor`: exit code 0 when balsad can run here, 1 when something stands in its way. Asks no server. */
 export function addDoctor(program: Command): void {
   program
@@ -50,6 +62,8 @@ export function addDoctor(program: Command): void {
     .option('--run-dir <directory>', "balsad's --run-dir", '/run/balsa')
     .option('--cni-bin-dir <directory>', "balsad's --cni-bin-dir (default: as for balsad)")
     .option('--snapshotter <name>', "balsad's --snapshotter", 'overlayfs')
+    .option('--docker', "balsad's --docker (default: the runtime that the node last used)")
+    .option('--container-runtime-endpoint <socket>', "balsad's --container-runtime-endpoint (default: as for --docker)")
     .option('--pod-cidr <cidrs>', "balsad's --pod-cidr (default: that of the running node, else balsad's)", cidrs)
     .option('--service-cidr <cidrs>', "balsad's --service-cidr (default: as for --pod-cidr)", cidrs)
     .addOption(jsonOption())
@@ -57,7 +71,12 @@ export function addDoctor(program: Command): void {
       if (flags.role !== 'server' && flags.role !== 'agent')
         throw new UsageError(`--role ${flags.role}: expected server or agent`);
       const target = { ...flags, server: flags.role === 'server' };
-      const findings = [...examine(await gatherHostFacts(target)), ...(await examineNetwork(target))];
+      const runtime = runtimeOf(flags);
+      const findings = [
+        ...examine(await gatherHostFacts(target), usesOwnContainerd(runtime)),
+        ...(await examineRuntime(runtime, ownCniConfDir(flags.dataDir))),
+        ...(await examineNetwork(target)),
+      ];
       process.stdout.write(
         flags.output === 'json'
           ? `${JSON.stringify(findings, undefined, 2)}\n`

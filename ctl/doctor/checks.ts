@@ -240,6 +240,11 @@ export const checks: readonly Check[] = [
   programCheck('haproxy', 'haproxy', 'warning', 'Ingress'),
 ];
 
-/** One finding for each check. */
-export const examine = (facts: HostFacts): readonly Finding[] =>
-  checks.map((check) => ({ check: check.name, ...check.judge(facts) }));
+/** Only balsad's own containerd needs these. */
+const containerdChecks = ['overlay', 'containerd', 'containerd-shim-runc-v2', 'runc'];
+
+/** One finding for each check that applies. */
+export const examine = (facts: HostFacts, hasOwnContainerd = true): readonly Finding[] =>
+  checks
+    .filter(({ name }) => hasOwnContainerd || !containerdChecks.includes(name))
+    .map((check) => ({ check: check.name, ...check.judge(facts) }));

@@ -32,9 +32,11 @@ export function addConfigOptions(command: Command, warn: Warn = warnOnStderr): C
     const flag = `--${kebab(row.name)}`;
     const [usage, help] = [`${flag} <${row.kind}>`, row.help + shown];
     const addsUp = row.kind === 'list' || row.kind === 'map';
-    command.addOption(
-      addsUp ? new ListOption(usage, help).argParser(mergeRepeated(row, flag, warn)) : new Option(usage, help),
-    );
+    if (row.isSwitch) command.addOption(new Option(`${flag} [${row.kind}]`, help).preset('true'));
+    else
+      command.addOption(
+        addsUp ? new ListOption(usage, help).argParser(mergeRepeated(row, flag, warn)) : new Option(usage, help),
+      );
   }
   return explainK3sFlags(command);
 }

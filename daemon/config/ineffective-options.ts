@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { parseOption } from './parse.ts';
 import { isDisabled } from './parts.ts';
+import { usesOwnContainerd } from './runtime-options.ts';
 
 interface Dependency {
   /** Matches the names of the options that depend on another. */
@@ -33,9 +34,14 @@ const dependencies: readonly Dependency[] = [
   {
     options: /^(snapshotter|defaultRuntime)$/,
     needs: "balsad's own containerd",
-    isMet: (config) => config.containerRuntimeEndpoint === '',
+    isMet: usesOwnContainerd,
   },
-  { options: /^providerId$/, needs: '--role agent', isMet: (config) => config.role.includes('agent') },
+  {
+    options: /^containerLogMax/,
+    needs: "a runtime that lets the kubelet rotate logs: set log-opts in Docker's daemon.json",
+    isMet: (config) => !config.docker,
+  },
+  { options: /^(providerId|docker)$/, needs: '--role agent', isMet: (config) => config.role.includes('agent') },
   { options: /^pluginDir$/, needs: '--role server', isMet: (config) => config.role.includes('server') },
 ];
 

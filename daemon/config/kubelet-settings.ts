@@ -2,6 +2,7 @@ import { formatDuration, parseDuration } from '../apimachinery/duration.ts';
 import { milliOf, tryParseQuantity, unitsOf } from '../apimachinery/quantity.ts';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
+import { dockerEndpointProblem, usesOwnContainerd } from './runtime-options.ts';
 
 const evictionSignals = [
   'memory.available',
@@ -216,7 +217,9 @@ const configz = (config: Config): object => ({
 /** Throws ConfigError, which names the option and the rule that is broken. */
 export function kubeletSettings(config: Config): KubeletSettings {
   if (config.podMaxPids > maxPids) refuse('podMaxPids', `the kernel allows at most ${maxPids}; 0 is no limit`);
-  if (config.cgroupDriver !== 'auto' && config.containerRuntimeEndpoint === '')
+  const endpointProblem = dockerEndpointProblem(config);
+  if (endpointProblem !== undefined) refuse('containerRuntimeEndpoint', endpointProblem);
+  if (config.cgroupDriver !== 'auto' && usesOwnContainerd(config))
     refuse(
       'cgroupDriver',
       'is only for --container-runtime-endpoint; leave it out, as balsad sets up its own containerd',

@@ -1,5 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cniResultsDirectories } from '../lib/cni-results.ts';
 import { ifMissing, namesIn } from './files.ts';
 
 function isJson(text: string): boolean {
@@ -18,16 +19,17 @@ function isJson(text: string): boolean {
 export async function despiteTornCniCache(
   id: string,
   tearDown: () => Promise<void>,
-  directory = '/var/lib/cni/results',
+  directories = cniResultsDirectories,
 ): Promise<void> {
   try {
     await tearDown();
   } catch (error) {
     const torn: string[] = [];
-    for (const name of await namesIn(directory)) {
-      const file = join(directory, name);
-      if (name.includes(`-${id}-`) && !isJson(await readFile(file, 'utf8').catch(ifMissing('')))) torn.push(file);
-    }
+    for (const directory of directories)
+      for (const name of await namesIn(directory)) {
+        const file = join(directory, name);
+        if (name.includes(`-${id}-`) && !isJson(await readFile(file, 'utf8').catch(ifMissing('')))) torn.push(file);
+      }
     if (torn.length === 0) throw error;
     for (const file of torn) await rm(file, { force: true });
     await tearDown();

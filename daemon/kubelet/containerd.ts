@@ -264,20 +264,22 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   };
 }
 
-/** Stops and removes every pod of a runtime, whoever made it. */
-export async function removeAllPods(endpoint: string): Promise<void> {
+/** Stops and removes every pod of a runtime, whoever made it; or only those of `uids`. */
+export async function removeAllPods(endpoint: string, uids?: readonly string[]): Promise<void> {
   const runtime = connectRuntime(endpoint);
   try {
     const cgroups = cgroupHost(await runtime.cgroupDriver());
-    const sandboxes = await runtime.listPodSandboxes();
+    const all = await runtime.listPodSandboxes();
+    // A sandbox that was removed from Docker has no uid, and still holds its address.
+    const sandboxes = all.filter(({ metadata }) => !metadata?.uid || (uids?.includes(metadata.uid) ?? true));
     await Promise.all(
       sandboxes.map(async ({ id, metadata }) => {
         await retryStop(() => runtime.stopPodSandbox(id));
         await runtime.removePodSandbox(id);
-        if (metadata !== undefined) await removePodCgroup(metadata.uid, cgroups);
+        if (metadata?.uid) await removePodCgroup(metadata.uid, cgroups);
       }),
     );
-    await removeTiers(cgroups);
+    if (sandboxes.length === all.length) await removeTiers(cgroups);
   } finally {
     runtime.close();
   }

@@ -14,6 +14,8 @@ import type { VolumePlugin } from './volumes/plugin.ts';
 /** What a kubelet needs of its machine in order to run a pod: a container runtime, cgroups and mounts. */
 export interface KubeletHost {
   readonly runtimeSocket: string;
+  /** Used only if the runtime says that it is Docker. */
+  readonly dockerSocket?: string | undefined;
   connectRuntime(onCall: KubeletMetrics['runtimeCalled']): ContainerRuntime;
   /** `driver`: the runtime's; if that is unknown, the one that suits the host. */
   cgroups(driver: CgroupDriver | undefined): Cgroups;
@@ -27,9 +29,10 @@ export interface KubeletHost {
 }
 
 /** This machine, with the CRI v1 runtime at `runtimeEndpoint` (`unix:///path`). */
-export function linuxHost(runtimeEndpoint: string): KubeletHost {
+export function linuxHost(runtimeEndpoint: string, dockerSocket?: string): KubeletHost {
   return {
     runtimeSocket: runtimeEndpoint.replace(/^unix:\/\//, ''),
+    dockerSocket,
     connectRuntime: (onCall) => connectRuntime(runtimeEndpoint, onCall),
     cgroups: (driver) => linuxCgroups(cgroupHost(driver)),
     logind: systemLogind,

@@ -5,6 +5,7 @@ import { defaultKubeletSettings, type KubeletSettings } from '../config/kubelet-
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import type { Logger } from '../lib/logger.ts';
+import { awaitingComponents } from './components/awaiting-runtime.ts';
 import type { OfflineOptions } from './components/offline.ts';
 import { type KubeletEnv, type KubeletParts, kubeletComponents } from './components/table.ts';
 import type { KubeletContext } from './context.ts';
@@ -13,6 +14,7 @@ import type { ImageDirectoryOptions } from './images/image-directory.ts';
 import { createKubeletMetrics } from './kubelet-metrics.ts';
 import type { CloudOptions } from './node/cloud-provider.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
+import { isRuntimeError } from './runtime.ts';
 import type { ServingOptions, UpgradeRoute } from './server/server.ts';
 import type { Simulation } from './simulation.ts';
 import type { StaticPodsOptions } from './static-pods/static-pods.ts';
@@ -71,6 +73,8 @@ export interface KubeletOptions {
   /** Set while `client` answers from the node's checkpoint. */
   readonly offline?: OfflineOptions;
   readonly simulation?: Simulation;
+  /** Called when a runtime answers that was down at the start. Absent: such a start fails. */
+  readonly restart?: () => void;
   /** Gives up the start. */
   readonly signal?: AbortSignal;
 }
@@ -88,31 +92,43 @@ export interface Kubelet {
 
 /**
  * Runs the kubelet: registers the node, keeps its status and lease, and brings the pods bound to it to life.
- * Resolves when the node is registered and the pods that the runtime already has are known. Rejects when the runtime does
- * not answer, or the server's port is taken.
+ * Resolves when the node is registered and the pods that the runtime already has are known. Rejects when the server's port
+ * is taken. Without its runtime it only reports the node as NotReady, until `restart`.
  */
 export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   const { nodeName, logger } = options;
   const metrics = createKubeletMetrics();
   const client = measuredClient(options.client, metrics.apiCalled);
-  const parts = new ComponentManager<KubeletParts, KubeletEnv>(kubeletComponents, {
-    env: { options: { ...options, client }, metrics, settings: options.settings ?? defaultKubeletSettings() },
-    logger,
-    logField: 'part',
-    onUncaught: 'escalate',
+  const env = { options: { ...options, client }, metrics, settings: options.settings ?? defaultKubeletSettings() };
+  const start = async (runtimeError?: unknown): Promise<ComponentManager<KubeletParts, KubeletEnv>> => {
+    const table = runtimeError === undefined ? kubeletComponents : awaitingComponents;
+    const manager = new ComponentManager<KubeletParts, KubeletEnv>(table, {
+      env: { ...env, runtimeError },
+      logger,
+      logField: 'part',
+      onUncaught: 'escalate',
+    });
+    await manager.start(options.signal);
+    return manager;
+  };
+  let isWaiting = false;
+  const parts = await start().catch((err: unknown) => {
+    if (!isRuntimeError(err) || options.restart === undefined) throw err;
+    logger.warn({ err }, 'the container runtime does not answer: the node is NotReady until it does');
+    isWaiting = true;
+    return start(err);
   });
-  await parts.start(options.signal);
   const { port } = parts.get('node');
   const { workers, health } = parts.get('pods');
+  const stop = (): Promise<void> => parts.stop();
+  const runtimeProblem = (): string => health.hostProblems.join('; ') || health.runtimeProblem;
+  if (isWaiting) return { port, problem: runtimeProblem, failedImports: () => [], stop };
   const shutdown = parts.get('shutdown');
   logger.info({ node: nodeName, port, pods: workers.all.length }, 'kubelet is running');
   return {
     port,
-    problem: () =>
-      health.runtimeAnswers
-        ? health.hostProblems.join('; ') || shutdown?.problem
-        : 'the container runtime does not answer',
+    problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     failedImports: () => parts.get('image-directory')?.failures('images/') ?? [],
-    stop: () => parts.stop(),
+    stop,
   };
 }

@@ -44,7 +44,7 @@ const external = '--container-runtime-endpoint=unix:///unused';
 t.test('CRI-O gets the built-in images, slices, and image volumes to mount', async (t) => {
   const runtime = runtimeCalled('cri-o', 'systemd');
   const node = await start(t, runtime);
-  t.match(readFileSync(copies, 'utf8'), /copy oci-archive:\S+demo.tar:v1 containers-storage:balsa.local\/demo:v1$/m);
+  t.match(readFileSync(copies, 'utf8'), /copy docker-archive:\S+demo:v1 containers-storage:balsa.local\/demo:v1$/m);
   await node.create('p', withImageVolume);
   await node.inPhase('p', 'Running');
   t.match(parentIn(runtime), /^kubepods-besteffort-pod\w+\.slice$/);
@@ -69,7 +69,6 @@ t.test('a pod gets its AppArmor profile, and a privileged debugging container', 
 
 t.test('Docker has no image volumes, and the pod is told', async (t) => {
   const node = await start(t, runtimeCalled('docker', 'cgroupfs'));
-  t.match(readFileSync(copies, 'utf8'), / docker-daemon:balsa.local\/demo:v1$/m);
   await node.create('p', withImageVolume);
   t.match(await node.warning('p', 'FailedMount'), /docker has no image volumes/);
 });

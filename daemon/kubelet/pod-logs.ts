@@ -1,7 +1,7 @@
-import { mkdir, realpath, rm, rmdir, symlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { mkdir, readdir, realpath, rm, rmdir, stat, symlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
-import { namesIn, removeTree } from './files.ts';
+import { ifMissing, namesIn, removeTree } from './files.ts';
 import { type KubeletPaths, podsDirectory } from './paths.ts';
 
 /** Log collectors follow `/var/log/containers/*.log`: beside the directory of pods' logs, wherever that is. */
@@ -34,6 +34,21 @@ export const unlinkContainerLog = (paths: KubeletPaths, pod: Pod, container: str
 export function runOfLog(name: string): number | undefined {
   const digits = /^(\d+)\.log/.exec(name)?.[1];
   return digits === undefined ? undefined : Number(digits);
+}
+
+/** Returns a container's log directory, and the files outside it that take up space: cri-dockerd only links to Docker's logs. */
+export async function withLinkedLogs(directory: string): Promise<string[]> {
+  const paths = [directory];
+  const isDirectory = (await stat(directory).catch(ifMissing(undefined)))?.isDirectory();
+  const entries = isDirectory ? await readdir(directory, { withFileTypes: true }).catch(ifMissing([])) : [];
+  for (const link of entries.filter((entry) => entry.isSymbolicLink())) {
+    const log = await realpath(join(directory, link.name)).catch(ifMissing(undefined));
+    if (log === undefined) continue;
+    // With the rotated ones.
+    const names = (await namesIn(dirname(log))).filter((name) => name.startsWith(basename(log)));
+    paths.push(...names.map((name) => join(dirname(log), name)));
+  }
+  return paths;
 }
 
 /** Takes away the links whose logs have gone. */

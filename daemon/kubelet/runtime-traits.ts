@@ -2,8 +2,10 @@ import { own } from '../lib/own-keys.ts';
 
 /** What CRI leaves open, and runtimes do differently. */
 export interface RuntimeTraits {
-  /** How the images that ship with Balsa get in: with `ctr`, or with skopeo to this transport. */
+  /** How archives of images get in: see `images/image-store.ts`. */
   readonly imageImport?: 'ctr' | 'containers-storage' | 'docker-daemon';
+  /** The host's users keep images of their own in its store, with docker or podman. */
+  readonly sharesImages?: true;
   /** Who mounts image volumes. Absent: the runtime ignores the image of a mount, so there are none. */
   readonly imageVolumes?: 'kubelet' | 'runtime';
   /** Whether `ReopenContainerLog` works, without which the kubelet cannot rotate logs. */
@@ -15,8 +17,14 @@ export interface RuntimeTraits {
 /** By the name in the runtime's answer to `Version`. */
 const runtimes: Readonly<Record<string, RuntimeTraits>> = {
   containerd: { imageImport: 'ctr', imageVolumes: 'kubelet', reopensLogs: true, cdiSince: '1.7.2' },
-  'cri-o': { imageImport: 'containers-storage', imageVolumes: 'runtime', reopensLogs: true, cdiSince: '1.28.0' },
-  docker: { imageImport: 'docker-daemon', reopensLogs: false },
+  'cri-o': {
+    imageImport: 'containers-storage',
+    sharesImages: true,
+    imageVolumes: 'runtime',
+    reopensLogs: true,
+    cdiSince: '1.28.0',
+  },
+  docker: { imageImport: 'docker-daemon', sharesImages: true, reopensLogs: false },
 };
 
 const standard: RuntimeTraits = { imageVolumes: 'runtime', reopensLogs: true };

@@ -32,6 +32,13 @@ export const processesWith = (matches: (commandLine: readonly string[]) => boole
     .map(Number)
     .filter((pid) => Number.isInteger(pid) && isInOurPidNamespace(pid) && matches(commandLineOf(pid)));
 
+/** For each process, the lines that name its cgroups. */
+export const cgroupsInUse = (): string[] =>
+  readdirSync('/proc')
+    .map(Number)
+    .filter(Number.isInteger)
+    .map((pid) => readProc(pid, 'cgroup'));
+
 /** Sends a signal to a process that may have ended. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {

@@ -2,10 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import path from 'node:path';
+import { cniResultsDirectories } from '../lib/cni-results.ts';
 import { networkName } from './cni-config.ts';
-
-/** Where the runtime's CNI library keeps the arguments and the result of each sandbox's set-up. */
-const resultsDir = '/var/lib/cni/results';
 
 export interface PortMapping {
   readonly hostPort: number;
@@ -34,7 +32,9 @@ export async function readPodAttachments(ipamDir: string): Promise<PodAttachment
   const attachments = new Map<string, PodAttachment>();
   for (const { containerId, ifName } of await readLeases(ipamDir)) {
     if (containerId === '' || attachments.has(containerId)) continue;
-    const cached = textOf(path.join(resultsDir, `${networkName}-${containerId}-${ifName}`));
+    let cached: string | undefined;
+    for (const directory of cniResultsDirectories)
+      cached ??= textOf(path.join(directory, `${networkName}-${containerId}-${ifName}`));
     const parsed = cached === undefined ? undefined : parseCachedResult(cached);
     if (parsed !== undefined) attachments.set(containerId, { containerId, ifName, ...parsed });
   }

@@ -12,9 +12,11 @@ import { ipv6Beside } from '../config/host-facts.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from '../config/node-options.ts';
 import { isDisabled } from '../config/parts.ts';
+import { dockerSocketOf } from '../config/runtime-options.ts';
 import { type Dns, startDns } from '../dns/dns.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import { startContainerd } from '../kubelet/containerd.ts';
+import { type CriDockerd, criDockerdEndpoint, startCriDockerd } from '../kubelet/docker/cri-dockerd.ts';
 import { linuxHost } from '../kubelet/host.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
@@ -68,6 +70,17 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
   return startContainerd({ dataDir, runDir, ...cni, snapshotter, defaultRuntime, pauseImage, logger });
 }
 
+export function startOwnCriDockerd(_: unknown, { config, logger }: Context): Promise<CriDockerd> {
+  const cni = cniDirectoriesOf(config, isDisabled(config, 'network'));
+  return startCriDockerd({
+    dataDir: config.dataDir,
+    runDir: config.runDir,
+    ...cni,
+    dockerSocket: dockerSocketOf(config),
+    logger,
+  });
+}
+
 function cloudOptions(config: Config, nodeIps: readonly string[]): CloudOptions {
   const providedIps = config.nodeIpIsDetected
     ? []
@@ -86,8 +99,9 @@ async function staticPodOptions(directory: string): Promise<NonNullable<KubeletO
 
 export async function kubeletOptions(
   { access, addresses, containerd }: Needs<'addresses' | 'containerd'>,
-  { config, logger, signal }: Context,
+  { config, logger, signal, restart }: Context & Pick<NodeContext, 'restart'>,
 ): Promise<KubeletOptions> {
+  const endpoint = config.docker ? criDockerdEndpoint(config.runDir) : config.containerRuntimeEndpoint;
   return {
     client: access.clients.kubelet,
     nodeName: config.nodeName,
@@ -98,7 +112,7 @@ export async function kubeletOptions(
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,
-    host: linuxHost(containerd?.endpoint ?? config.containerRuntimeEndpoint),
+    host: linuxHost(containerd?.endpoint ?? endpoint, dockerSocketOf(config)),
     bandwidthLimiter: isDisabled(config, 'network')
       ? undefined
       : (sandboxId, rates) =>
@@ -113,20 +127,22 @@ export async function kubeletOptions(
     cloud: cloudOptions(config, addresses),
     taints: nodeTaintsOf(config),
     nodeLabels: { ...nodeLabelsOf(config), [servingLabel]: runsHaproxy(config) ? 'true' : null },
+    restart,
     signal,
     logger,
   };
 }
 
 export async function startNodeKubelet(
-  needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'checkpoint'>,
-  context: Context & Pick<NodeContext, 'later' | 'node' | 'settings'>,
+  needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'cri-dockerd' | 'checkpoint'>,
+  context: Context & Pick<NodeContext, 'later' | 'node' | 'settings' | 'restart'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
   const { access, checkpoint } = needs;
   const { config, node, logger } = context;
-  const hostProblems = hostChecker(config, { logger });
+  const checkHost = hostChecker(config, { logger });
+  const hostProblems = async (): Promise<string[]> => [await checkHost(), needs['cri-dockerd']?.problem ?? []].flat();
   // First, so that the log has the remedy even if the same problem fails the start.
   await hostProblems();
   return startKubelet({

@@ -6,25 +6,26 @@ import { claimDataFormat, hasDataFormat } from '../cluster/data-format.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
+import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { removePortSharing } from '../dns/port-sharing.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
-import { type Containerd, removeAllPods, startContainerd } from '../kubelet/containerd.ts';
+import { removeAllPods } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
-import { pauseImage } from '../kubelet/images/local-images.ts';
 import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../kubelet/mount-table.ts';
 import { removePodLogs } from '../kubelet/pod-logs.ts';
+import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
-import { ownCniConfigPath } from '../network/cni-config.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
-import { cniDirectoriesOf } from './agent.ts';
 import { confirmFiles, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
 import { confirmVolumes, planVolumes } from './clean-volumes.ts';
 import { ownEntries, sharedDirectories } from './data-directory.ts';
+import { hasOwnContainerd, podUidsOf, resumeContainerd, withRuntime } from './resume-runtime.ts';
+import { findRunRecord } from './run-record.ts';
 
 /** `--clean` and the options that qualify it. */
 export const addCleanOptions = (command: Command): Command =>
@@ -43,7 +44,7 @@ export const addCleanOptions = (command: Command): Command =>
 /** These alone need no mark that the directory is balsad's. */
 const leftovers = ['local-path', 'lost+found'];
 
-const runEntries = /^(balsad|checkpoint|containerd|dns|haproxy|helm-runs|ingress|network)\b/;
+const runEntries = /^(balsad|checkpoint|containerd|cri-dockerd|dns|haproxy|helm-runs|ingress|network)\b/;
 
 const realPathOf = (path: string): Promise<string> => realpath(path).catch(ifMissing(path));
 
@@ -92,19 +93,19 @@ export async function removeState(
   if (!existsSync(root)) await rm(directory, { force: true });
 }
 
-/** Starts or adopts the containerd of a stopped node, to reach its pods. */
-export function resumeContainerd(config: Config, logger: Logger): Promise<Containerd> {
-  const { dataDir, runDir } = config;
-  // The command need not repeat `--disable network`.
-  const isExternal = !existsSync(ownCniConfigPath(dataDir)) && existsSync(config.externalCniConfDir);
-  return startContainerd({
-    dataDir,
-    runDir,
-    pauseImage,
-    snapshotter: config.snapshotter,
-    ...cniDirectoriesOf(config, isExternal),
-    logger: logger.child({ component: 'containerd' }),
-  });
+/** Removes the node's pods from the runtime that the command names, or else from the one that the node last used. */
+async function removePods(config: Config, logger: Logger): Promise<void> {
+  logger.info('stopping pods');
+  const isNamed = !usesOwnContainerd(config);
+  // Earlier releases have only the record in the run directory.
+  const run = await findRunRecord(config);
+  const last = { ...config, ...run?.options, ...readRuntimeRecord(config.dataDir), runDir: config.runDir };
+  if (isNamed || !usesOwnContainerd(last)) {
+    // Another kubelet may have taken over a runtime that is only remembered.
+    const uids = isNamed ? undefined : await podUidsOf(config);
+    await withRuntime(isNamed ? config : last, logger, (_, endpoint) => removeAllPods(endpoint, uids));
+  }
+  if (hasOwnContainerd(config)) await (await resumeContainerd(config, logger)).stop({ keepContainers: false });
 }
 
 /** Removes the rules, interfaces and addresses that outlive balsad, and ends HAProxy and the DNS responder. */
@@ -156,12 +157,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   // The question about volumes covers the files too.
   await confirmFiles(files, isConfirmed || volumes.deleted.length > 0);
   await confirmVolumes(volumes, isConfirmed);
-  if (['config.toml', 'root'].some((name) => existsSync(join(dataDir, 'containerd', name)))) {
-    logger.info('stopping pods');
-    const containerd = await resumeContainerd(config, logger);
-    await containerd.stop({ keepContainers: false });
-  }
-  if (config.containerRuntimeEndpoint !== '') await removeAllPods(config.containerRuntimeEndpoint);
+  await removePods(config, logger);
   await removeDataPlane(config, logger);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   if (hasMarker(dataDir)) logger.info('the data in the external etcd stays as it is');

@@ -14,10 +14,12 @@ import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled, type Part } from '../config/parts.ts';
+import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
+import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
 import type {
   Component,
   ComponentContext,
@@ -31,6 +33,7 @@ import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts'
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
+import { changeRuntime } from './change-runtime.ts';
 import * as checkpoint from './checkpoint.ts';
 import { deleteObjectsOfDisabledParts, removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
@@ -79,6 +82,7 @@ export interface NodeEnv {
 /** What rows give to the rows below. */
 export interface NodeParts {
   containerd: Containerd | undefined;
+  'cri-dockerd': CriDockerd | undefined;
   plugins: PluginHost | undefined;
   certificates: Certificates;
   'secrets-encryption': SecretsKeys;
@@ -149,15 +153,22 @@ const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 export const nodeComponents = {
   'network-guard': on('agent', { start: prepareNetworkEncryption }),
   'fallback-address': on('agent', { when: canUseFallbackAddress, start: holdFallbackAddress }),
-  // It needs a second to come up, and does so beside the store and the API.
+  'runtime-change': on('agent', { start: changeRuntime }),
   'kubelet-link': on('agent', {
     start: (_, { config, logger }) => linkKubeletDirectory(kubeletLinkOf(config.dataDir), logger),
   }),
+  // It needs a second to come up, and does so beside the store and the API.
   containerd: on('agent', {
-    when: (config) => config.containerRuntimeEndpoint === '',
+    when: usesOwnContainerd,
     mode: 'parallel',
     start: agent.startOwnContainerd,
     health: (containerd) => containerd?.problem,
+  }),
+  'cri-dockerd': on('agent', {
+    when: (config) => config.docker,
+    mode: 'parallel',
+    start: agent.startOwnCriDockerd,
+    health: (criDockerd) => criDockerd?.problem,
   }),
 
   'disabled-parts': on('agent', { start: removeDisabledParts }),
@@ -411,7 +422,7 @@ export const nodeComponents = {
     health: (policies) => policies.problem(),
   }),
   kubelet: on('agent', {
-    needs: ['access', 'addresses', 'containerd', 'checkpoint'],
+    needs: ['access', 'addresses', 'containerd', 'cri-dockerd', 'checkpoint'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),
     children: (kubelet) => kubelet.failedImports(),

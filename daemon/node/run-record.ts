@@ -10,6 +10,7 @@ import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
 const recordedOptions = [
   'dataDir',
   'runDir',
+  'docker',
   'containerRuntimeEndpoint',
   'snapshotter',
   'cniBinDir',
@@ -43,7 +44,10 @@ const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(ifM
 
 export async function readRunRecord(runDir: string): Promise<RunRecord | undefined> {
   const text = await read(fileIn(runDir));
-  return text === '' ? undefined : JSON.parse(text);
+  if (text === '') return undefined;
+  const record = JSON.parse(text);
+  // Earlier releases lack that option.
+  return { ...record, options: { docker: false, ...record.options } };
 }
 
 /** Finds the record of the node with this data directory, in `runDir` or where its containerd has its socket. */

@@ -4,29 +4,14 @@ import { join } from 'node:path';
 import { wasRemoved } from '../cluster/left-cluster.ts';
 import { claimRunDir, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
-import { connectRuntime } from '../kubelet/cri.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { unmountBelow } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
-import { endShim, findShims } from '../kubelet/stray-shims.ts';
 import type { Logger } from '../lib/logger.ts';
-import { removeDataPlane, resumeContainerd } from './clean.ts';
+import { removeDataPlane } from './clean.ts';
+import { withRuntime } from './resume-runtime.ts';
 import { findRunRecord, ownNetworkNamespace } from './run-record.ts';
 import { isRunByService, stopService } from './service.ts';
-
-/** Returns what failed. */
-async function stopPods(config: Config, logger: Logger): Promise<string[]> {
-  const isOwn = config.containerRuntimeEndpoint === '';
-  const containerd = isOwn ? await resumeContainerd(config, logger) : undefined;
-  const runtime = connectRuntime(containerd?.endpoint ?? config.containerRuntimeEndpoint);
-  try {
-    return await stopAllPods(runtime, config.nodeName, logger);
-  } finally {
-    runtime.close();
-    await containerd?.stop({ evenOnFullDisk: true });
-    if (containerd !== undefined) findShims(containerd.socket).forEach(endShim);
-  }
-}
 
 /** `--stop-all`: leaves the node with this data directory as a reboot would, with nothing running and all data in place. */
 export async function stopAll(given: Config, logger: Logger): Promise<void> {
@@ -65,7 +50,8 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   const release = claimRunDir(config.runDir);
   try {
     logger.info('stopping pods');
-    const failures = await stopPods(config, logger);
+    const failures =
+      (await withRuntime(config, logger, (runtime) => stopAllPods(runtime, config.nodeName, logger))) ?? [];
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
     await unmountBelow(join(root, 'kubelet-memory'));

@@ -565,6 +565,7 @@ const optionRows: readonly Row[] = [
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
   options(integration('network/network-host'), 'proxyMode'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
+  options(unit('kubelet/docker/docker'), 'docker'),
   options(
     integration('kubelet/registry'),
     'registryAuthFile imageCredentialProviderConfig imageCredentialProviderBinDir',

@@ -1,11 +1,13 @@
 // CRI-O or Docker in place of containerd. `npm run test:runtimes` chooses one, and gives each test a host of its own.
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { lacksCapSysResource, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { connectRuntime } from '../../daemon/kubelet/cri.ts';
 import { renderCrioDropIn } from '../../daemon/kubelet/crio-config.ts';
-import { copyLocalImages, type LocalImage, pauseImage } from '../../daemon/kubelet/images/local-images.ts';
+import { openImageStore } from '../../daemon/kubelet/images/image-store.ts';
+import { type LocalImage, loadLocalImages, pauseImage } from '../../daemon/kubelet/images/local-images.ts';
 import { traitsOf } from '../../daemon/kubelet/runtime-traits.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
@@ -35,6 +37,8 @@ interface Runtime {
   /** Taken from the PATH. */
   readonly programs: readonly string[];
   readonly socket: string;
+  /** Makes balsad run the last daemon itself. */
+  readonly flag?: string;
   readonly storage: string;
   /** What it keeps below /run. */
   readonly state: readonly string[];
@@ -43,6 +47,8 @@ interface Runtime {
   /** The last one serves CRI. */
   daemons(place: RuntimePlace): readonly Daemon[];
 }
+
+export const dockerSocket = '/run/docker.sock';
 
 const addressOf = ({ namespace }: RuntimePlace): string => namespace?.address ?? '127.0.0.1';
 
@@ -77,6 +83,7 @@ runtime_root = "/run/runc"
     name: 'docker',
     programs: ['dockerd', 'docker', 'cri-dockerd', 'containerd', 'runc', 'skopeo'],
     socket: '/run/cri-dockerd.sock',
+    flag: '--docker',
     storage: '/var/lib/docker',
     state: [],
     files: (place, runc) => ({
@@ -90,7 +97,7 @@ runtime_root = "/run/runc"
       }),
     }),
     daemons: ({ cniConfDir, cniBinDir }) => [
-      { command: ['dockerd'], check: ['docker', '--host=unix:///run/docker.sock', 'version'] },
+      { command: ['dockerd'], check: ['docker', `--host=unix://${dockerSocket}`, 'version'] },
       {
         command: [
           'cri-dockerd',
@@ -146,10 +153,12 @@ export class OtherRuntime {
     for (const path of state) run('mount', '-t', 'tmpfs', '-o', 'mode=755', 'runtime', path);
   }
 
-  /** Starts the daemons that do not run, and resolves when CRI answers. */
-  async start(): Promise<void> {
+  /** Starts the daemons that do not run, and resolves when CRI answers. `forBalsad`: not the one that the runtime's `flag` starts. */
+  async start(forBalsad = false): Promise<void> {
     const { directory, namespace } = this.#place;
-    for (const { command, check } of this.#runtime.daemons(this.#place).slice(this.#servers.length)) {
+    for (const { command, check } of this.#runtime
+      .daemons(this.#place)
+      .slice(this.#servers.length, forBalsad && this.#runtime.flag ? -1 : undefined)) {
       const [program, args] = namespace?.enter(command) ?? [command[0]!, command.slice(1)];
       const server = await startServer(program, args, directory, command[0]);
       this.#servers.push(server);
@@ -168,7 +177,14 @@ export class OtherRuntime {
   async importImages(images: readonly LocalImage[]): Promise<void> {
     const runtime = connectRuntime(this.endpoint);
     const options = { runtime, socket: this.socket, images, logger: createLogger('test', 'warn') };
-    await copyLocalImages(options, traitsOf(runtimeName).imageImport!).finally(() => runtime.close());
+    const scratchDirectory = join(this.#place.directory, 'image-imports');
+    const store = await openImageStore(traitsOf(runtimeName), {
+      runtime,
+      runtimeSocket: this.socket,
+      dockerSocket,
+      scratchDirectory,
+    });
+    await loadLocalImages(options, store!).finally(() => runtime.close());
   }
 
   /** Kills the daemon that serves CRI. Containers keep running. */

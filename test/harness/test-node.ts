@@ -134,9 +134,12 @@ export class TestNode {
   }
 
   /** Starts `otherRuntime` on this host, once. */
-  async startOtherRuntime(cni: Pick<RuntimePlace, 'cniConfDir' | 'cniBinDir'>): Promise<OtherRuntime> {
+  async startOtherRuntime(
+    cni: Pick<RuntimePlace, 'cniConfDir' | 'cniBinDir'>,
+    forBalsad = false,
+  ): Promise<OtherRuntime> {
     this.#otherRuntime ??= new OtherRuntime({ ...cni, directory: this.directory, namespace: this.namespace });
-    await this.#otherRuntime.start();
+    await this.#otherRuntime.start(forBalsad);
     return this.#otherRuntime;
   }
 
@@ -144,7 +147,8 @@ export class TestNode {
   async #runtimeFlags(flags: readonly string[]): Promise<string[]> {
     if (flags.some((flag) => flag.startsWith('--container-runtime-endpoint'))) return [];
     const cni = { cniConfDir: ownCniConfDir(this.dataDir), cniBinDir: defaultCniBinDir() };
-    return [`--container-runtime-endpoint=${(await this.startOtherRuntime(cni)).endpoint}`];
+    const { endpoint } = await this.startOtherRuntime(cni, true);
+    return [otherRuntime?.flag ?? `--container-runtime-endpoint=${endpoint}`];
   }
 
   /** Resolves when balsad says that its node is Ready, with the seconds that took. `once`: further flags, for this start alone. */

@@ -7,6 +7,9 @@ import type {
   Pod,
   Probe,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { registryAdvice } from '../../../daemon/kubelet/images/image-advice.ts';
+import { registryOf } from '../../../daemon/kubelet/images/reference.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Advice, adviceFor } from '../advice.ts';
@@ -76,19 +79,23 @@ const imageAdvice: Advice = [
     /unauthorized|denied|forbidden|authoriz/i,
     "correct the image's name; if it is private, name a docker-registry Secret in imagePullSecrets",
   ],
-  [/not found|manifest unknown|no match for platform/i, "correct the image's name or tag, or push the image"],
+  [
+    /not found|manifest unknown|no match for platform|no matching manifest|no image found in/i,
+    "correct the image's name or tag, or push the image",
+  ],
   [/dial |no such host|timeout|lookup /i, "check the registry's name, and that the node can reach it"],
 ];
 
 /** Failed pulls that no change of the pod mends. */
-function nodeAdvice(image = ''): Advice {
-  const [first = '', ...rest] = image.split('/');
-  const registry = rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
-  const file = `/etc/containerd/certs.d/${registry}/hosts.toml on each node, as docs/guide/registries.md shows`;
+function nodeAdvice({ pod, spec }: Subject, { facts }: Walk): Advice {
+  const registry = registryOf(spec.image ?? '');
+  const node = facts.get(nodes, undefined, pod.spec.nodeName ?? '', { quiet: true });
+  const [runtimeName = ''] = node?.status?.nodeInfo?.containerRuntimeVersion.split(':') ?? [];
+  const { plainHttp, privateCa } = registryAdvice(runtimeName, registry);
   return [
-    [/no space left/, "free space on the file system of the node's data directory"],
-    [/HTTP response to HTTPS/, `the registry speaks plain HTTP: name http://${registry} in ${file}`],
-    [/x509|certificate/i, `give the registry a valid certificate, or name its CA in ${file}`],
+    [/no space left/, "free space on the file system that has the node's images"],
+    [/HTTP response to HTTPS/, `the registry speaks plain HTTP: ${plainHttp}`],
+    [/x509|certificate/i, `give the registry a valid certificate, or ${privateCa}`],
   ];
 }
 
@@ -103,7 +110,7 @@ const imagePull: Check<Subject> = (subject, walk) => {
     '',
   );
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
-  const onNode = adviceFor(nodeAdvice(spec.image), error);
+  const onNode = adviceFor(nodeAdvice(subject, walk), error);
   return {
     id: 'ImagePull',
     severity: 'fault',

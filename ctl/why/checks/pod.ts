@@ -141,7 +141,7 @@ const setUpAdvice: Advice = [
   ],
   [/\bnfs\b/i, "export that path to the node's address, and use a server name that the node itself resolves"],
   [/does not exist|no such file/, 'create that path on the node'],
-  [/no runtime for|RuntimeHandler/, "add that handler to the node's containerd, or remove runtimeClassName"],
+  [/no runtime for|runtime ?handler/i, "add that handler to the node's container runtime, or remove runtimeClassName"],
   [/no IP addresses available/, 'move pods to other nodes: the pod range of this one is used up'],
   [/sysctl/, "remove that sysctl from the pod's securityContext"],
 ];

@@ -36,11 +36,19 @@ export const kubeletOptions = {
       help: 'unsafe sysctls that pods may set, such as net.core.*',
     },
     {
+      name: 'docker',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: false,
+      isSwitch: true,
+      help: "run pods in the host's Docker, through the cri-dockerd on the PATH",
+    },
+    {
       name: 'containerRuntimeEndpoint',
       scope: 'node',
       kind: 'string',
       fallback: '',
-      help: 'socket of an external CRI v1 runtime; if unset, balsad runs its own containerd',
+      help: 'socket of an external CRI v1 runtime, or with --docker that of Docker; without either, balsad runs its own containerd',
     },
     {
       name: 'snapshotter',

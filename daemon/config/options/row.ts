@@ -26,6 +26,8 @@ export interface OptionRow {
   readonly isReplaced?: (earlier: readonly string[]) => boolean;
   /** Of a list of `key=value`: a key has one value, as in a map. */
   readonly keyed?: boolean;
+  /** Of a boolean: the flag alone means true. */
+  readonly isSwitch?: boolean;
   /** Shown by `--help` and in the manual. Ends in `(default: ...)` if the default is detected. */
   readonly help: string;
 }

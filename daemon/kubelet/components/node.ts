@@ -28,6 +28,7 @@ export function createNodeParts(
   const { events, devices, hostIps } = context;
   const { client, nodeName, logger } = options;
   const port = needs.server?.port ?? 10250;
+  const runtimeVersion = version.runtimeName === '' ? 'Unknown' : `${version.runtimeName}://${version.runtimeVersion}`;
   let images: readonly Image[] = [];
   let features = noFeatures;
   const duplicates = new DuplicateMachineGuard({
@@ -66,7 +67,7 @@ export function createNodeParts(
           { type: 'Hostname', address: nodeName },
         ],
         port,
-        info: systemInfo(`${version.runtimeName}://${version.runtimeVersion}`, kubernetesVersion),
+        info: systemInfo(runtimeVersion, kubernetesVersion),
         resources: {
           ...resources,
           capacity: { ...resources.capacity, ...devices.count('all') },

@@ -6,6 +6,7 @@ import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import type { ImageManager } from '../images/image-manager.ts';
+import { overrideRuntime } from '../override-runtime.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
 /** Given to a kubelet whose client answers from the node's checkpoint. It then removes nothing because the API lacks it. */
@@ -25,8 +26,7 @@ export function keepingAddresses(runtime: ContainerRuntime, { pods, withAddresse
   const remembered = new Map(holders.map((pod) => [keyOf(pod), (pod.status?.podIPs ?? []).map(({ ip }) => ip)]));
   const reserved = new Set([...remembered.values()].flat());
   const oneAtATime = new Mutex();
-  return {
-    ...runtime,
+  return overrideRuntime(runtime, {
     runPodSandbox(config, handler) {
       const create = (): Promise<string> => runtime.runPodSandbox(config, handler);
       if (config.linux?.securityContext?.namespaceOptions?.network === NamespaceMode.NODE) return create();
@@ -49,7 +49,7 @@ export function keepingAddresses(runtime: ContainerRuntime, { pods, withAddresse
         }
       });
     },
-  };
+  });
 }
 
 /** A node without a server is unlikely to reach a registry, so `Always` uses the image that the pod was given before. */

@@ -64,10 +64,10 @@ const imageVolumesFor = (options: ImageVolumeOptions): VolumePlugin =>
 
 export function createPodParts(
   {
-    runtime: { cri: runtime, version, metrics, socket, cgroups, isContainerd, layers },
+    runtime: { cri: runtime, version, metrics, socket, cgroups, imageStore, layers },
     events,
   }: KubeletNeeds<'runtime' | 'events'>,
-  { options, settings, later, onStop, signal }: KubeletComponentContext,
+  { options, settings, runtimeError, later, onStop, signal }: KubeletComponentContext,
 ): PodParts {
   const { client, nodeName, host, logger } = options;
   const podObjects = options.podObjects?.(client) ?? client;
@@ -85,7 +85,8 @@ export function createPodParts(
   const serviceInformer = informers.informer(services);
   const machine = options.simulation?.machine ?? readMachine(options.dataDir);
   const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
-  const health = new NodeHealth(runtime, () => podSources().lifecycle.age());
+  const health = new NodeHealth(runtime, socket, () => podSources().lifecycle.age());
+  health.startError = runtimeError;
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
   const probes = new ProbeManager({ runtime, events, hostIps, logger, onChange: (uid) => workers.wake(uid) });
   const runtimeFeatures = cachedFeatures(() => runtime.features());
@@ -115,7 +116,7 @@ export function createPodParts(
   });
   const importedImages = new ImportedImages({
     runtime,
-    socket: isContainerd ? socket : undefined,
+    store: imageStore,
     layers,
     file: importRecordFile(options.dataDir),
     onImport: () => workers.wakeAll(),
@@ -128,6 +129,7 @@ export function createPodParts(
     join(paths.root, 'image-pulls'),
     nodeCredentials,
     (name, id) => importedImages.has(name, id),
+    version.runtimeName,
   );
   const imageManager = options.offline === undefined ? images : preferringLocalImages(images);
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };

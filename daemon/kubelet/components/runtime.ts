@@ -1,18 +1,23 @@
 import { join } from 'node:path';
 import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import type { Cgroups } from '../container/cgroups.ts';
+import { dockerRuntime } from '../docker/docker-runtime.ts';
 import { ContainerdStore } from '../images/containerd-store.ts';
 import { DurableLayers } from '../images/durable-layers.ts';
+import { type ImageStore, openImageStore } from '../images/image-store.ts';
 import { importedIds, importRecordFile } from '../images/imported-images.ts';
 import {
-  copyLocalImages,
   imagesDirectory,
   importLocalImages,
+  loadLocalImages,
   localImages,
   pauseImage,
 } from '../images/local-images.ts';
+import { sparingUsersImages } from '../images/shared-images.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { CgroupDriver, ContainerRuntime } from '../runtime.ts';
+import { checkRuntime } from '../runtime-check.ts';
 import { traitsOf } from '../runtime-traits.ts';
 import { keepingAddresses } from './offline.ts';
 import type { KubeletComponentContext } from './table.ts';
@@ -26,6 +31,7 @@ export interface Runtime {
   readonly cgroups: Cgroups;
   /** Undefined for a runtime other than containerd. */
   readonly layers: DurableLayers | undefined;
+  readonly imageStore: ImageStore | undefined;
 }
 
 async function cgroupDriverOf(cri: ContainerRuntime, option: CgroupDriver | 'auto'): Promise<CgroupDriver | undefined> {
@@ -87,22 +93,35 @@ export async function openRuntime(
   const { host, offline, logger } = options;
   const cri = host.connectRuntime(metrics.runtimeCalled);
   onStop(() => cri.close());
+  await checkRuntime(cri);
   const version = await cri.version();
   const { runtimeSocket: socket } = host;
   const isContainerd = version.runtimeName === 'containerd';
   const driver = await cgroupDriverOf(cri, settings.cgroupDriver);
   const cgroups = { ...measuredCgroups(host.cgroups(driver), metrics), podPidsLimit: settings.podPidsLimit };
-  const { imageImport } = traitsOf(version.runtimeName);
-  const layers = imageImport === 'ctr' ? await recoverLayers(cri, options, signal) : undefined;
+  const traits = traitsOf(version.runtimeName);
+  const layers = traits.imageImport === 'ctr' ? await recoverLayers(cri, options, signal) : undefined;
   await recoverAddresses(cri, options);
-  if (imageImport !== undefined) {
+  const imageStore = await openImageStore(traits, {
+    runtime: cri,
+    runtimeSocket: socket,
+    dockerSocket: host.dockerSocket ?? '',
+    scratchDirectory: join(options.dataDir, 'kubelet/image-imports'),
+  });
+  let adapted = withDurablePulls(cri, layers);
+  if (imageStore !== undefined) {
     const shipped = { runtime: cri, socket, layers, images: localImages(imagesDirectory()), logger };
-    await (imageImport === 'ctr' ? importLocalImages(shipped) : copyLocalImages(shipped, imageImport));
+    await (isContainerd ? importLocalImages(shipped) : loadLocalImages(shipped, imageStore));
+    const oneAtATime = new Mutex();
+    // By name alone: with containerd's image store, Docker has other ids.
+    const restoreImages = (): Promise<void> => oneAtATime.run(() => loadLocalImages(shipped, imageStore, () => true));
+    if (version.runtimeName === 'docker') adapted = dockerRuntime(adapted, { cgroups, restoreImages, logger });
   }
-  const durable = withDurablePulls(cri, layers);
+  if (traits.sharesImages) adapted = sparingUsersImages(adapted, join(options.dataDir, 'kubelet/pulled-images.json'));
   return {
-    cri: offline === undefined ? durable : keepingAddresses(durable, offline),
+    cri: offline === undefined ? adapted : keepingAddresses(adapted, offline),
     layers,
+    imageStore,
     version,
     metrics,
     socket,

@@ -28,6 +28,8 @@ export interface KubeletEnv {
   readonly options: KubeletOptions;
   readonly settings: KubeletSettings;
   readonly metrics: KubeletMetrics;
+  /** Why the kubelet has started without its runtime. */
+  readonly runtimeError?: unknown;
 }
 
 /** What rows give to the rows below. */

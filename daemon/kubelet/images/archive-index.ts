@@ -105,7 +105,14 @@ function platformOf(files: ArchiveFiles, { config }: Variant): string | undefine
 const isForThisNode = (files: ArchiveFiles, variant: Variant): boolean =>
   platformOf(files, variant) === `linux/${architecture()}`;
 
-function imageOf(files: ArchiveFiles, name: string, variants: readonly Variant[]): ArchiveImage {
+interface FoundImage extends ArchiveImage {
+  /** The first that this node can run. */
+  readonly variant: Variant;
+}
+
+type FoundIndex = Pick<ArchiveIndex, 'files'> & { readonly images: readonly FoundImage[] };
+
+function imageOf(files: ArchiveFiles, name: string, variants: readonly Variant[]): FoundImage {
   const own = variants.filter((variant) => isForThisNode(files, variant));
   const others = variants.flatMap((variant) => platformOf(files, variant) ?? []);
   if (own.length === 0 && others.length > 0)
@@ -117,6 +124,7 @@ function imageOf(files: ArchiveFiles, name: string, variants: readonly Variant[]
   return {
     name,
     ids: whole.map(({ config }) => digestOf(files.get(config)!)),
+    variant: whole[0]!,
   };
 }
 
@@ -147,7 +155,7 @@ function rootOf(files: ArchiveFiles, entries: readonly Descriptor[], blobs: Reco
   return root;
 }
 
-function fromOci(files: ArchiveFiles, entries: readonly Descriptor[], chosen: string | undefined): ArchiveIndex {
+function fromOci(files: ArchiveFiles, entries: readonly Descriptor[], chosen: string | undefined): FoundIndex {
   const runs = (entry: Descriptor): boolean =>
     variantsOf(files, [entry]).some((variant) => isForThisNode(files, variant));
   if (chosen !== undefined) requireOne(new Set(entries.filter(runs).map(({ digest }) => digest)).size || 1);
@@ -176,7 +184,7 @@ function fromOci(files: ArchiveFiles, entries: readonly Descriptor[], chosen: st
   };
 }
 
-function fromDocker(files: ArchiveFiles, entries: readonly DockerEntry[], chosen: string | undefined): ArchiveIndex {
+function fromDocker(files: ArchiveFiles, entries: readonly DockerEntry[], chosen: string | undefined): FoundIndex {
   if (chosen !== undefined) requireOne(entries.length);
   const named = entries
     .map((entry) => ({ ...entry, RepoTags: [chosen ?? entry.RepoTags ?? []].flat().map(checkedName) }))
@@ -192,9 +200,9 @@ function fromDocker(files: ArchiveFiles, entries: readonly DockerEntry[], chosen
 
 /**
  * Checks that the images are whole and for this node, and gives them their full names, or `chosen`: containerd would keep `app:1`
- * as it is, where no pod finds it. Throws ImageRequestError.
+ * as it is, where no pod finds it. With the format `docker`, an OCI layout gets the index of `docker save`. Throws ImageRequestError.
  */
-export function readArchiveIndex(files: ArchiveFiles, chosen: string | undefined): ArchiveIndex {
+export function readArchiveIndex(files: ArchiveFiles, chosen: string | undefined, format?: 'docker'): ArchiveIndex {
   const oci = entriesOf<Descriptor>(parse<OciDocument>(files, 'index.json')?.manifests);
   const docker = entriesOf<DockerEntry>(parse(files, 'manifest.json'));
   if (oci.length + docker.length === 0)
@@ -204,5 +212,11 @@ export function readArchiveIndex(files: ArchiveFiles, chosen: string | undefined
     throw new ImageRequestError(
       'the image in the archive has no name: save it by name and tag, or use `balsactl image import --name`',
     );
-  return index;
+  const entries = index.images.map(
+    ({ name, variant }): DockerEntry => ({ Config: variant.config, Layers: variant.layers, RepoTags: [name] }),
+  );
+  return {
+    images: index.images.map(({ name, ids }) => ({ name, ids })),
+    files: format === 'docker' ? { 'manifest.json': JSON.stringify(entries) } : index.files,
+  };
 }

@@ -1,20 +1,47 @@
 // What the events about an image add to the runtime's words: the way out.
+import { own } from '../../lib/own-keys.ts';
 import { architecture } from '../node/host-facts.ts';
 import { registryOf } from './reference.ts';
 
 const otherPlatform = `build it with --platform linux/${architecture()}, or give the pod a nodeSelector for kubernetes.io/arch`;
 
-/** Returns a sentence to append to the error of a pull, or ''. `triedLogin`: the pull had credentials. */
-export function pullAdvice(image: string, error: string, triedLogin: boolean): string {
-  const registry = registryOf(image);
+interface RegistryAdvice {
+  readonly plainHttp: string;
+  readonly privateCa: string;
+}
+
+/** What to write on each node, so that its runtime pulls from such a registry. */
+export function registryAdvice(runtimeName: string, registry: string): RegistryAdvice {
   const hostsFile = `/etc/containerd/certs.d/${registry}/hosts.toml on each node`;
+  const byRuntime: Readonly<Record<string, RegistryAdvice>> = {
+    docker: {
+      plainHttp: `add ${registry} to insecure-registries in /etc/docker/daemon.json on each node, and reload Docker`,
+      privateCa: `copy its CA to /etc/docker/certs.d/${registry}/ca.crt on each node`,
+    },
+    'cri-o': {
+      plainHttp: `add a [[registry]] with location = "${registry}" and insecure = true to /etc/containers/registries.conf on each node, and reload CRI-O`,
+      privateCa: `copy its CA to /etc/containers/certs.d/${registry}/ca.crt on each node`,
+    },
+  };
+  return (
+    own(byRuntime, runtimeName) ?? {
+      plainHttp: `write [host."http://${registry}"] to ${hostsFile}`,
+      privateCa: `name its CA in ${hostsFile}`,
+    }
+  );
+}
+
+/** Returns a sentence to append to the error of a pull, or ''. `triedLogin`: the pull had credentials. */
+export function pullAdvice(image: string, error: string, triedLogin: boolean, runtimeName: string): string {
+  const registry = registryOf(image);
+  const { plainHttp, privateCa } = registryAdvice(runtimeName, registry);
   const advice: readonly (readonly [RegExp, string])[] = [
+    [/HTTP response to HTTPS client/, `To let ${runtimeName} use plain HTTP, ${plainHttp}`],
+    [/signed by unknown authority/, `To let ${runtimeName} trust the registry, ${privateCa}`],
     [
-      /HTTP response to HTTPS client/,
-      `To let containerd use plain HTTP, write [host."http://${registry}"] to ${hostsFile}`,
+      /no match for platform|no matching manifest|no image found in/,
+      `The image is for other platforms: ${otherPlatform}`,
     ],
-    [/signed by unknown authority/, `To let containerd trust the registry, name its CA in ${hostsFile}`],
-    [/no match for platform/, `The image is for other platforms: ${otherPlatform}`],
     [
       /401 Unauthorized|403 Forbidden|pull access denied/,
       triedLogin

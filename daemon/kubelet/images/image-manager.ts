@@ -86,6 +86,7 @@ export function createImageManager(
   recordsDirectory: string,
   nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
   isImported: (image: string, id: string) => boolean = () => false,
+  runtimeName = 'containerd',
 ): ImageManager {
   const records = new PullRecords(recordsDirectory, runtime);
   const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
@@ -120,7 +121,7 @@ export function createImageManager(
       }
     }
     const message = errorMessage(last);
-    const advice = pullAdvice(image, message, triedLogin);
+    const advice = pullAdvice(image, message, triedLogin, runtimeName);
     events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
     throw new ImageError('ErrImagePull', message);
   }

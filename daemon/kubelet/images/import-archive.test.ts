@@ -125,7 +125,7 @@ t.test('garbage collection leaves imported images, and all while it cannot know 
     listContainers: async () => [],
     removeImage: async (id) => removed.push(id),
   };
-  const imported = new ImportedImages({ runtime, socket: undefined, file, onImport() {} });
+  const imported = new ImportedImages({ runtime, store: undefined, file, onImport() {} });
   const collector = new ImageGarbageCollector({
     runtime,
     usage: async () => ({ capacity: 100, available: 0 }),

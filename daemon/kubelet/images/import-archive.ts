@@ -13,6 +13,8 @@ import { decompressed } from './decompress.ts';
 export interface ArchiveOptions {
   /** In place of the name in the archive. */
   readonly name?: string | undefined;
+  /** Default: the archive's own. */
+  readonly format?: 'docker';
   /** Is given the images before any of them takes effect, and may throw. */
   readonly onImages: (images: readonly ArchiveImage[]) => void;
 }
@@ -79,7 +81,7 @@ export async function copyArchive(
     } catch (error) {
       throw outputError ?? unreadable(error);
     }
-    const { images, files } = readArchiveIndex(contents, options.name);
+    const { images, files } = readArchiveIndex(contents, options.name, options.format);
     options.onImages(images);
     for (const [name, content] of Object.entries(files)) pack.entry({ name }, content);
     pack.finalize();

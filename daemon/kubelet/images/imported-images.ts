@@ -4,18 +4,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
-import { runProgram } from '../../lib/run-program.ts';
 import { labels } from '../container/labels.ts';
 import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
 import type { DurableLayers } from './durable-layers.ts';
-import { ctrImages, importArchive } from './import-archive.ts';
+import type { ImageStore } from './image-store.ts';
 import { fullImageName, isShipped } from './reference.ts';
 
 export interface ImportedImagesOptions {
   readonly runtime: ContainerRuntime;
-  /** containerd's; undefined for another runtime. */
-  readonly socket: string | undefined;
+  /** Undefined for a runtime that Balsa does not know. */
+  readonly store: ImageStore | undefined;
   readonly layers?: DurableLayers | undefined;
   /** Where the record is kept. */
   readonly file: string;
@@ -118,7 +117,7 @@ export class ImportedImages {
     input: AsyncIterable<Buffer>,
     { name, archive, signal }: { name?: string | undefined; archive?: ArchiveFile; signal: AbortSignal },
   ): Promise<ImageSummary[]> {
-    const socket = this.#socket();
+    const store = this.#store();
     if (name !== undefined) refuseShipped([checkedName(name)]);
     let found: readonly ArchiveImage[] = [];
     const onImages = (images: readonly ArchiveImage[]): void => {
@@ -127,7 +126,7 @@ export class ImportedImages {
     };
     const { layers, runtime } = this.#options;
     const earlier = new Set((await runtime.listImages()).map(({ id }) => id));
-    const unpack = (): Promise<void> => importArchive(input, { socket, name, onImages, signal });
+    const unpack = (): Promise<void> => store.load(input, { name, onImages, signal });
     await (layers?.whileUnpacking(unpack) ?? unpack());
     const imported: ImageSummary[] = [];
     for (const image of found) {
@@ -161,8 +160,7 @@ export class ImportedImages {
       const user = (await runtime.listContainers()).find(
         ({ state, imageRef }) => state === RUNNING && refs.includes(imageRef),
       );
-      if (image.repoTags.some((tag) => tag !== name))
-        await runProgram('ctr', [...ctrImages(this.#socket()), 'remove', name]);
+      if (image.repoTags.some((tag) => tag !== name)) await this.#store().untag(name);
       else if (user === undefined) await runtime.removeImage(image.id);
       else
         throw new ImageRequestError(
@@ -178,21 +176,22 @@ export class ImportedImages {
     return image && name;
   }
 
-  #socket(): string {
-    const { socket } = this.#options;
-    if (socket === undefined)
-      throw new ImageRequestError("this node's runtime is not containerd: use that runtime's own tools");
-    return socket;
+  #store(): ImageStore {
+    const { store } = this.#options;
+    if (store === undefined)
+      throw new ImageRequestError(
+        "this node's runtime is not containerd, CRI-O or Docker: use that runtime's own tools",
+      );
+    return store;
   }
 
-  /** containerd's CRI service learns of an image from an event, a moment after `ctr` returns. */
   async #listed({ name, ids }: ArchiveImage): Promise<Image> {
     const { runtime } = this.#options;
     for (const deadline = performance.now() + listedTimeoutMs; performance.now() < deadline; await sleep(50)) {
       const image = await runtime.imageStatus(name);
-      if (image !== undefined && ids.includes(image.id)) return image;
+      if (image !== undefined && (!this.#store().listsLate || ids.includes(image.id))) return image;
     }
-    throw new Error(`containerd does not list ${name} after its import`);
+    throw new Error(`the runtime does not list ${name} after its import`);
   }
 
   #read(): ImportRecord {

@@ -1,9 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from '../../lib/logger.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import type { DurableLayers } from './durable-layers.ts';
+import type { ImageStore } from './image-store.ts';
 
 /** A node does not start without these images, however slow its disk is. */
 const importTimeoutMs = 600_000;
@@ -62,30 +63,25 @@ export async function importLocalImages({ runtime, socket, images, logger, layer
 }
 
 /**
- * Copies the images that ship with Balsa to CRI-O or Docker with skopeo. Those runtimes pull a pause image of their own, so the node
- * works without: a failure is a warning.
+ * Loads the images that ship with Balsa into CRI-O or Docker, unless `isPresent` for all names of an archive. A failure is a warning,
+ * as the runtime may have a pause image of its own.
  */
-export async function copyLocalImages({ runtime, images, logger }: ImportOptions, transport: string): Promise<void> {
+export async function loadLocalImages(
+  { runtime, images, logger }: ImportOptions,
+  store: ImageStore,
+  // CRI-O's ids lack the algorithm.
+  isPresent = (found: string, wanted: string): boolean => wanted.endsWith(found),
+): Promise<void> {
   for (const { archive, ids } of images) {
-    for (const [name, id] of Object.entries(ids)) {
-      // CRI-O's ids lack the algorithm.
-      if ([id, id.replace('sha256:', '')].includes((await runtime.imageStatus(name))?.id ?? '')) continue;
-      const args = [
-        '--insecure-policy',
-        'copy',
-        `oci-archive:${archive}:${name.split(':').pop()}`,
-        `${transport}:${name}`,
-      ];
-      try {
-        await runProgram('skopeo', args, { timeoutMs: copyTimeoutMs });
-      } catch (err) {
-        logger.warn(
-          { err, image: name },
-          'cannot import the built-in images: for this runtime, skopeo must be installed',
-        );
-        return;
-      }
-    }
+    const names = Object.keys(ids);
+    const found = await Promise.all(names.map((name) => runtime.imageStatus(name)));
+    if (found.every((image, index) => image && isPresent(image.id, ids[names[index] ?? ''] ?? ''))) continue;
+    const input = createReadStream(archive);
+    await store.load(input, { onImages() {}, signal: AbortSignal.timeout(copyTimeoutMs) }).then(
+      () => logger.info({ images: names }, 'imported images'),
+      (err: unknown) => logger.warn({ err, images: names }, 'cannot import the built-in images'),
+    );
+    input.destroy();
   }
 }
 

@@ -1,14 +1,17 @@
 // The checks that decide whether a pod can start on this host: for the Ready condition, `balsactl install` and `balsactl doctor`.
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { cniPluginNames } from '../../config/cni-bin-dir.ts';
 import type { Config } from '../../config/options.ts';
 import { isDisabled } from '../../config/parts.ts';
+import { dockerSocketOf, usesOwnContainerd } from '../../config/runtime-options.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import { isInUserNamespace } from '../../lib/id-maps.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { usesSystemdCgroups } from '../containerd-config.ts';
+import { dockerProblem } from '../docker/docker-api.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
@@ -30,6 +33,7 @@ export const remedies = {
   veth: 'load it: modprobe veth',
   systemdBus: 'install dbus with your package manager, then: systemctl start dbus',
   cniPlugins: 'install the CNI plugins with your package manager, or say where they are: --cni-bin-dir',
+  criDockerd: 'install it on the PATH, from https://github.com/Mirantis/cri-dockerd/releases',
 } as const;
 
 export function cgroupProblem({ version, controllers }: CgroupFacts): HostProblem | undefined {
@@ -53,7 +57,7 @@ export interface HostCheck {
   readonly run: (config: Config) => HostProblem | undefined | Promise<HostProblem | undefined>;
 }
 
-const ownsRuntime = (config: Config): boolean => config.containerRuntimeEndpoint === '';
+const usesDocker = (config: Config): boolean => config.docker;
 const ownsNetwork = (config: Config): boolean => !isDisabled(config, 'network');
 
 /** Only a clear refusal counts: a probe that times out, lacks its tool or meets a full disk must not get running pods evicted. */
@@ -84,13 +88,13 @@ const hostChecks: readonly HostCheck[] = [
   {
     name: 'D-Bus',
     once: true,
-    applies: (config) => usesSystemdCgroups() && (ownsRuntime(config) || config.cgroupDriver === 'systemd'),
+    applies: (config) => usesSystemdCgroups() && (usesOwnContainerd(config) || config.cgroupDriver === 'systemd'),
     run: async () => ifRefused(await systemdBusProblem(), /Failed to connect|not installed/, remedies.systemdBus),
   },
   {
     name: 'overlayfs on the data directory',
     once: true,
-    applies: (config) => ownsRuntime(config) && config.snapshotter === 'overlayfs',
+    applies: (config) => usesOwnContainerd(config) && config.snapshotter === 'overlayfs',
     run: async ({ dataDir }) =>
       ifRefused(await overlayProblem(dataDir), /^mount: (?!.*(No space|quota))/, remedies.overlay),
   },
@@ -103,19 +107,28 @@ const hostChecks: readonly HostCheck[] = [
   {
     name: 'CNI plug-ins',
     // Another runtime has its own setting for their directory.
-    applies: (config) => ownsRuntime(config) && ownsNetwork(config),
+    applies: (config) => (usesOwnContainerd(config) || usesDocker(config)) && ownsNetwork(config),
     run({ cniBinDir }) {
       const missing = cniPluginNames.filter((name) => !existsSync(join(cniBinDir, name)));
       if (missing.length === 0) return undefined;
       return { found: `${missing.join(', ')} not in ${cniBinDir}`, advice: remedies.cniPlugins };
     },
   },
-  { ...programCheck('containerd', 'containerd'), applies: ownsRuntime },
-  { ...programCheck('containerd-shim-runc-v2', 'containerd'), applies: ownsRuntime },
+  { ...programCheck('containerd', 'containerd'), applies: usesOwnContainerd },
+  { ...programCheck('containerd-shim-runc-v2', 'containerd'), applies: usesOwnContainerd },
   {
     ...programCheck('runc', 'runc'),
-    applies: (config) => ownsRuntime(config) && ['auto', 'runc'].includes(config.defaultRuntime),
+    applies: (config) => usesOwnContainerd(config) && ['auto', 'runc'].includes(config.defaultRuntime),
   },
+  { name: 'Docker', applies: usesDocker, run: (config) => dockerProblem(dockerSocketOf(config)) },
+  {
+    name: 'cri-dockerd',
+    applies: usesDocker,
+    run: () => (isInstalled('cri-dockerd') ? undefined : { found: 'not found', advice: remedies.criDockerd }),
+  },
+  // cri-dockerd reads a pod's addresses with these.
+  { ...programCheck('nsenter', 'util-linux'), applies: usesDocker },
+  { ...programCheck('ip', 'iproute2'), applies: usesDocker },
   programCheck('mount', 'mount (util-linux)'),
 ];
 

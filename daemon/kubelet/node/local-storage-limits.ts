@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-
 import { parseQuantity, unitsOf, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, podLogDirectory } from '../paths.ts';
+import { withLinkedLogs } from '../pod-logs.ts';
 import { newestContainer } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
@@ -45,7 +45,8 @@ export async function exceededStorageLimit(
   if (limits.every((one) => one === 0)) return undefined;
   let inContainers = 0;
   for (const [index, { name, resources }] of containers.entries()) {
-    const used = (layers.get(name) ?? 0) + (await usageOf([join(podLogDirectory(paths, pod), name)]));
+    const used =
+      (layers.get(name) ?? 0) + (await usageOf(await withLinkedLogs(join(podLogDirectory(paths, pod), name))));
     inContainers += used;
     if (limits[index]! > 0 && used > limits[index]!)
       return `Container ${name} exceeded its local ephemeral storage limit ${JSON.stringify(resources?.limits?.[resource])}. `;

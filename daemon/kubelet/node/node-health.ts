@@ -1,4 +1,5 @@
 import type { ContainerRuntime } from '../runtime.ts';
+import { runtimeProblem } from '../runtime-check.ts';
 import type { Pressures } from './node-status.ts';
 
 /** Without a list from the runtime for this long, what pods do is not known. */
@@ -7,18 +8,24 @@ const LIST_TOO_OLD_MS = 180_000;
 /** Whether this node can run pods: the runtime, its network, and pressure on memory, disk and process ids. */
 export class NodeHealth {
   readonly #runtime: ContainerRuntime;
+  readonly #socket: string;
   readonly #listAge: () => number;
   pressures: Pressures = { memory: false, disk: false, pid: false };
   /** Why pods cannot have a network; undefined when they can. */
   networkProblem: string | undefined = 'not yet known';
   /** Whether the runtime answered when it was last asked. */
   runtimeAnswers = false;
+  /** Why it did not. */
+  runtimeProblem = 'container runtime is down';
+  /** Set in a kubelet that waits for its runtime: the node is NotReady until the kubelet has started again. */
+  startError: unknown;
   isShuttingDown = false;
   hostProblems: readonly string[] = [];
   onNetworkReady: () => void = () => {};
 
-  constructor(runtime: ContainerRuntime, listAge: () => number) {
+  constructor(runtime: ContainerRuntime, socket: string, listAge: () => number) {
     this.#runtime = runtime;
+    this.#socket = socket;
     this.#listAge = listAge;
   }
 
@@ -28,6 +35,7 @@ export class NodeHealth {
     problems.push(...this.hostProblems);
     try {
       const conditions = await this.#runtime.status();
+      if (this.startError !== undefined) throw this.startError;
       this.runtimeAnswers = true;
       const find = (type: string) => conditions.find((condition) => condition.type === type);
       const ready = find('RuntimeReady');
@@ -43,9 +51,12 @@ export class NodeHealth {
           : `container runtime network not ready: NetworkReady=${network?.status ?? false} reason:${network?.reason ?? ''} message:${network?.message ?? ''}`;
       if (this.networkProblem !== undefined) problems.push(this.networkProblem);
       else if (before !== undefined) this.onNetworkReady();
-    } catch {
+    } catch (error) {
       this.runtimeAnswers = false;
-      problems.push('container runtime is down');
+      const { found, advice } = runtimeProblem(this.#socket, error);
+      // What the host lacks, such as Docker, is the cause.
+      this.runtimeProblem = `container runtime is down${this.hostProblems.length > 0 ? '' : `: ${found} -> ${advice}`}`;
+      problems.push(this.runtimeProblem);
     }
     const age = this.#listAge();
     if (age > LIST_TOO_OLD_MS)

@@ -1,11 +1,13 @@
 import { truncate } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { emptyDirectory, ifMissing } from '../files.ts';
+import { emptyDirectory, ifMissing, namesIn } from '../files.ts';
 import { upperDirectoryOf } from '../mount-table.ts';
 import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
+import { withLinkedLogs } from '../pod-logs.ts';
 import type { PodState } from '../pods/pod-state.ts';
 import { emptyDir } from '../volumes/empty-dir.ts';
 import { type DiskUnit, usageOf } from './disk-usage.ts';
@@ -37,9 +39,11 @@ export class PodStorage {
   }
 
   /** What a pod has outside its containers' layers. */
-  filesUsage({ pod }: PodState, unit: DiskUnit): Promise<number> {
+  async filesUsage({ pod }: PodState, unit: DiskUnit): Promise<number> {
     const { paths } = this.#context;
-    return usageOf([...scratchVolumes(pod, paths).map(({ path }) => path), podLogDirectory(paths, pod)], unit);
+    const directory = podLogDirectory(paths, pod);
+    const logs = await Promise.all((await namesIn(directory)).map((name) => withLinkedLogs(join(directory, name))));
+    return usageOf([...scratchVolumes(pod, paths).map(({ path }) => path), ...logs.flat()], unit);
   }
 
   /** Measured where possible: the runtime's own figure is up to ten seconds old, and a disk fills faster. */

@@ -13,12 +13,19 @@ import { retryStop } from './retry-stop.ts';
 const maxGraceSeconds = 30;
 
 /**
- * Stops every pod of a runtime without the API, and returns what failed. The runtime keeps its records, as over a reboot: by them the
+ * Stops every pod of a runtime, or those of `uids`, without the API, and returns what failed. The runtime keeps its records, as over a reboot: by them the
  * next kubelet knows which containers must not run twice.
  */
-export async function stopAllPods(runtime: ContainerRuntime, nodeName: string, logger: Logger): Promise<string[]> {
+export async function stopAllPods(
+  runtime: ContainerRuntime,
+  nodeName: string,
+  logger: Logger,
+  uids?: readonly string[],
+): Promise<string[]> {
   const context = { runtime, logger, events: createKubeletEvents(eventsToLog(logger), nodeName) };
-  const sandboxes = (await runtime.listPodSandboxes()).flatMap(({ metadata }) => metadata ?? []);
+  const sandboxes = (await runtime.listPodSandboxes())
+    .flatMap(({ metadata }) => metadata ?? [])
+    .filter(({ uid }) => uids?.includes(uid) ?? true);
   const failures: string[] = [];
   const stops = [...new Map(sandboxes.map((one) => [one.uid, one])).values()].map(async ({ name, namespace, uid }) => {
     const pod: Pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace, uid }, spec: { containers: [] } };

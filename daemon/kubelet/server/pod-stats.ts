@@ -4,6 +4,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import { findContainerCgroup, findPodCgroup, processOf } from '../container/cgroup-usage.ts';
 import type { KubeletContext } from '../context.ts';
 import { podLogDirectory } from '../paths.ts';
+import { withLinkedLogs } from '../pod-logs.ts';
 import type { VolumeUsage } from '../volumes/plugin.ts';
 import { fileSystemUsage } from '../volumes/volume-usage.ts';
 import type { DirectorySize, DirectorySizes } from './directory-sizes.ts';
@@ -35,12 +36,18 @@ export async function withStorageAndNetwork(
   const logsOf = ({ podRef }: PodSummary, container: string): string =>
     join(podLogDirectory(context.paths, { metadata: podRef, spec: { containers: [] } }), container);
   const [volumes, disk] = await Promise.all([context.volumes.usage(), fileSystemUsage(context.paths.root)]);
+  const logDirectories = pods.flatMap((pod) => pod.containers.map(({ name }) => logsOf(pod, name)));
+  const logPaths = new Map(
+    await Promise.all(logDirectories.map(async (path) => [path, await withLinkedLogs(path)] as const)),
+  );
   const sizes = await directories.of([
     ...volumes.flatMap(({ directory }) => directory?.path ?? []),
-    ...pods.flatMap((pod) => pod.containers.map(({ name }) => logsOf(pod, name))),
+    ...[...logPaths.values()].flat(),
   ]);
   const time = formatTime();
   const onDisk = (size: DirectorySize | undefined) => size && { time, ...disk, ...size };
+  const logSize = (directory: string): DirectorySize | undefined =>
+    sizes.get(directory) && total((logPaths.get(directory) ?? []).map((path) => sizes.get(path)));
   const volumeStats = ({ podUid: _, volume, claim, directory, ...amounts }: VolumeUsage) => ({
     time,
     ...amounts,
@@ -53,7 +60,7 @@ export async function withStorageAndNetwork(
     const containers = pod.containers.map(({ id: _, layer, ...container }) => ({
       ...container,
       rootfs: onDisk(layer),
-      logs: onDisk(sizes.get(logsOf(pod, container.name))),
+      logs: onDisk(logSize(logsOf(pod, container.name))),
     }));
     const ephemeral = [
       ...containers.flatMap(({ rootfs, logs }) => [rootfs, logs]),

@@ -94,8 +94,9 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   response.on('close', () => gone.abort());
   const chunks = readContainerLog(logPath, options, isRunning, gone.signal);
   const first = await chunks.next().catch((error: NodeJS.ErrnoException) => {
+    const advice = context.runtimeName === 'docker' ? "; Docker's log-driver must be json-file" : '';
     if (error.code === 'ENOENT')
-      throw new HttpError(400, `failed to try resolving symlinks in path "${logPath}": ${error.message}`);
+      throw new HttpError(400, `failed to try resolving symlinks in path "${logPath}": ${error.message}${advice}`);
     throw error;
   });
   response.writeHead(200, { 'Content-Type': 'text/plain', 'Transfer-Encoding': 'chunked' });

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { lacksCapSysResource, usesSystemdCgroups } from '../../../daemon/kubelet/containerd-config.ts';
+import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** A containerd that the host has already, with Debian's configuration and the file that the package ships for it. */
@@ -43,7 +44,28 @@ imports = ["${place}/conf.d/*.toml"]
 `,
 );
 
-await t.test('pods run in the containerd of the host', async (t) => {
+const flags = [`--container-runtime-endpoint=unix://${socket}`];
+const ofNode = (path: string) => node.kubectl(['get', 'node', node.name, '-o', `jsonpath={.status.${path}}`]);
+const ofPod = (path: string) => node.kubectl(['get', 'pod', 'one', '-o', `jsonpath={.status.${path}}`]);
+const servers = () => node.ownProcesses().filter((pid) => commandLineOf(pid).includes('httpd'));
+
+await t.test("a node moves to the host's containerd, which comes late", async (t) => {
+  await node.start(120_000);
+  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
+  const spec = { terminationGracePeriodSeconds: 1 };
+  const command = ['--command', '--', 'httpd', '-f'];
+  await node.kubectl(['run', 'one', '--image=balsa.local/demo', `--overrides=${JSON.stringify({ spec })}`, ...command]);
+  await eventually('the pod runs', () => servers().length === 1);
+  await node.stop();
+
+  const started = node.start(180_000, flags);
+  const cause = await eventually('the API has the cause', async () => {
+    const message = await ofNode('conditions[?(@.type=="Ready")].message');
+    return message.includes('container runtime is down') && message;
+  });
+  t.match(cause, socket);
+  t.same(servers(), [], 'the pod has stopped in the previous runtime');
+
   const [program, args] = node.namespace.enter(['containerd', '--config', join(place, 'config.toml')]);
   const containerd = spawn(program, args, { stdio: 'ignore', detached: true });
   t.teardown(async () => {
@@ -51,11 +73,16 @@ await t.test('pods run in the containerd of the host', async (t) => {
     containerd.kill();
     await once(containerd, 'exit');
   });
-  await node.start(120_000, [`--container-runtime-endpoint=unix://${socket}`]);
-  await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
-  await node.kubectl(['run', 'one', '--image=balsa.local/demo']);
-  await node.kubectl(['wait', '--for=condition=Ready', 'pod/one', '--timeout=90s']);
-  t.match(await node.kubectl(['exec', 'one', '--', 'id', '-u']), /^0$/m);
-  const address = await node.kubectl(['get', 'pod', 'one', '-o', 'jsonpath={.status.podIP}']);
-  t.match(address, /^10\.244\./, 'with an address from the network that balsad has set up');
+  await started;
+  t.match(await eventually('the pod runs again', () => node.kubectl(['exec', 'one', '--', 'id', '-u'])), /^0$/m);
+  t.match(await ofPod('podIP'), /^10\.244\./, 'with an address from the network that balsad has set up');
+  t.equal(servers().length, 1);
+
+  await node.stop();
+  renameSync(socket, `${socket}.away`);
+  await t.rejects(node.balsad('--clean'), /pods of this node still run, and .* cannot be reached/);
+  t.ok(existsSync(join(node.dataDir, 'kubelet')));
+  renameSync(`${socket}.away`, socket);
+  await node.balsad('--clean');
+  t.same(servers(), [], '--clean finds the runtime without being told');
 });

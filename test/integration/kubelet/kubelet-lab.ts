@@ -14,7 +14,7 @@ import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import { type Kubelet, startKubelet } from '../../../daemon/kubelet/kubelet.ts';
 import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
+import { dockerSocket, OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 
@@ -96,7 +96,7 @@ export class KubeletLab {
       nodeName: 'lab',
       nodeIp: '127.0.0.1',
       dataDir: this.dataDir,
-      host: linuxHost(this.endpoint),
+      host: linuxHost(this.endpoint, dockerSocket),
       serving: {
         host: '127.0.0.1',
         port: 0,

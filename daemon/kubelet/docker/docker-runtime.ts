@@ -1,0 +1,102 @@
+// Where cri-dockerd answers otherwise than CRI says.
+
+import type { Logger } from '../../lib/logger.ts';
+import { cgroupUsage, findContainerCgroup, findPodCgroup } from '../container/cgroup-usage.ts';
+import type { CgroupHost } from '../container/cgroups.ts';
+import { labels } from '../container/labels.ts';
+import { fullImageName } from '../images/reference.ts';
+import { overrideRuntime } from '../override-runtime.ts';
+import { type ContainerRuntime, type ContainerStats, type Image, isRuntimeError, RuntimeError } from '../runtime.ts';
+
+/** Docker leaves out `docker.io/library/`, and calls an image without a name `<none>:<none>`. */
+const withFullNames = (image: Image): Image => ({
+  ...image,
+  repoTags: image.repoTags.flatMap((name) => fullImageName(name) ?? []),
+  repoDigests: image.repoDigests.flatMap((name) => fullImageName(name) ?? []),
+});
+
+/** A time that has not come is Go's zero time, which overflows to a negative number. */
+const orZero = (nanoseconds: bigint): bigint => (nanoseconds < 0n ? 0n : nanoseconds);
+
+/** The error about something that is gone has the code Unknown. `list` finds it if it is there. */
+async function withNotFound<T>(call: Promise<T>, list: () => Promise<readonly unknown[]>): Promise<T> {
+  try {
+    return await call;
+  } catch (error) {
+    if (isRuntimeError(error, 'Unknown') && (await list()).length === 0)
+      throw new RuntimeError('NotFound', error.details);
+    throw error;
+  }
+}
+
+/** cri-dockerd counts the page cache as working set, and reports no other figure of memory. */
+async function withCgroupMemory(stats: ContainerStats, host: CgroupHost): Promise<ContainerStats> {
+  const { attributes, memory } = stats;
+  const pod = await findPodCgroup(attributes?.labels[labels.podUid] ?? '', host);
+  const cgroup = pod && attributes && (await findContainerCgroup(pod, attributes.id, host));
+  if (!cgroup || memory === undefined) return stats;
+  const { workingSetBytes, memoryBytes, rssBytes, memoryLimitBytes } = await cgroupUsage(cgroup, host);
+  const figure = (bytes: number): { value: bigint } => ({ value: BigInt(Math.max(0, bytes)) });
+  return {
+    ...stats,
+    memory: {
+      ...memory,
+      workingSetBytes: figure(workingSetBytes),
+      usageBytes: figure(memoryBytes),
+      rssBytes: figure(rssBytes),
+      availableBytes: figure(memoryLimitBytes - workingSetBytes),
+    },
+  };
+}
+
+export interface DockerRuntimeOptions {
+  readonly cgroups: CgroupHost;
+  /** Imports the images that ship with Balsa if `docker image prune` has removed them. */
+  readonly restoreImages: () => Promise<void>;
+  readonly logger: Logger;
+}
+
+/** Returns a runtime that keeps the contract of `ContainerRuntime`. */
+export function dockerRuntime(
+  cri: ContainerRuntime,
+  { cgroups, restoreImages, logger }: DockerRuntimeOptions,
+): ContainerRuntime {
+  const releasing = new Set<string>();
+  /** After `docker rm` a sandbox is listed without its pod, and holds its address and host ports until it is stopped. */
+  const release = (id: string): void => {
+    if (releasing.has(id)) return;
+    releasing.add(id);
+    cri
+      .stopPodSandbox(id)
+      .then(() => cri.removePodSandbox(id))
+      .catch((err: unknown) => logger.warn({ err, id }, 'cannot release a sandbox that was removed from Docker'))
+      .finally(() => releasing.delete(id));
+  };
+  return overrideRuntime(cri, {
+    async runPodSandbox(config, handler) {
+      await restoreImages();
+      return cri.runPodSandbox(config, handler);
+    },
+    async listPodSandboxes(filter) {
+      const sandboxes = await cri.listPodSandboxes(filter);
+      for (const { id, metadata } of sandboxes) if (metadata?.uid === '') release(id);
+      return sandboxes;
+    },
+    podSandboxStatus: (id) => withNotFound(cri.podSandboxStatus(id), () => cri.listPodSandboxes({ id })),
+    async containerStatus(id) {
+      const status = await withNotFound(cri.containerStatus(id), () => cri.listContainers({ id }));
+      return { ...status, startedAt: orZero(status.startedAt), finishedAt: orZero(status.finishedAt) };
+    },
+    removeContainer: (id) =>
+      withNotFound(cri.removeContainer(id), () => cri.listContainers({ id })).catch((error: unknown) => {
+        if (!isRuntimeError(error, 'NotFound')) throw error;
+      }),
+    listContainerStats: async () =>
+      Promise.all((await cri.listContainerStats()).map((stats) => withCgroupMemory(stats, cgroups))),
+    listImages: async () => (await cri.listImages()).map(withFullNames),
+    async imageStatus(name) {
+      const image = await cri.imageStatus(name);
+      return image && withFullNames(image);
+    },
+  });
+}

@@ -1,0 +1,42 @@
+import { join } from 'node:path';
+import t from 'tap';
+import { Image } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { ImageGarbageCollector } from './image-garbage-collection.ts';
+import { sparingUsersImages } from './shared-images.ts';
+
+t.test('garbage collection removes only the images that the kubelet has brought', async (t) => {
+  const names = new Map([
+    ['r.example/built:1', 'built'],
+    ['r.example/updated:1', 'outdated'],
+    ['r.example/mine:1', 'alias'],
+  ]);
+  const removed: string[] = [];
+  const listImages = async () =>
+    [...new Set(names.values())].map((id) =>
+      Image.fromPartial({ id, repoTags: [...names.keys()].filter((name) => names.get(name) === id) }),
+    );
+  const cri = {
+    listImages,
+    listContainers: async () => [],
+    imageStatus: async (ref) => (await listImages()).find(({ id }) => id === ref),
+    removeImage: async (id) => void removed.push(id),
+    async pullImage(name) {
+      const id = /\/(\w+):/.exec(name)![1]!;
+      names.set(name, id);
+      return id;
+    },
+  };
+  const file = join(t.testdir(), 'pulled-images.json');
+  for (const id of ['pulled', 'pulled', 'tagged', 'updated', 'alias'])
+    await sparingUsersImages(cri, file).pullImage(`r.example/${id}:1`, undefined, undefined);
+  names.set('r.example/kept:1', 'tagged');
+  await new ImageGarbageCollector({
+    runtime: sparingUsersImages(cri, file),
+    usage: async () => ({ capacity: 100, available: 0 }),
+    pinned: [],
+    logger: createLogger('test', 'silent'),
+    policy: { highThreshold: 85, lowThreshold: 80, minimumAgeMs: 0 },
+  }).collect(true);
+  t.same(removed, ['pulled']);
+});
