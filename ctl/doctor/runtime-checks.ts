@@ -51,7 +51,11 @@ async function examineDocker(socket: string): Promise<Finding[]> {
   try {
     const info: Record<string, string> = JSON.parse(await callDocker(socket, 'GET', '/info'));
     const found = `${info['ServerVersion']} at ${socket}, with the cgroup driver ${info['CgroupDriver']}`;
-    return [finding('Docker', 'ok', found), await dockerLogs(socket, info['LoggingDriver'] ?? '')];
+    return [
+      finding('Docker', 'ok', found),
+      await dockerLogs(socket, info['LoggingDriver'] ?? ''),
+      program('socat', 'warning', 'kubectl port-forward', 'install socat with your package manager'),
+    ];
   } catch (error) {
     return [finding('Docker', 'failure', `${socket}: ${errorMessage(error)}`, 'see journalctl -u docker')];
   }

@@ -9,8 +9,9 @@ export function runtimeProblem(socket: string, error: unknown): HostProblem {
       found: `${socket} does not serve CRI v1`,
       advice: "take cri out of disabled_plugins in containerd's config.toml, or upgrade the runtime",
     };
+  const cause = isRuntimeError(error) ? error.details : errorMessage(error);
   return {
-    found: `${socket}: ${isRuntimeError(error) ? error.details : errorMessage(error)}`,
+    found: cause.includes(socket) ? cause : `${socket}: ${cause}`,
     advice: "start the runtime, or correct --container-runtime-endpoint; Docker's own socket also needs --docker",
   };
 }

@@ -14,6 +14,7 @@ const table: readonly LeftOut[] = [
   { file: 'default-runtime', why: "--default-runtime configures Balsa's own containerd" },
   { file: 'host-containerd', why: "it is about the host's containerd" },
   { file: 'registry', tests: /private CA is not trusted|pulled without a restart/, why: "hosts.toml is containerd's" },
+  { file: 'kubelet-limits', tests: /logs are rotated/, runtimes: ['docker'], why: 'Docker rotates logs itself' },
 ];
 
 export const leftOutOn = (runtime: string, file: string): LeftOut[] =>

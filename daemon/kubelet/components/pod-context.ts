@@ -85,8 +85,7 @@ export function createPodParts(
   const serviceInformer = informers.informer(services);
   const machine = options.simulation?.machine ?? readMachine(options.dataDir);
   const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
-  const health = new NodeHealth(runtime, socket, () => podSources().lifecycle.age());
-  health.startError = runtimeError;
+  const health = new NodeHealth(runtime, socket, () => podSources().lifecycle.age(), runtimeError);
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
   const probes = new ProbeManager({ runtime, events, hostIps, logger, onChange: (uid) => workers.wake(uid) });
   const runtimeFeatures = cachedFeatures(() => runtime.features());
@@ -128,7 +127,7 @@ export function createPodParts(
     events,
     join(paths.root, 'image-pulls'),
     nodeCredentials,
-    (name, id) => importedImages.has(name, id),
+    (name) => importedImages.idOf(name),
     version.runtimeName,
   );
   const imageManager = options.offline === undefined ? images : preferringLocalImages(images);

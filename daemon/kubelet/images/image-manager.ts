@@ -12,7 +12,7 @@ import { imageAccess } from './image-access.ts';
 import { pullAdvice } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { PullRecords } from './pull-records.ts';
-import { registryOf, withDefaultTag } from './reference.ts';
+import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
 
 /** Images of this registry come with the node and are nowhere else: one that is there is used, even where the policy is to pull always. */
 const LOCAL_REGISTRY = 'balsa.local';
@@ -85,7 +85,7 @@ export function createImageManager(
   events: KubeletEvents,
   recordsDirectory: string,
   nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
-  isImported: (image: string, id: string) => boolean = () => false,
+  importedId: (image: string) => string | undefined = () => undefined,
   runtimeName = 'containerd',
 ): ImageManager {
   const records = new PullRecords(recordsDirectory, runtime);
@@ -181,8 +181,10 @@ export function createImageManager(
         throw new ImageError('InvalidImageName', message);
       }
       const policy = container.imagePullPolicy ?? (image.endsWith(':latest') ? 'Always' : 'IfNotPresent');
-      const present = await inspectImage(runtime, events, pod, container, image);
-      const isLocal = registryOf(image) === LOCAL_REGISTRY || (present !== undefined && isImported(image, present.id));
+      const imported = importedId(image);
+      // CRI-O may not take `app:1` for `docker.io/library/app:1`.
+      const present = await inspectImage(runtime, events, pod, container, (imported && fullImageName(image)) || image);
+      const isLocal = registryOf(image) === LOCAL_REGISTRY || (present !== undefined && present.id === imported);
       if (present !== undefined && (isLocal || (policy !== 'Always' && (await mayUse(pod, image, present.id))))) {
         events.container(
           pod,

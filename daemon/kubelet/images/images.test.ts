@@ -93,8 +93,17 @@ t.test('pull policies and what is told of them', async (t) => {
     claim: () => undefined,
     node: (_, reason, message) => tell(reason, message),
   };
+  const full = 'docker.io/library/short:1';
+  runtime.addImage(full);
   const none = () => Promise.reject(new Error('none'));
-  const manager = createImageManager(runtime, { configMap: none, secret: none }, events, t.testdir());
+  const manager = createImageManager(
+    runtime,
+    { configMap: none, secret: none },
+    events,
+    t.testdir(),
+    undefined,
+    (name) => (name === 'short:1' ? runtime.images.get(full)?.id : undefined),
+  );
   const pod: Pod = { metadata: { name: 'p', uid: 'u' }, spec: { containers: [] } };
   const ensure = (container: Partial<Container>) =>
     manager.ensure(pod, { name: 'c', ...container }, { sandbox: { labels: {} } as never }).then(
@@ -102,6 +111,7 @@ t.test('pull policies and what is told of them', async (t) => {
       (error: { reason: string; message: string }) => `${error.reason}: ${error.message}`,
     );
   t.equal(await ensure({ image: 'app:v1' }), 'app:v1');
+  t.equal(await ensure({ image: 'short:1', imagePullPolicy: 'Always' }), full, 'an import is found by its short name');
   t.equal(await ensure({ image: 'balsa.local/demo:latest', imagePullPolicy: 'Always' }), 'balsa.local/demo:latest');
   t.equal(await ensure({ image: 'app', imagePullPolicy: 'Always' }), 'ErrImagePull: cannot pull app:latest');
   t.equal(

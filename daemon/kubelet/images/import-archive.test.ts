@@ -142,5 +142,5 @@ t.test('garbage collection leaves imported images, and all while it cannot know 
   );
   await collector.collect(true);
   t.same(removed, ['replaced']);
-  t.same([imported.has('app', 'imported'), imported.has('app', 'replaced')], [true, false]);
+  t.same([imported.idOf('app'), imported.idOf('other')], ['imported', undefined]);
 });

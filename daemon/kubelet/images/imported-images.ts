@@ -75,12 +75,12 @@ export class ImportedImages {
     this.#options = options;
   }
 
-  /** Whether `name` was imported, and still is that image. */
-  has(name: string, id: string): boolean {
+  /** The id that `name` had when it was imported, if it was. */
+  idOf(name: string): string | undefined {
     try {
-      return own(this.#read().images, fullImageName(name) ?? '') === id;
+      return own(this.#read().images, fullImageName(name) ?? '');
     } catch {
-      return false; // Garbage collection reports the damaged record; pods must still start.
+      return undefined; // Garbage collection reports the damaged record; pods must still start.
     }
   }
 

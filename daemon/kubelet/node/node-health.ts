@@ -10,6 +10,7 @@ export class NodeHealth {
   readonly #runtime: ContainerRuntime;
   readonly #socket: string;
   readonly #listAge: () => number;
+  readonly #startError: unknown;
   pressures: Pressures = { memory: false, disk: false, pid: false };
   /** Why pods cannot have a network; undefined when they can. */
   networkProblem: string | undefined = 'not yet known';
@@ -17,16 +18,16 @@ export class NodeHealth {
   runtimeAnswers = false;
   /** Why it did not. */
   runtimeProblem = 'container runtime is down';
-  /** Set in a kubelet that waits for its runtime: the node is NotReady until the kubelet has started again. */
-  startError: unknown;
   isShuttingDown = false;
   hostProblems: readonly string[] = [];
   onNetworkReady: () => void = () => {};
 
-  constructor(runtime: ContainerRuntime, socket: string, listAge: () => number) {
+  /** `startError`: of a kubelet that waits for its runtime. Its node stays NotReady until the kubelet has started again. */
+  constructor(runtime: ContainerRuntime, socket: string, listAge: () => number, startError?: unknown) {
     this.#runtime = runtime;
     this.#socket = socket;
     this.#listAge = listAge;
+    this.#startError = startError;
   }
 
   /** Asks the runtime. Resolves to the message of a Ready condition that is False, or to undefined. */
@@ -35,7 +36,7 @@ export class NodeHealth {
     problems.push(...this.hostProblems);
     try {
       const conditions = await this.#runtime.status();
-      if (this.startError !== undefined) throw this.startError;
+      if (this.#startError !== undefined) throw this.#startError;
       this.runtimeAnswers = true;
       const find = (type: string) => conditions.find((condition) => condition.type === type);
       const ready = find('RuntimeReady');

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { runtimeName } from '../../harness/other-runtime.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
 
 /** What needs the kernel or the runtime to enforce it. containerd 1.x must refuse some of it; `test:stacks` runs this on 2.x too. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
-  const isModern = !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
+  const isModern = runtimeName !== 'docker' && !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
   const node = createTestNode(t);
   const at = (path: string) => join(node.directory, path);
   // The root of a user namespace must reach the run directory, as it can reach /run.
@@ -132,7 +133,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.ok(stats['ephemeral-storage'].usedBytes >= 2e6 && stats['ephemeral-storage'].usedBytes < 4e6, 'without claims');
     t.match(stats, {
       network: { name: 'eth0', rxBytes: Number, interfaces: [{ name: 'eth0' }] },
-      containers: [{ rootfs: { capacityBytes: Number }, logs: { inodesUsed: 2 } }],
+      containers: [{ rootfs: { capacityBytes: Number }, logs: { inodesUsed: runtimeName === 'docker' ? 3 : 2 } }],
     });
     t.match(
       await kubelet('/metrics'),
@@ -177,8 +178,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.equal(statSync(join(spec.local.path, 'file')).uid, 0, 'the volume is idmapped');
     });
   else
-    await t.test('containerd 1 does not get recursiveReadOnly, Strict or hostUsers', async (t) => {
-      await eventuallyMatches(t, warnings('recursive'), /requested recursive read-only mode, but it is not supported/);
+    await t.test('containerd 1 or Docker does not get recursiveReadOnly, Strict or hostUsers', async (t) => {
+      // Some versions of cri-dockerd have this one.
+      if ((await get('node', node.name)).status.runtimeHandlers?.[0].features.recursiveReadOnlyMounts) {
+        await ready('recursive');
+        await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
+      } else
+        await eventuallyMatches(
+          t,
+          warnings('recursive'),
+          /requested recursive read-only mode, but it is not supported/,
+        );
       await eventuallyMatches(t, warnings('strict'), /SupplementalGroupsPolicyNotSupported/);
       await eventuallyMatches(t, warnings('mapped'), /runtime does not support user namespaces/);
     });
