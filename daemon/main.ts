@@ -16,6 +16,7 @@ import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
 import { loadNetlink } from './netlink/netlink.ts';
 import { addCleanOptions, clean } from './node/clean.ts';
+import { crioDropInFor } from './node/crio-drop-in.ts';
 import { type RunningNode, startFollowingAddress } from './node/follow-address.ts';
 import { releaseIdleMemory, releaseScarceMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
@@ -89,6 +90,14 @@ addConfigOptions(command.command('rejoin <server>'), warn)
     flags = { ...command.opts(), ...own, join: server, rejoin: true };
   });
 
+addConfigOptions(command.command('crio-config'), warn)
+  .description('Prints the file for /etc/crio/crio.conf.d/ that makes CRI-O the runtime of this node.')
+  .exitOverride()
+  .action((own: Record<string, unknown>) => {
+    // With an endpoint, --cgroup-driver is allowed.
+    flags = { ...command.opts(), ...own, containerRuntimeEndpoint: 'unix:///run/crio/crio.sock', crioConfig: true };
+  });
+
 function fail(message: string, code = 1): never {
   process.stderr.write(`balsad: ${withSources(message, given)}\n`);
   process.exit(code);
@@ -123,6 +132,11 @@ async function run(): Promise<void> {
   command.parse();
   given = givenOptions(flags, process.env);
   let config = resolveConfig(given);
+  if (flags['crioConfig'] === true) {
+    for (const warning of warnings) warnOnStderr(warning);
+    process.stdout.write(crioDropInFor(config));
+    return;
+  }
   const order = (['leave', 'rejoin', 'clean', 'stopAll'] as const).find((name) => flags[name] === true);
   requirePrivileges(config, order ?? 'start');
   if (order === 'rejoin') {

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
+import { parse } from 'smol-toml';
 import t, { type Test } from 'tap';
 import {
   CgroupDriver,
@@ -10,7 +11,10 @@ import {
   RuntimeServiceService,
 } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { pods } from '../apimachinery/types/resources.ts';
+import { configFromArguments } from '../config/config.ts';
+import { crioDropInFor } from '../node/crio-drop-in.ts';
 import { connectRuntime } from './cri.ts';
+import { renderCrioDropIn } from './crio-config.ts';
 import { hollowHost } from './hollow/hollow-host.ts';
 import { HollowRuntime } from './hollow/hollow-runtime.ts';
 import { parseLogLine } from './server/cri-log.ts';
@@ -141,10 +145,23 @@ t.test('what a runtime does not list is gone, whatever its error', async (t) => 
   }
 });
 
+t.test("CRI-O's drop-in follows the node's options, and names no pause image that cannot be imported", async (t) => {
+  const dropIn = (...flags: string[]) =>
+    parse(crioDropInFor(configFromArguments(['--node-ip=192.0.2.1', external, ...flags]))).crio;
+  t.same(dropIn(`--data-dir=${directory}/a "b"`, '--cni-bin-dir=/plugins', '--cgroup-driver=systemd'), {
+    network: { network_dir: `${directory}/a "b"/cni/net.d`, plugin_dirs: ['/plugins'] },
+    runtime: { cgroup_manager: 'systemd' },
+    image: { pause_image: 'balsa.local/pause:1', pause_command: '/pause' },
+  });
+  t.match(dropIn(`--data-dir=${directory}`, '--disable=network'), { network: { network_dir: '/etc/cni/net.d' } });
+  const bare = renderCrioDropIn({ cniConfDir: '/c', cniBinDir: '/b', systemdCgroup: false, hasSkopeo: false });
+  t.same(Object.keys(parse(bare).crio), ['network', 'runtime']);
+});
+
 t.test("Docker's log format", async (t) => {
   const time = '2026-01-02T03:04:05.123456789Z';
-  const parse = (log: string) => parseLogLine(Buffer.from(JSON.stringify({ log, stream: 'stderr', time })));
-  t.same(parse('a "b" ü\n'), { timestamp: time, stream: 'stderr', partial: false, text: Buffer.from('a "b" ü') });
-  t.same(parse('cut'), { timestamp: time, stream: 'stderr', partial: true, text: Buffer.from('cut') });
+  const parseLog = (log: string) => parseLogLine(Buffer.from(JSON.stringify({ log, stream: 'stderr', time })));
+  t.same(parseLog('a "b" ü\n'), { timestamp: time, stream: 'stderr', partial: false, text: Buffer.from('a "b" ü') });
+  t.same(parseLog('cut'), { timestamp: time, stream: 'stderr', partial: true, text: Buffer.from('cut') });
   t.equal(parseLogLine(Buffer.from('{"log":"a')), undefined);
 });

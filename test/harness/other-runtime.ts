@@ -126,11 +126,11 @@ function write(path: string, content: string, mode = 0o644): void {
   writeFileSync(path, content, { mode });
 }
 
-/** Without CAP_SYS_RESOURCE runc cannot lower an OOM score, and only containerd has a setting for that. */
+/** Without CAP_SYS_RESOURCE runc can neither lower an OOM score nor grant that capability. Only containerd allows for that. */
 function runcWrapper(): string {
   const runc = execFileSync('sh', ['-c', 'command -v runc'], { encoding: 'utf8' }).trim();
-  const raiseScore = `sed -i -E 's/"oomScoreAdj": ?-[0-9]+/"oomScoreAdj":0/' "$word/config.json"`;
-  const edit = `for word; do [ "$last" = --bundle ] && ${raiseScore}; last=$word; done`;
+  const askForLess = `sed -i -E 's/"oomScoreAdj": ?-[0-9]+/"oomScoreAdj":0/; s/"CAP_SYS_RESOURCE",//g' "$word/config.json"`;
+  const edit = `for word; do [ "$last" = --bundle ] && ${askForLess}; last=$word; done`;
   return `#!/bin/sh\n${lacksCapSysResource() ? edit : ''}\nexec ${runc} "$@"\n`;
 }
 

@@ -20,6 +20,7 @@ if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
   mount --bind "$0/cgroups" /proc/cgroups
 fi
 mount --make-rshared /
+mount --make-rprivate /proc
 ip link set lo up
 BALSA_PRIVATE_NETWORK=1 "$@"
 exit $?`;

@@ -2,6 +2,7 @@
 // match to a real kubelet, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
+import { runtimeName } from '../../harness/other-runtime.ts';
 import { enterPrivateNetwork } from '../../harness/private-network.ts';
 import { shippedPrograms } from '../../stacks/programs.ts';
 import { Report } from '../report.ts';
@@ -9,6 +10,7 @@ import { readCases } from './cases.ts';
 import { reasonFor } from './known-differences.ts';
 import { differences, ownStack, readObservations, writeObservations } from './recording.ts';
 import { runCases } from './run.ts';
+import { adaptedTo } from './runtime-differences.ts';
 
 const { values, positionals } = parseArgs({
   options: { 'containerd-2': { type: 'boolean' }, only: { type: 'string' }, 'no-recording': { type: 'boolean' } },
@@ -25,7 +27,7 @@ if (values['containerd-2']) Object.assign(process.env, await shippedPrograms());
 enterPrivateNetwork(import.meta.url);
 
 const stack = ownStack();
-const allCases = readCases();
+const allCases = readCases().map((one) => adaptedTo(runtimeName, one));
 const cases = allCases.filter(({ name }) => new RegExp(positionals[0] ?? '').test(name));
 console.log(`== ${stack}`);
 let theirs = readObservations(stack);
