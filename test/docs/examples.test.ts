@@ -85,5 +85,7 @@ await t.test('every YAML example parses, and balsad accepts those that have a ki
       const parse = configurationFiles[object.kind];
       if (parse === undefined) t.equal(await refusal(object), undefined, `${at}: ${object.kind}`);
       else t.doesNotThrow(() => parse(text, at), `${at}: ${object.kind}`);
+      // A later example's pod may name it.
+      if (object.kind === 'RuntimeClass') await http.post('/apis/node.k8s.io/v1/runtimeclasses', object);
     }
 });
