@@ -227,7 +227,7 @@ t.test('who a container runs as', async (t) => {
     image: rootImage,
     seccompDirectory: '/s/',
   });
-  t.match(context, { runAsUser: { value: 5n }, supplementalGroups: [8n, 9n], noNewPrivs: true });
+  t.match(context, { runAsUser: { value: 5n }, supplementalGroups: [9n, 8n], noNewPrivs: true });
   t.match(context, { apparmor: { localhostRef: 'strict' }, apparmorProfile: 'localhost/strict' });
   t.equal(context.namespaceOptions?.network, 2);
 });

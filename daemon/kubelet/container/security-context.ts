@@ -89,7 +89,7 @@ export function namespaceOptions(
 
 function supplementalGroups(pod: Pod): bigint[] {
   const { supplementalGroups: groups = [], fsGroup } = pod.spec?.securityContext ?? {};
-  return [...groups, ...(fsGroup === undefined ? [] : [fsGroup])].map(BigInt);
+  return [...(fsGroup === undefined ? [] : [fsGroup]), ...groups].map(BigInt);
 }
 
 const groupsPolicy = (pod: Pod): SupplementalGroupsPolicy =>

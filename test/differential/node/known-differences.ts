@@ -1,3 +1,4 @@
+import { runtimeName } from '../../harness/other-runtime.ts';
 import type { KnownDifference } from '../known-differences.ts';
 
 // `title` is matched against `<pod> <stage>`, and `line` against `<section>.<path> is <Balsa's>, not <the kubelet's>`.
@@ -21,11 +22,6 @@ const meant: readonly KnownDifference[] = [
   {
     why: 'volumes in memory share one tmpfs',
     line: /^create .*\.hostPath is "\/data\/kubelet-memory\/|^view .*\.mounts\.\S+ is "ro tmpfs", not "ro tmpfs size/,
-  },
-  {
-    why: 'Balsa mounts image volumes itself, so they work before containerd 2.1',
-    title: /^image-volume/,
-    line: /^create app\.mounts\.\/v\/data\.|^(status|events|calls\.stops)\.|^(view app|cgroup|cgroup app) is \{/,
   },
   {
     why: 'fields without effect and a hook that falls back to HTTP are reported',
@@ -86,6 +82,24 @@ const left: readonly KnownDifference[] = [
   },
 ];
 
+/** Meant, by the runtime's name. */
+const onRuntime: Readonly<Record<string, readonly KnownDifference[]>> = {
+  containerd: [
+  {
+    why: 'Balsa mounts image volumes itself, so they work before containerd 2.1',
+    title: /^image-volume/,
+    line: /^create app\.mounts\.\/v\/data\.|^(status|events|calls\.stops)\.|^(view app|cgroup|cgroup app) is \{/,
+  },
+  ],
+  'cri-o': [
+    {
+      why: 'lifecycle.stopSignal, an alpha field, is reported as ignored',
+      title: /^hooks deleted$/,
+      line: /\.signal\.state\.terminated\.message is "got TERM\\n", not "got USR1\\n"$/,
+    },
+  ],
+};
+
 /** The kubelet was recorded with runc. */
 const crun: readonly KnownDifference[] = [
   {
@@ -98,6 +112,7 @@ const knownDifferences: readonly KnownDifference[] = Object.entries({
   newer,
   meant,
   left,
+  [runtimeName]: onRuntime[runtimeName] ?? [],
   ...(process.env['BALSA_TEST_RUNTIME'] === 'crun' && { crun }),
 })
   .filter(([sort]) => sort !== process.env['BALSA_SHOW_KNOWN'])
