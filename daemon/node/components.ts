@@ -20,6 +20,7 @@ import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
 import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
+import { startMarkerProcess } from '../kubelet/marker-process.ts';
 import type {
   Component,
   ComponentContext,
@@ -156,6 +157,10 @@ export const nodeComponents = {
   'runtime-change': on('agent', { start: changeRuntime }),
   'kubelet-link': on('agent', {
     start: (_, { config, logger }) => linkKubeletDirectory(kubeletLinkOf(config.dataDir), logger),
+  }),
+  'kubelet-marker': on('agent', {
+    when: (config) => kubeletLinkOf(config.dataDir) !== undefined,
+    start: (_, { logger }) => startMarkerProcess(logger),
   }),
   // It needs a second to come up, and does so beside the store and the API.
   containerd: on('agent', {

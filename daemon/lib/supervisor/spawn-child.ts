@@ -3,6 +3,8 @@ import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
 export interface Command {
   readonly program: string;
   readonly args: readonly string[];
+  /** The first word of its command line. Default: `program`. */
+  readonly argv0?: string;
   /** Default: `/`, so that the process keeps no file system busy. */
   readonly cwd?: string;
   /** The names of the environment variables that it inherits, besides the common ones. */
@@ -14,11 +16,12 @@ const commonVariables = /^(PATH|LD_LIBRARY_PATH|TZ)$/;
 const withheldVariables = /^(BALSA_|NODE_OPTIONS$|NODE_V8_COVERAGE$|NOTIFY_SOCKET$|WATCHDOG_)/;
 
 /** Starts a long-lived child in a session of its own, where a Ctrl-C for balsad does not reach it. */
-export function spawnChild({ program, args, cwd = '/', variables }: Command, stdio: StdioOptions): ChildProcess {
+export function spawnChild(command: Command, stdio: StdioOptions): ChildProcess {
+  const { program, args, argv0 = program, cwd = '/', variables } = command;
   const inherited = Object.entries(process.env).filter(
     ([name]) => (commonVariables.test(name) || variables?.test(name)) && !withheldVariables.test(name),
   );
-  return spawn(program, args, { cwd, stdio, detached: true, env: Object.fromEntries(inherited) });
+  return spawn(program, args, { argv0, cwd, stdio, detached: true, env: Object.fromEntries(inherited) });
 }
 
 /** The subshell waits for the end of standard input, and then kills the process group. */

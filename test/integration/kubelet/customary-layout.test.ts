@@ -50,6 +50,11 @@ const contract: readonly (readonly [addOns: string, expects: string, script: str
     `d=/var/lib/kubelet/plugins/own; mkdir $d; mount -t tmpfs x $d; touch $d/file; ${onHost} test -e $d/file; umount $d`,
   ],
   [
+    'Longhorn',
+    "a process named kubelet tells the kubelet's directory",
+    `for f in /host/proc/[0-9]*/cmdline; do tr '\\0' ' ' <$f; echo; done | grep -x 'kubelet .* --root-dir=/var/lib/kubelet '`,
+  ],
+  [
     "NVIDIA's DRA driver",
     'a hook in its plugin directory is at that path on the host',
     `touch /var/lib/kubelet/plugins/hook; ${onHost} test -e /var/lib/kubelet/plugins/hook`,
