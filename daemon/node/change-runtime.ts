@@ -3,6 +3,7 @@ import type { Config } from '../config/config.ts';
 import { dockerSocketOf, type RuntimeOptions, socketOf, usesOwnContainerd } from '../config/runtime-options.ts';
 import { connectRuntime } from '../kubelet/cri.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
+import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import type { ContainerRuntime } from '../kubelet/runtime.ts';
 import { readRuntimeRecord, writeRuntimeRecord } from '../kubelet/runtime-record.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -49,13 +50,14 @@ export async function changeRuntime(
     const keepsDocker = previous.docker !== config.docker && (await isDocker(previous)) && (await isDocker(config));
     if (!keepsDocker) {
       logger.warn('the container runtime has changed: the pods stop, and start again in the new one');
-      await withRuntime({ ...config, ...previous }, logger, (runtime) => removePods(runtime, config, logger)).catch(
-        (err: unknown) => {
-          // The same runtime may have got another socket.
-          if (usesOwnContainerd(config) || usesOwnContainerd(previous)) throw err;
-          logger.error({ err }, "cannot stop the pods in the node's previous runtime");
-        },
-      );
+      await withRuntime({ ...config, ...previous }, logger, async (runtime, endpoint) => {
+        await stopVolumeUsers(endpoint, config, logger);
+        await removePods(runtime, config, logger);
+      }).catch((err: unknown) => {
+        // The same runtime may have got another socket.
+        if (usesOwnContainerd(config) || usesOwnContainerd(previous)) throw err;
+        logger.error({ err }, "cannot stop the pods in the node's previous runtime");
+      });
     }
   }
   writeRuntimeRecord(config.dataDir, config);

@@ -15,6 +15,7 @@ import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '..
 import { ifMissing, namesIn, removeTree } from '../kubelet/files.ts';
 import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../kubelet/mount-table.ts';
 import { removePodLogs } from '../kubelet/pod-logs.ts';
+import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -103,9 +104,15 @@ async function removePods(config: Config, logger: Logger): Promise<void> {
   if (isNamed || !usesOwnContainerd(last)) {
     // Another kubelet may have taken over a runtime that is only remembered.
     const uids = isNamed ? undefined : await podUidsOf(config);
-    await withRuntime(isNamed ? config : last, logger, (_, endpoint) => removeAllPods(endpoint, uids));
+    await withRuntime(isNamed ? config : last, logger, async (_, endpoint) => {
+      await stopVolumeUsers(endpoint, config, logger);
+      await removeAllPods(endpoint, uids);
+    });
   }
-  if (hasOwnContainerd(config)) await (await resumeContainerd(config, logger)).stop({ keepContainers: false });
+  if (!hasOwnContainerd(config)) return;
+  const containerd = await resumeContainerd(config, logger);
+  await stopVolumeUsers(containerd.endpoint, config, logger);
+  await containerd.stop({ keepContainers: false });
 }
 
 /** Removes the rules, interfaces and addresses that outlive balsad, and ends HAProxy and the DNS responder. */

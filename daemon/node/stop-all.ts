@@ -7,6 +7,7 @@ import type { Config } from '../config/config.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { unmountBelow } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
+import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeDataPlane } from './clean.ts';
 import { withRuntime } from './resume-runtime.ts';
@@ -51,7 +52,10 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   try {
     logger.info('stopping pods');
     const failures =
-      (await withRuntime(config, logger, (runtime) => stopAllPods(runtime, config.nodeName, logger))) ?? [];
+      (await withRuntime(config, logger, async (runtime, endpoint) => {
+        await stopVolumeUsers(endpoint, config, logger);
+        return stopAllPods(runtime, config.nodeName, logger);
+      })) ?? [];
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
     await unmountBelow(join(root, 'kubelet-memory'));

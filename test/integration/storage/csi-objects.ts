@@ -38,6 +38,9 @@ const nodePart = (data: string): object => ({
               '/registration',
               '/csi-data',
             ],
+            lifecycle: {
+              preStop: { exec: { command: ['sh', '-c', 'cat /proc/mounts > /csi-data/$NODE_NAME.mounts'] } },
+            },
             env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
             volumeMounts: [
               ...borrowedMounts,

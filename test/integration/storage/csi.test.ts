@@ -1,6 +1,7 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { consumer, driverName, driverObjects, provisioned } from './csi-objects.ts';
 
@@ -151,7 +152,38 @@ t.test('a daemon that starts anew lets the volume go with its pod', async (t) =>
   t.match(last, { method: 'NodeUnstageVolume' });
 });
 
+t.test('--stop-all unmounts the volumes before it stops the driver, which may serve them', async (t) => {
+  const volumes = /kubernetes\.io[~/]csi/;
+  t.match(
+    readFileSync('/proc/mounts', 'utf8'),
+    new RegExp(`${agent.dataDir}\\S+${volumes.source}`),
+    'its pod has outlived the agent',
+  );
+  await agent.balsad('--stop-all');
+  t.notMatch(readFileSync(join(server.directory, `csi-data/${agent.name}.mounts`), 'utf8'), volumes);
+});
+
+t.test('a pod starts with an inline volume alone', async () => {
+  const last = pod('last', {
+    image: 'balsa.local/demo:v1',
+    nodeName: server.name,
+    container: {
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+      lifecycle: { preStop: { exec: { command: ['touch', '/data/last-write'] } } },
+    },
+    volumes: [{ name: 'data', csi: { driver: driverName } }],
+  });
+  await apply({ apiVersion: 'v1', kind: 'Pod', ...last });
+  await server.kubectl(['wait', 'pod/last', '--for=condition=Ready', '--timeout=60s']);
+});
+
 t.test('a driver that goes away is known no more', async () => {
   await server.kubectl(['-n', 'kube-system', 'delete', 'ds', 'csi-node', '--wait=false']);
   await eventually('it is forgotten', async () => (await driversOf(server)) === '[]');
+});
+
+t.test('--clean lets a pod finish its writes to a CSI volume, which outlives the node', async (t) => {
+  await server.kill();
+  await server.balsad('--clean', '--yes');
+  t.match(readdirSync(join(server.directory, 'csi-data'), { recursive: true }).join(), 'last-write');
 });
