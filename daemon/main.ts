@@ -4,7 +4,7 @@ import { finishReplacement } from './cluster/backup/replace-state.ts';
 import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './cluster/left-cluster.ts';
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir, holderOf } from './cluster/run-dir.ts';
-import { addConfigOptions, type Config, ConfigError, resolveConfig } from './config/config.ts';
+import { addConfigOptions, type Config, ConfigError, resolveConfig, withSwitchValues } from './config/config.ts';
 import { kebab } from './config/options.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
@@ -129,7 +129,7 @@ async function move(config: Config, file: string, logger: Logger): Promise<void>
 async function run(): Promise<void> {
   resetEnvironment();
   warnOfReplacedFlags(command, warn);
-  command.parse();
+  command.parse(withSwitchValues(process.argv));
   given = givenOptions(flags, process.env);
   let config = resolveConfig(given);
   if (flags['crioConfig'] === true) {

@@ -41,6 +41,15 @@ export function addConfigOptions(command: Command, warn: Warn = warnOnStderr): C
   return explainK3sFlags(command);
 }
 
+/** Gives each switch its value, so that it does not take the next word for that, as in `--docker join <server>`. */
+export const withSwitchValues = (words: readonly string[]): string[] =>
+  words.map((word, index) =>
+    rows.some((row) => row.isSwitch && word === `--${kebab(row.name)}`) &&
+    !/^(true|false)$/.test(words[index + 1] ?? '')
+      ? `${word}=true`
+      : word,
+  );
+
 /**
  * The configuration of this node from flags, environment, file and what a restore has left, in that order of precedence.
  * Throws ConfigError, which names the source and the rule that is broken.

@@ -12,6 +12,7 @@ import {
 } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import { configFromArguments } from '../config/config.ts';
+import { eventually } from '../lib/testing/eventually.ts';
 import { crioDropInFor } from '../node/crio-drop-in.ts';
 import { connectRuntime } from './cri.ts';
 import { renderCrioDropIn } from './crio-config.ts';
@@ -75,6 +76,16 @@ t.test('Docker has no image volumes, and the pod is told', async (t) => {
   const node = await start(t, runtimeCalled('docker', 'cgroupfs'));
   await node.create('p', withImageVolume);
   t.match(await node.warning('p', 'FailedMount'), /docker has no image volumes/);
+});
+
+t.test('a container that was removed from the runtime runs again only if its policy says so', async (t) => {
+  const node = await startHollowNode(t);
+  await Promise.all([node.run('once', { restartPolicy: 'Never' }), node.run('always')]);
+  for (const id of [...node.runtime.sandboxes.keys()]) await node.runtime.removePodSandbox(id);
+  await node.restart();
+  await node.inPhase('once', 'Failed');
+  t.notOk(node.containerOf('once'));
+  t.ok(await eventually('the other runs again', () => node.containerOf('always')));
 });
 
 t.test('--cgroup-driver speaks for a runtime that does not, and may not contradict one', async (t) => {

@@ -15,6 +15,7 @@ const table: readonly LeftOut[] = [
   { file: 'host-containerd', why: "it is about the host's containerd" },
   { file: 'registry', tests: /private CA is not trusted|pulled without a restart/, why: "hosts.toml is containerd's" },
   { file: 'kubelet-limits', tests: /logs are rotated/, runtimes: ['docker'], why: 'Docker rotates logs itself' },
+  { file: 'registry', tests: /an image volume/, runtimes: ['docker'], why: 'Docker has no image volumes' },
 ];
 
 export const leftOutOn = (runtime: string, file: string): LeftOut[] =>

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { ContainerStatus, PodSandbox } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { configFromArguments } from '../../config/config.ts';
+import { configFromArguments, withSwitchValues } from '../../config/config.ts';
 import { dockerSocketOf } from '../../config/runtime-options.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
@@ -43,6 +43,7 @@ t.test('--docker needs no value, and makes the endpoint that of Docker', async (
   t.equal(socketWith('--container-runtime-endpoint=unix:///srv/d.sock'), '/srv/d.sock');
   t.throws(() => socketWith('--container-runtime-endpoint=/run/crio/crio.sock'), /leave out one of the two options/);
   t.throws(() => socketWith('--container-runtime-endpoint=tcp://192.0.2.1:2375'), /the path of Docker's socket/);
+  t.same(withSwitchValues(['--docker', 'join', 'a']), ['--docker=true', 'join', 'a']);
   t.equal(configFromArguments(['--docker=false']).docker, false);
 });
 

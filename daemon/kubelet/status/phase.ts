@@ -56,8 +56,10 @@ export function podPhase(
       if (exitCode === 0) succeeded++;
       if (restartsAfter(pod, container, exitCode)) final = false;
     } else if (status.lastState?.terminated !== undefined) {
+      const { reason, exitCode } = status.lastState.terminated;
       stopped++;
-      final = false;
+      // One that the runtime has lost, as by docker rm or a change of runtime, runs again only if its policy says so.
+      if (reason !== 'ContainerStatusUnknown' || restartsAfter(pod, container, exitCode)) final = false;
     } else waiting++;
   }
   const init = initProgress(pod, initContainers);

@@ -73,6 +73,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
       metadata: { name: 'keys', namespace: 'default' },
       data: { token: Buffer.from('s3cret').toString('base64') },
     });
+    // Docker has no image volumes: there the path is filled from the host.
+    const files =
+      runtimeName === 'docker' ? { hostPath: { path: '/usr' } } : { image: { reference: 'balsa.local/demo:v2' } };
     await lab.create(
       'volumes',
       {
@@ -116,7 +119,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
             },
           },
           { name: 'memory', emptyDir: { medium: 'Memory', sizeLimit: '8Mi' } },
-          { name: 'image', image: { reference: 'balsa.local/demo:v2' } },
+          { name: 'image', ...files },
         ],
       },
       { labels: { app: 'volumes', tier: 'back' } },
