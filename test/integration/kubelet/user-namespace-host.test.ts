@@ -7,7 +7,8 @@ import { eventually, requireRoot, TestNode } from '../../harness/test-node.ts';
 import { bootUserNamespace } from '../../harness/user-namespace.ts';
 
 requireRoot();
-t.setTimeout(300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1));
+const timeout = 300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
+t.setTimeout(timeout);
 
 const host = await bootUserNamespace(`balsa-userns-${process.pid}`);
 const node = new TestNode(host);
@@ -22,7 +23,7 @@ const demo = (name, fields = {}) => pod(name, { image, ...fields }, { labels: { 
 const sh = (name, script) => node.kubectl(['exec', name, '--', 'sh', '-ec', script]);
 const eventsOf = (name) => () => node.kubectl(['get', 'events', `--field-selector=involvedObject.name=${name}`]);
 
-await node.start(240_000);
+await node.start(timeout);
 await eventually('the default ServiceAccount', () => node.kubectl(['get', 'serviceaccount', 'default']));
 const volumes = [
   { name: 'claim', persistentVolumeClaim: { claimName: 'data' } },
@@ -61,7 +62,7 @@ await node.apply(
 );
 
 await t.test('pods run with volumes, limits, Services and DNS', async (t) => {
-  await node.kubectl(['wait', '--for=condition=Ready', 'pod/web', 'pod/privileged', '--timeout=110s']);
+  await eventually('the pods', () => node.kubectl(['wait', '--for=condition=Ready', 'pod/web', 'pod/privileged']));
   t.equal(await sh('web', 'touch /claim/a /memory/a; cat /password; stat -c " %u:%g" /memory/a'), 'sesame 1000:2000\n');
   const limit = 'cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes';
   t.equal(Number(await sh('web', limit)), 32 << 20);
