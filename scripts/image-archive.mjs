@@ -27,12 +27,14 @@ function blob(mediaType, content) {
 const json = (value) => Buffer.from(JSON.stringify(value));
 
 /**
- * @param {{name: string, files: Parameters<typeof tar>[0], config: Record<string, unknown>}[]} images `name` is the full
- *   reference (`registry/repository:tag`), `config` the image's `config` (Entrypoint, Env, ...).
+ * @param {{name: string, files?: Parameters<typeof tar>[0], layers?: {content: Buffer, diffId: string}[], config: Record<string, unknown>}[]} images
+ *   `name` is the full reference (`registry/repository:tag`), `config` the image's `config` (Entrypoint, Env, ...). `layers` are
+ *   in gzip, and `files` become a layer above them.
  * @param {string} [architecture] OCI's name for what the images' programs run on; this machine's by default.
+ * @param {{forDocker?: boolean}} [options] `forDocker` adds manifest.json, without which Docker before 25 cannot load the archive.
  * @returns {Promise<{archive: Buffer, ids: Record<string, string>}>} the archive, and each name's image id (its config's digest)
  */
-export async function imageArchive(images, architecture = ownArchitecture) {
+export async function imageArchive(images, architecture = ownArchitecture, { forDocker = false } = {}) {
   const blobs = new Map();
   const keep = (mediaType, content) => {
     const made = blob(mediaType, content);
@@ -41,8 +43,11 @@ export async function imageArchive(images, architecture = ownArchitecture) {
   };
   const manifests = [];
   const ids = {};
-  for (const { name, files, config } of images) {
-    const layer = keep('application/vnd.oci.image.layer.v1.tar', await tar(files));
+  const dockerManifest = [];
+  const pathOf = ({ digest }) => `blobs/${digest.replace(':', '/')}`;
+  for (const { name, files, layers: packed = [], config } of images) {
+    const layers = packed.map(({ content }) => keep('application/vnd.oci.image.layer.v1.tar+gzip', content));
+    if (files !== undefined) layers.push(keep('application/vnd.oci.image.layer.v1.tar', await tar(files)));
     const imageConfig = keep(
       'application/vnd.oci.image.config.v1+json',
       json({
@@ -50,18 +55,19 @@ export async function imageArchive(images, architecture = ownArchitecture) {
         architecture,
         os: 'linux',
         config,
-        rootfs: { type: 'layers', diff_ids: [layer.digest] },
-        history: [{ created: epoch.toISOString(), created_by: 'balsa' }],
+        rootfs: { type: 'layers', diff_ids: layers.map(({ digest }, index) => packed[index]?.diffId ?? digest) },
+        history: layers.map(() => ({ created: epoch.toISOString(), created_by: 'balsa' })),
       }),
     );
     ids[name] = imageConfig.digest;
+    dockerManifest.push({ Config: pathOf(imageConfig), RepoTags: [name], Layers: layers.map(pathOf) });
     const manifest = keep(
       'application/vnd.oci.image.manifest.v1+json',
       json({
         schemaVersion: 2,
         mediaType: 'application/vnd.oci.image.manifest.v1+json',
         config: imageConfig,
-        layers: [layer],
+        layers,
       }),
     );
     manifests.push({
@@ -73,6 +79,7 @@ export async function imageArchive(images, architecture = ownArchitecture) {
   const archive = await tar([
     { name: 'oci-layout', content: json({ imageLayoutVersion: '1.0.0' }) },
     { name: 'index.json', content: json({ schemaVersion: 2, manifests }) },
+    ...(forDocker ? [{ name: 'manifest.json', content: json(dockerManifest) }] : []),
     { name: 'blobs', type: 'directory', mode: 0o755 },
     { name: 'blobs/sha256', type: 'directory', mode: 0o755 },
     ...[...blobs].map(([hex, content]) => ({ name: `blobs/sha256/${hex}`, content })),

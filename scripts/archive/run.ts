@@ -1,8 +1,12 @@
 import { execFile } from 'node:child_process';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 export const projectRoot = fileURLToPath(new URL('../..', import.meta.url));
+
+/** npm runs scripts in the project's root, whichever directory the user is in. */
+export const usersPath = (path: string): string => resolve(process.env['INIT_CWD'] ?? '', path);
 
 /** Runs a program in the project's root and returns its output. Rejects with what it wrote to standard error. */
 export async function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<string> {

@@ -5,33 +5,30 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { architectureNamed, architectures } from '../archive/contents.ts';
-import { projectRoot, run } from '../archive/run.ts';
+import { projectRoot, run, usersPath } from '../archive/run.ts';
 import { fetchSyft, writeSbom } from './sbom.ts';
 import { readSigningKey, writeSumsAndSignatures } from './signing.ts';
 
 const say = (message: string): void => void process.stderr.write(`balsa: ${message}\n`);
 
-/** npm runs scripts in the project's root, whichever directory the user is in. */
-const usersPath = (path: string): string => resolve(process.env['INIT_CWD'] ?? '', path);
-
-/** Builds the archives, the Debian package and the npm package in `out`. Returns their paths. */
+/** Builds the archives, the container images, the Debian package and the npm package in `out`. Returns their paths. */
 async function buildPackages(architectureNames: Iterable<string>, out: string): Promise<string[]> {
-  const script = (name: string): string[] => ['run', name, '--', '--no-build', '--out', out];
-  const steps = [
-    ...[...architectureNames].map((name) => ({
-      what: `${name} archive`,
-      args: [...script('archive'), '--arch', name],
-    })),
-    { what: 'Debian package', args: script('package') },
-    { what: 'npm package', args: ['pack', '--pack-destination', out] },
-  ];
   const files: string[] = [];
-  for (const { what, args } of steps) {
+  const build = async (what: string, args: readonly string[]): Promise<string> => {
     say(`building the ${what}`);
     // Each prints its file last.
     const output = await run('npm', ['--loglevel=error', ...args]);
-    files.push(resolve(out, output.trim().split('\n').at(-1) ?? ''));
+    const file = resolve(out, output.trim().split('\n').at(-1) ?? '');
+    files.push(file);
+    return file;
+  };
+  const script = (name: string): string[] => ['run', name, '--', '--no-build', '--out', out];
+  for (const name of architectureNames) {
+    const archive = await build(`${name} archive`, [...script('archive'), '--arch', name]);
+    await build(`${name} container image`, ['run', 'image', '--', archive]);
   }
+  await build('Debian package', script('package'));
+  await build('npm package', ['pack', '--pack-destination', out]);
   return files;
 }
 
@@ -60,7 +57,7 @@ async function release(): Promise<string> {
 
   const draft = mkdtempSync(join(tmpdir(), 'balsa-release-'));
   try {
-    const names = ['install.sh'];
+    const names = ['install.sh', 'compose.yaml'];
     for (const file of await buildPackages(chosen, draft)) {
       say(`writing the SBOM of ${basename(file)}`);
       names.push(basename(file), basename(await writeSbom(syft, file)));

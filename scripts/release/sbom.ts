@@ -1,13 +1,19 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { version } from '../../daemon/lib/version.ts';
 import { run } from '../archive/run.ts';
 import { condaEnvironment } from '../lib/conda.ts';
 
+/** Unpacks the layers of the container image "$0" into "$1". */
+const unpackLayers = `for blob in $(tar -xOf "$0" manifest.json | grep -o '"Layers":[^]]*' | head -n 1 | grep -o 'blobs/[^"]*'); do
+  tar -xOf "$0" "$blob" | tar -xz -C "$1"
+done`;
+
 /** How each kind of release file is unpacked, and where its licences are then. */
 const kinds = [
   { suffix: '.tar.gz', program: 'tar', args: (file: string) => ['-xf', file, '-C'], licences: 'balsa/licences' },
+  { suffix: '.tar', program: 'sh', args: (file: string) => ['-ec', unpackLayers, file], licences: 'balsa/licences' },
   { suffix: '.tgz', program: 'tar', args: (file: string) => ['-xf', file, '-C'], licences: 'package/dist/licences' },
   {
     suffix: '.deb',
@@ -24,10 +30,12 @@ const namesIn = (directory: string): string[] => (existsSync(directory) ? readdi
 /** Copies the records of Debian's packages to where a Debian system has them, and Syft looks. */
 function layOutAsDebian(licences: string, root: string): void {
   if (!existsSync(join(licences, 'debian'))) return;
-  cpSync(join(licences, 'debian-packages'), join(root, 'var/lib/dpkg/status'));
-  cpSync(join(licences, 'debian-release'), join(root, 'etc/os-release'));
+  // The container image has records of its own, which stay.
+  mkdirSync(join(root, 'var/lib/dpkg'), { recursive: true });
+  appendFileSync(join(root, 'var/lib/dpkg/status'), readFileSync(join(licences, 'debian-packages')));
+  cpSync(join(licences, 'debian-release'), join(root, 'etc/os-release'), { force: false });
   for (const name of namesIn(join(licences, 'debian')))
-    cpSync(join(licences, 'debian', name), join(root, 'usr/share/doc', name, 'copyright'));
+    cpSync(join(licences, 'debian', name), join(root, 'usr/share/doc', name, 'copyright'), { force: false });
 }
 
 /** Syft passes over what it cannot read, so its result is compared with the licences. */

@@ -1,0 +1,91 @@
+// A host that runs the dockerd of the PATH, with network, mounts, processes and cgroups of its own.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { lacksCapSysResource } from '../../daemon/kubelet/containerd-config.ts';
+import { isInstalled } from '../../daemon/lib/program-path.ts';
+import { eventually } from '../../daemon/lib/testing/eventually.ts';
+import { type CommandResult, runCommand } from './commands.ts';
+import { Switch } from './namespace.ts';
+import { inCgroups, makeCgroups, removeCgroup } from './own-cgroups.ts';
+
+export interface DockerHost {
+  /** For the test's files. */
+  readonly directory: string;
+  /** Runs a program on the host, with `DOCKER_HOST` and `KUBECONFIG` set. Never throws. */
+  try(...command: string[]): Promise<CommandResult>;
+  /** Returns the trimmed output. A failure throws. */
+  run(...command: string[]): Promise<string>;
+  destroy(): Promise<void>;
+}
+
+const boot = `
+for directory in /run /opt; do mount -t tmpfs tmpfs $directory; done
+mount --make-rshared /
+dockerd --config-file "$0" & wait`;
+
+/** Docker 20.10 asks for every capability for a privileged container, also for one that this host lacks. */
+const runcWithoutSysResource = `#!/bin/sh
+for word; do
+  case $last in --bundle) spec=$word/config.json ;; --process) spec=$word ;; esac
+  last=$word
+done
+[ -z "$spec" ] || sed -i 's/"CAP_SYS_RESOURCE",//g' "$spec"
+exec runc "$@"
+`;
+
+export async function startDockerHost(prefix: string): Promise<DockerHost> {
+  const missing = ['dockerd', 'docker', 'docker-compose', 'kubectl', 'curl'].filter((name) => !isInstalled(name));
+  if (missing.length > 0) throw new Error(`put ${missing.join(', ')} on the PATH: see docs/reference/compatibility.md`);
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-docker-'));
+  const name = `balsa-docker-${process.pid}`;
+  const wires = new Switch(`balsa-sw-do-${process.pid}`, prefix);
+  const namespace = wires.plug(name);
+  const cgroups = makeCgroups(name);
+  const socket = `unix://${directory}/docker.sock`;
+  const settings = {
+    hosts: [socket],
+    'data-root': join(directory, 'data'),
+    'deprecated-key-path': join(directory, 'key.json'),
+    'exec-opts': ['native.cgroupdriver=cgroupfs'],
+    ...(lacksCapSysResource() && {
+      runtimes: { modest: { path: join(directory, 'runc') } },
+      'default-runtime': 'modest',
+    }),
+    // The switch, which refuses every query.
+    dns: [`${prefix}.1`],
+  };
+  writeFileSync(join(directory, 'daemon.json'), JSON.stringify(settings));
+  writeFileSync(join(directory, 'runc'), runcWithoutSysResource, { mode: 0o755 });
+  const log = openSync(join(directory, 'dockerd.log'), 'w');
+  const own = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-ec', boot, join(directory, 'daemon.json')];
+  const daemon = spawn(...namespace.enter(inCgroups(cgroups, own)), { stdio: ['ignore', log, log] });
+  const ended = once(daemon, 'exit');
+
+  const env = { ...process.env, HOME: directory, DOCKER_HOST: socket, KUBECONFIG: join(directory, 'admin.kubeconfig') };
+  const host: DockerHost = {
+    directory,
+    try: (...command) => runCommand(...namespace.enter(command), { env, timeout: 1_800_000 }),
+    async run(...command) {
+      const { code, stdout, stderr } = await host.try(...command);
+      if (code !== 0) throw new Error(`${command.join(' ')}: exit ${code}\n${stdout}${stderr}`);
+      return stdout.trim();
+    },
+    async destroy() {
+      daemon.kill('SIGKILL');
+      await ended;
+      for (const path of cgroups) await eventually(`the removal of ${path}`, () => removeCgroup(path) ?? true);
+      namespace.destroy();
+      wires.destroy();
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+  await eventually('dockerd', () => host.run('docker', 'version'), 120_000).catch(async (cause) => {
+    const said = readFileSync(join(directory, 'dockerd.log'), 'utf8');
+    await host.destroy();
+    throw new Error(`dockerd did not start:\n${said.slice(-2000)}`, { cause });
+  });
+  return host;
+}
