@@ -10,6 +10,9 @@ interface LeftOut {
 
 const table: readonly LeftOut[] = [
   { file: 'containerd-store', why: "it repairs containerd's store" },
+  { file: 'customary-layout', why: "it holds the paths of Balsa's own containerd" },
+  { file: 'kubelet-features', tests: /^containerd 2 offers/, why: "it is about containerd's versions" },
+  { file: 'user-namespace-host', why: "it runs Balsa's own containerd in a user namespace" },
   { file: 'power-cuts', why: "it cuts the power under containerd's store" },
   { file: 'default-runtime', why: "--default-runtime configures Balsa's own containerd" },
   { file: 'host-containerd', why: "it is about the host's containerd" },

@@ -92,15 +92,17 @@ function mountStatuses(
   if (current === undefined && old?.volumeMounts !== undefined) return { volumeMounts: old.volumeMounts };
   const mounts = container.volumeMounts ?? [];
   if (mounts.length === 0) return {};
-  const recursive = (path: string): string =>
+  // cri-dockerd does not report it, but no container is created without what its spec demands.
+  const recursive = (path: string, wanted: string | undefined): string =>
+    (current !== undefined && wanted === 'Enabled') ||
     current?.status.mounts.some((one) => one.recursiveReadOnly && join('/', one.containerPath) === join('/', path))
       ? 'Enabled'
       : 'Disabled';
   return {
-    volumeMounts: mounts.map(({ name, mountPath, readOnly }) => ({
+    volumeMounts: mounts.map(({ name, mountPath, readOnly, recursiveReadOnly }) => ({
       name,
       mountPath,
-      ...(readOnly === true ? { readOnly, recursiveReadOnly: recursive(mountPath) } : {}),
+      ...(readOnly === true ? { readOnly, recursiveReadOnly: recursive(mountPath, recursiveReadOnly) } : {}),
     })),
   };
 }

@@ -11,7 +11,6 @@ import { createTestNode, eventually } from '../../harness/test-node.ts';
 /** What needs the kernel or the runtime to enforce it. containerd 1.x must refuse some of it; `test:stacks` runs this on 2.x too. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
-  const isModern = runtimeName !== 'docker' && !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
   const node = createTestNode(t);
   const at = (path: string) => join(node.directory, path);
   // The root of a user namespace must reach the run directory, as it can reach /run.
@@ -160,36 +159,46 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await eventually('its queues are gone', async () => (await limits()).length === 0);
   });
 
-  if (isModern)
-    await t.test('containerd 2 enforces recursiveReadOnly, Strict and hostUsers', async (t) => {
-      await Promise.all(['recursive', 'strict', 'mapped'].map(ready));
-      t.match((await get('node', node.name)).status, {
-        features: { supplementalGroupsPolicy: true },
-        runtimeHandlers: [{ name: '', features: { recursiveReadOnlyMounts: true, userNamespaces: true } }],
-      });
-      const statusOf = async (name: string) => (await get('pod', name)).status.containerStatuses[0];
-      await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
-      t.match(await statusOf('recursive'), { volumeMounts: [{ recursiveReadOnly: 'Enabled' }] });
-      // containerd's ensureAdditionalGids puts the primary group first, under any policy.
-      t.same((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [0, 7] } });
-      const script = 'touch /mapped/file; cat /proc/self/uid_map; stat -c %u /mapped/file; ls /image/bin/sh';
-      t.match(await sh('mapped', script), /^ +0 +[1-9]\d+ +65536\n0\n/);
-      const { spec } = await get('pv', (await get('pvc', 'mapped')).spec.volumeName);
-      t.equal(statSync(join(spec.local.path, 'file')).uid, 0, 'the volume is idmapped');
-    });
-  else
-    await t.test('containerd 1 or Docker does not get recursiveReadOnly, Strict or hostUsers', async (t) => {
-      // Some versions of cri-dockerd have this one.
-      if ((await get('node', node.name)).status.runtimeHandlers?.[0].features.recursiveReadOnlyMounts) {
-        await ready('recursive');
-        await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
-      } else
-        await eventuallyMatches(
-          t,
-          warnings('recursive'),
-          /requested recursive read-only mode, but it is not supported/,
-        );
-      await eventuallyMatches(t, warnings('strict'), /SupplementalGroupsPolicyNotSupported/);
-      await eventuallyMatches(t, warnings('mapped'), /runtime does not support user namespaces/);
-    });
+  async function offered() {
+    const { runtimeHandlers, features } = (await get('node', node.name)).status;
+    const ofHandler = runtimeHandlers?.find(({ name }) => name === '')?.features;
+    return {
+      recursive: ofHandler?.recursiveReadOnlyMounts === true,
+      strict: features?.supplementalGroupsPolicy === true,
+      mapped: ofHandler?.userNamespaces === true,
+    };
+  }
+  const statusOf = async (name: string) => (await get('pod', name)).status.containerStatuses[0];
+
+  await t.test('containerd 2 offers recursiveReadOnly, Strict and hostUsers, and containerd 1 does not', async (t) => {
+    const isModern = !/ v?1\.\d+\.\d+/.test(run('containerd', '--version'));
+    t.same(await offered(), { recursive: isModern, strict: isModern, mapped: isModern });
+  });
+
+  await t.test('recursiveReadOnly is enforced or refused', async (t) => {
+    if (!(await offered()).recursive)
+      return eventuallyMatches(t, warnings('recursive'), /requested recursive read-only mode, but it is not supported/);
+    await ready('recursive');
+    await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
+    t.match(await statusOf('recursive'), { volumeMounts: [{ recursiveReadOnly: 'Enabled' }] });
+  });
+
+  await t.test('supplementalGroupsPolicy Strict is enforced or refused', async (t) => {
+    if (!(await offered()).strict)
+      return eventuallyMatches(t, warnings('strict'), /SupplementalGroupsPolicyNotSupported/);
+    await ready('strict');
+    // Runtimes put the primary group first, under any policy.
+    t.same((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [0, 7] } });
+  });
+
+  await t.test('hostUsers is enforced or refused', async (t) => {
+    // Docker refuses the pod's image volume before that.
+    if (!(await offered()).mapped)
+      return eventuallyMatches(t, warnings('mapped'), /runtime does not support user namespaces|has no image volumes/);
+    await ready('mapped');
+    const script = 'touch /mapped/file; cat /proc/self/uid_map; stat -c %u /mapped/file; ls /image/bin/sh';
+    t.match(await sh('mapped', script), /^ +0 +[1-9]\d+ +65536\n0\n/);
+    const { spec } = await get('pv', (await get('pvc', 'mapped')).spec.volumeName);
+    t.equal(statSync(join(spec.local.path, 'file')).uid, 0, 'the volume is idmapped');
+  });
 }
