@@ -127,6 +127,10 @@ $b mount -t overlay -o lowerdir=/host,upperdir=/changes/upper,workdir=/changes/w
 for d in proc sys dev; do $b mount --move /$d /new/$d; done
 for d in run var/tmp var/lib var/log; do $b mount -t tmpfs none /new/$d; done
 $b mkdir -p /new/run/systemd/system; $b cp /test.service /new/run/systemd/system; $b cp /test /new/run
+# This machine's units and generators stay out, and so does its mark of a container.
+$b rm -f /new/.dockerenv; echo 0123456789abcdef0123456789abcdef > /new/etc/machine-id
+export SYSTEMD_UNIT_PATH=/run/systemd/system.control:/run/systemd/transient:/run/systemd/system
+export SYSTEMD_GENERATOR_PATH=/none SYSTEMD_ENVIRONMENT_GENERATOR_PATH=/none
 exec $b switch_root /new /lib/systemd/systemd --unit=test.service`;
   const runAlone = `for d in proc sys dev; do $b mount --move /$d /host/$d; done
 $b mount -t cgroup2 none /host/sys/fs/cgroup

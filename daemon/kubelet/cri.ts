@@ -113,12 +113,10 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     },
     stopPodSandbox: (podSandboxId) =>
       despiteTornCniCache(podSandboxId, () =>
-        ignoreNotFound(onSandbox(podSandboxId, call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS))),
+        ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS)),
       ),
     removePodSandbox: (podSandboxId) =>
-      despiteTornCniCache(podSandboxId, () =>
-        ignoreNotFound(onSandbox(podSandboxId, call(Runtime.removePodSandbox, { podSandboxId }))),
-      ),
+      despiteTornCniCache(podSandboxId, () => ignoreNotFound(call(Runtime.removePodSandbox, { podSandboxId }))),
     async podSandboxStatus(podSandboxId) {
       const response = await onSandbox(podSandboxId, call(Runtime.podSandboxStatus, { podSandboxId, verbose: false }));
       return required(response.status, 'a sandbox status');

@@ -129,14 +129,7 @@ t.test('what a runtime does not list is gone, whatever its error', async (t) => 
   const fail = (_: unknown, done: sendUnaryData<object>) => done({ code: 2, details: 'an error of Docker' });
   const list = (field: string, type) => (call, done: sendUnaryData<object>) =>
     done(null, { [field]: call.request.filter.id === 'there' ? [type.fromPartial({ id: 'there' })] : [] });
-  const calls = [
-    'containerStatus',
-    'podSandboxStatus',
-    'stopContainer',
-    'removeContainer',
-    'stopPodSandbox',
-    'removePodSandbox',
-  ];
+  const calls = ['containerStatus', 'podSandboxStatus', 'stopContainer', 'removeContainer'];
   const server = new Server();
   server.addService(RuntimeServiceService, {
     ...Object.fromEntries(calls.map((name) => [name, fail])),

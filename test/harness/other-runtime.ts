@@ -145,7 +145,7 @@ export class OtherRuntime {
   constructor(place: RuntimePlace) {
     this.#place = place;
     const { storage, state, files } = this.#runtime;
-    const [runc, ownStorage] = [join(place.directory, 'bin/runc'), join(place.storageIn ?? place.directory, 'storage')];
+    const [runc, ownStorage] = [join(place.directory, 'oci/runc'), join(place.storageIn ?? place.directory, 'storage')];
     write(runc, runcWrapper(), 0o755);
     for (const [path, content] of Object.entries(files(place, runc))) write(path, content);
     for (const path of [ownStorage, storage, ...state]) mkdirSync(path, { recursive: true });

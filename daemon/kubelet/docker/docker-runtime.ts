@@ -6,7 +6,7 @@ import type { CgroupHost } from '../container/cgroups.ts';
 import { labels } from '../container/labels.ts';
 import { fullImageName } from '../images/reference.ts';
 import { overrideRuntime } from '../override-runtime.ts';
-import { type ContainerRuntime, type ContainerStats, type Image, isRuntimeError, RuntimeError } from '../runtime.ts';
+import type { ContainerRuntime, ContainerStats, Image } from '../runtime.ts';
 
 /** Docker leaves out `docker.io/library/`, and calls an image without a name `<none>:<none>`. */
 const withFullNames = (image: Image): Image => ({
@@ -17,17 +17,6 @@ const withFullNames = (image: Image): Image => ({
 
 /** A time that has not come is Go's zero time, which overflows to a negative number. */
 const orZero = (nanoseconds: bigint): bigint => (nanoseconds < 0n ? 0n : nanoseconds);
-
-/** The error about something that is gone has the code Unknown. `list` finds it if it is there. */
-async function withNotFound<T>(call: Promise<T>, list: () => Promise<readonly unknown[]>): Promise<T> {
-  try {
-    return await call;
-  } catch (error) {
-    if (isRuntimeError(error, 'Unknown') && (await list()).length === 0)
-      throw new RuntimeError('NotFound', error.details);
-    throw error;
-  }
-}
 
 /** cri-dockerd counts the page cache as working set, and reports no other figure of memory. */
 async function withCgroupMemory(stats: ContainerStats, host: CgroupHost): Promise<ContainerStats> {
@@ -82,15 +71,10 @@ export function dockerRuntime(
       for (const { id, metadata } of sandboxes) if (metadata?.uid === '') release(id);
       return sandboxes;
     },
-    podSandboxStatus: (id) => withNotFound(cri.podSandboxStatus(id), () => cri.listPodSandboxes({ id })),
     async containerStatus(id) {
-      const status = await withNotFound(cri.containerStatus(id), () => cri.listContainers({ id }));
+      const status = await cri.containerStatus(id);
       return { ...status, startedAt: orZero(status.startedAt), finishedAt: orZero(status.finishedAt) };
     },
-    removeContainer: (id) =>
-      withNotFound(cri.removeContainer(id), () => cri.listContainers({ id })).catch((error: unknown) => {
-        if (!isRuntimeError(error, 'NotFound')) throw error;
-      }),
     listContainerStats: async () =>
       Promise.all((await cri.listContainerStats()).map((stats) => withCgroupMemory(stats, cgroups))),
     listImages: async () => (await cri.listImages()).map(withFullNames),

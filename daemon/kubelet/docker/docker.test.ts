@@ -14,7 +14,6 @@ import { eventually } from '../../lib/testing/eventually.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { openImageStore } from '../images/image-store.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
-import { RuntimeError } from '../runtime.ts';
 import { traitsOf } from '../runtime-traits.ts';
 import { ociArchive, tarOf } from '../testing/image-archives.ts';
 import { startCriDockerd } from './cri-dockerd.ts';
@@ -91,14 +90,10 @@ t.test('Docker gets an OCI archive with an index that it reads, and may refuse i
 t.test("cri-dockerd's answers become those of CRI", async (t) => {
   const cri = new HollowRuntime({ images: ['app:1', '<none>:<none>'] });
   const stopped: string[] = [];
-  const gone = () => Promise.reject(new RuntimeError('Unknown', 'No such container'));
   const runtime = dockerRuntime(
     {
       listImages: () => cri.listImages(),
-      listContainers: () => cri.listContainers(),
-      containerStatus: async (id) =>
-        id === 'new' ? ContainerStatus.fromPartial({ startedAt: -6795364578871345152n }) : gone(),
-      removeContainer: gone,
+      containerStatus: async () => ContainerStatus.fromPartial({ startedAt: -6795364578871345152n }),
       listPodSandboxes: async () => [
         PodSandbox.fromPartial({ id: 'removed', metadata: { name: 'p' } }),
         PodSandbox.fromPartial({ id: 'running', metadata: { name: 'p', uid: 'u' } }),
@@ -118,8 +113,6 @@ t.test("cri-dockerd's answers become those of CRI", async (t) => {
     ['docker.io/library/app:1'],
   );
   t.equal((await runtime.containerStatus('new')).startedAt, 0n);
-  await t.rejects(runtime.containerStatus('old'), { code: 'NotFound' });
-  await t.resolves(runtime.removeContainer('old'));
   await runtime.listPodSandboxes();
   t.same(stopped, ['removed'], 'a sandbox that only cri-dockerd remembers gives up its address');
   await t.rejects(runtime.runPodSandbox({}, ''), /restoring/, 'a pruned pause image comes back before a sandbox');
