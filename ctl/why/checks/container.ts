@@ -76,7 +76,7 @@ const imageAdvice: Advice = [
   [/^ErrImageNeverPull/, 'load the image with balsactl image import, or change imagePullPolicy'],
   [/toomanyrequests|Too Many Requests/i, 'log in to the registry with imagePullSecrets, or use a mirror'],
   [
-    /unauthorized|denied|forbidden|authoriz/i,
+    /denied|forbidden|authoriz|authentication required/i,
     "correct the image's name; if it is private, name a docker-registry Secret in imagePullSecrets",
   ],
   [

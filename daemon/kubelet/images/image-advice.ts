@@ -43,7 +43,7 @@ export function pullAdvice(image: string, error: string, triedLogin: boolean, ru
       `The image is for other platforms: ${otherPlatform}`,
     ],
     [
-      /401 Unauthorized|403 Forbidden|pull access denied|no basic auth credentials|unauthorized: /,
+      /401 Unauthorized|403 Forbidden|pull access denied|no basic auth credentials|unauthorized: |authentication required/,
       triedLogin
         ? `Check the image's name, and the login for ${registry}`
         : `No login matches this image: if it is private, imagePullSecrets needs a docker-registry Secret with --docker-server=${registry}`,

@@ -27,6 +27,7 @@ t.test('the event of a failed pull names the way out', async (t) => {
     ['x509: certificate signed by unknown authority', 'CA in /etc/containerd/certs.d/r.test:5000/hosts.toml'],
     ['no match for platform in manifest: not found', 'kubernetes.io/arch'],
     ['401 Unauthorized', '--docker-server=r.test:5000'],
+    ['reading manifest 1 in r.test:5000/app: authentication required', '--docker-server=r.test:5000'],
   ];
   const node = await startHollowNode(t, {
     pull(image) {

@@ -70,6 +70,8 @@ async function outcome(name: string, image: string, ...flags: string[]): Promise
   });
 }
 
+/** In the words of containerd, Docker and CRI-O. */
+const needsLogin = /401 Unauthorized|no basic auth credentials|authentication required/;
 const authFile = join(directory, 'auth.json');
 const providerRequests = join(directory, 'provider-requests');
 
@@ -155,8 +157,11 @@ await t.test('a private image is given only to pods that could pull it, also aft
   t.equal(await outcome('owner', image, await login('right', 'secret')), 'private\n');
   await node.stop();
   await node.start();
-  t.match(await outcome('guest', image), /401 Unauthorized|no basic auth credentials/);
-  t.match(await outcome('guesser', image, await login('wrong', 'guess')), /401|[Uu]nauthorized/);
+  t.match(await outcome('guest', image), needsLogin);
+  t.match(
+    await outcome('guesser', image, await login('wrong', 'guess')),
+    /401|[Uu]nauthorized|authentication required/,
+  );
   const never = '--image-pull-policy=Never';
   t.match(await outcome('guest-never', image, never), /not present with pull policy of Never/);
   t.equal(await outcome('colleague', image, never, await login('same', 'secret')), 'private\n', 'without a pull');
@@ -169,7 +174,7 @@ await t.test("the node's credentials serve every pod, for the images that they m
   t.equal(await outcome('provided', provided), 'provided\n');
   t.equal(await outcome('provided-again', provided, '--image-pull-policy=Always'), 'provided\n');
   t.match(JSON.parse(readFileSync(providerRequests, 'utf8')), { image: `${registry}/provided` }, 'asked once');
-  t.match(await outcome('unmatched', image), /401 Unauthorized|no basic auth credentials/);
+  t.match(await outcome('unmatched', image), needsLogin);
 
   write(authFile, JSON.stringify({ auths: { [registry]: { auth: btoa('anna:secret') } } }));
   const wrongSecret = '--overrides={"spec":{"imagePullSecrets":[{"name":"wrong"}]}}';
