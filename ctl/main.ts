@@ -1,5 +1,5 @@
 import { CommanderError } from 'commander';
-import { allowSlowLinks } from '../daemon/transport/slow-links.ts';
+import { allowSlowLinks } from '../daemon/lib/slow-links.ts';
 import { exitCodes, explainFailure } from './command-line/exit-codes.ts';
 import { guardTerminal } from './output/terminal.ts';
 import { program } from './program.ts';

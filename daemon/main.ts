@@ -11,6 +11,7 @@ import { environmentWarnings, type GivenOptions, givenOptions, withSources } fro
 import { errorMessage } from './lib/errors.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
+import { allowSlowLinks } from './lib/slow-links.ts';
 import { connectServiceManager } from './lib/systemd/service-manager.ts';
 import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
@@ -24,7 +25,6 @@ import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { enableAcceptors } from './transport/acceptors.ts';
-import { allowSlowLinks } from './transport/slow-links.ts';
 
 /** After this long a stop is no longer orderly: something hangs, and state is safe in the store anyway. */
 const stopTimeoutMs = 30_000;

@@ -11,7 +11,7 @@ import { errorMessage } from '../lib/errors.ts';
 import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
-import { connectTimeoutFor } from '../transport/slow-links.ts';
+import { connectTimeoutFor } from '../lib/slow-links.ts';
 
 export interface Http2PoolOptions {
   /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */

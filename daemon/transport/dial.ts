@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { runningTimeout } from '../lib/running-timeout.ts';
-import { connectTimeoutFor } from './slow-links.ts';
+import { connectTimeoutFor } from '../lib/slow-links.ts';
 
 async function established<T extends Socket>(socket: T, event: string, signal: AbortSignal | undefined): Promise<T> {
   // It can break before its user listens, who then finds it destroyed.

@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import { connect, createServer, type Socket } from 'node:net';
 import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { connectTimeoutFor } from '../../lib/slow-links.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
-import { connectTimeoutFor } from '../../transport/slow-links.ts';
 import { Readiness, type ReadinessOptions } from './server-readiness.ts';
 
 export interface ApiRelayOptions extends ReadinessOptions {
