@@ -7,6 +7,7 @@ import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
 import { candidatesFor, eligibleNodes } from './announcing-node.ts';
+import { asksForAwsController } from './aws-services.ts';
 import { poolClass, wantsAddress } from './load-balancer-class.ts';
 import { conditionType, hasForeignAddress, isClassless, portKey, portStatesOf, portsOf } from './node-balancing.ts';
 
@@ -129,7 +130,7 @@ function onNodes(service: Service, nodes: ReadonlyMap<string, Candidate>, view: 
 /** Returns an assignment for each Service that is ours to look after. */
 export function assignNodes(view: ClusterView): Map<Service, Assignment> {
   const assignments = new Map<Service, Assignment>();
-  const foreign = view.services.find((service) => isClassless(service) && hasForeignAddress(service));
+  const foreign = view.services.find((one) => isClassless(one) && hasForeignAddress(one) && !asksForAwsController(one));
   const taken = takenPorts(view);
   const nodes = candidateNodes(view.nodes);
   const assign = (service: Service): Assignment => {

@@ -14,6 +14,7 @@ import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';
 import { own } from '../lib/own-keys.ts';
+import { awsControllerName, isForAwsController } from './aws-services.ts';
 import { wantsAddress } from './load-balancer-class.ts';
 import { type Assignment, assignNodes } from './node-assignment.ts';
 import { conditionType, fieldManager, hasForeignAddress, portKey } from './node-balancing.ts';
@@ -150,10 +151,13 @@ export async function startNodeBalancerController(
       nodes: nodeInformer.lister.list(),
       slicesOf: (service) => sliceInformer.lister.byIndex(byService, keyOf(service)),
       hostPortUser: (node, port) => podInformer.lister.byIndex(byHostPort, `${node} ${port}`).map(keyOf)[0],
-      otherLoadBalancer({ metadata }) {
+      otherLoadBalancer(service) {
+        if (isForAwsController(service, options.customGroups())) return `it asks for ${awsControllerName}`;
         if (isInCloud) return 'the cluster runs with --cloud-provider external';
         if (installed !== undefined) return `the CRDs of ${installed} are installed`;
-        return clearedAt.has(metadata.uid ?? '') ? "it removed the nodes' addresses from this Service" : undefined;
+        return clearedAt.has(service.metadata.uid ?? '')
+          ? "it removed the nodes' addresses from this Service"
+          : undefined;
       },
     });
     for (const service of concerned)

@@ -190,6 +190,25 @@ t.test('with MetalLB installed, a Service gets an event and no address', async (
   t.same(addressesOf(await get('web')), []);
 });
 
+t.test('a Service that asks for the AWS controller is left to it, and no other is', async (t) => {
+  const groups: string[] = [];
+  const { client, get, told, patch } = await startCluster(t, groups);
+  const annotations = { 'service.beta.kubernetes.io/aws-load-balancer-type': 'external' };
+  const annotated = (name, port) => ({
+    ...service(name, [port]),
+    metadata: { name, namespace: 'default', annotations },
+  });
+  await client.create(services, annotated('without-controller', 81));
+  await told('without-controller', /Served/);
+  groups.push('elbv2.k8s.aws');
+  await client.create(services, annotated('nlb', 82));
+  await told('nlb', /asks for the AWS Load Balancer Controller/);
+  t.same(addressesOf(await get('nlb')), []);
+  await patch('nlb', { status: { loadBalancer: { ingress: [{ hostname: 'nlb.test' }] } } }, { subresource: 'status' });
+  await client.create(services, service('plain', [83]));
+  await told('plain', /Served/);
+});
+
 t.test("the host's ports are those at the node's addresses and at all addresses", async (t) => {
   // An address that no other test process has.
   const own = `127.${(process.pid >> 16) + 128}.${(process.pid >> 8) & 255}.${process.pid & 255}`;
