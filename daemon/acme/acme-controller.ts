@@ -77,7 +77,6 @@ export class AcmeController {
       logger,
     });
     this.#recorder = createEventRecorder(client, { component: 'balsa-acme', logger });
-    this.#events = new CertificateEvents(this.#recorder, clock, logger);
     this.#queue = createWorkQueue('acme', { logger, clock, baseDelayMs: 1000 });
     const shares = new WorkerShares((key) => this.#queue.add(key));
     // Waiting for the events keeps one namespace's from filling the recorder's queue, which would drop the others'.
@@ -88,6 +87,7 @@ export class AcmeController {
     inBackground(logger, informers.start().then(changed));
     // Started apart, so that an unreadable Secret holds nothing up.
     const tlsSecrets = informers.informer(secrets, { fieldSelector: 'type=kubernetes.io/tls' });
+    this.#events = new CertificateEvents(this.#recorder, clock, logger, (key) => tlsSecrets.lister.get(key));
     this.#expiries = new Expiries(() => [...this.#requests.keys()].map((key) => [key, tlsSecrets.lister.get(key)]));
     onChange(tlsSecrets, (secret) => {
       if (this.#requests.has(keyOf(secret))) this.#queue.addAfter(keyOf(secret), batchMs);

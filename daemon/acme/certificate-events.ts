@@ -1,5 +1,11 @@
-import { certificateEvents, certManagerAnnotationOf, secretPrefix } from '../apimachinery/acme.ts';
+import {
+  certificateEvents,
+  certManagerAnnotationOf,
+  isIssuedByCertManager,
+  secretPrefix,
+} from '../apimachinery/acme.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
+import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Owner } from '../haproxy/routing.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -25,19 +31,23 @@ export class CertificateEvents {
   readonly #recorder: EventRecorder;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #secret: (key: string) => Secret | undefined;
   /** By Secret, then by owner and message: when it was recorded. */
   readonly #told = new Map<string, Map<string, number>>();
 
-  constructor(recorder: EventRecorder, clock: Clock, logger: Logger) {
+  constructor(recorder: EventRecorder, clock: Clock, logger: Logger, secret: (key: string) => Secret | undefined) {
     this.#recorder = recorder;
     this.#clock = clock;
     this.#logger = logger;
+    this.#secret = secret;
   }
 
   report(key: string, request: CertificateRequest | undefined, shared?: Outcome): void {
     const now = this.#clock.elapsed();
     const told = new Map<string, number>();
     for (const [owner, refusal] of request?.owners ?? []) {
+      // Many charts set both annotations.
+      if (certManagerAnnotationOf(owner) && isIssuedByCertManager(this.#secret(key))) continue;
       const outcome = outcomeFor(owner, refusal, shared);
       if (outcome === undefined) continue;
       const { reason, message } = outcome;

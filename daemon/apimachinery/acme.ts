@@ -15,6 +15,9 @@ export const asksForCertificates = ({ metadata }: KubernetesObject): boolean =>
 export const certManagerAnnotationOf = ({ metadata }: KubernetesObject): string | undefined =>
   ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer'].find((key) => metadata?.annotations?.[key]);
 
+export const isIssuedByCertManager = (secret: KubernetesObject | undefined): boolean =>
+  secret?.metadata?.annotations?.['cert-manager.io/certificate-name'] !== undefined;
+
 /** The reasons of events, with their types. The newest event about a Secret is its state. */
 export const certificateEvents = {
   CertificateOrdered: 'Normal',

@@ -16,6 +16,7 @@ import { type Advice, adviceFor } from '../advice.ts';
 import type { Finding } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { commandFor, shortName } from '../words.ts';
+import { hasCertificate } from './cert-manager.ts';
 
 /** By version, since an order and its end may fall into the same second. */
 const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event | undefined =>
@@ -64,6 +65,7 @@ export function checkIssuance(
   namespace = owner.metadata?.namespace,
 ): Finding | undefined {
   if (!asksForCertificates(owner)) return undefined;
+  if (certManagerAnnotationOf(owner) && hasCertificate(owner, name, facts)) return undefined;
   const event = newestEvent(owner, name, facts);
   const secret = name === '' ? null : facts.get(secrets, namespace, name, { quiet: true });
   const isUnusable = secret === null || (secret !== undefined && typeof readTlsSecret(secret) === 'string');

@@ -34,3 +34,28 @@ t.test('a conflict with a wildcard counts until the host is shared', async (t) =
   t.ok(isRejected('PathConflict', message, sharing('c')));
   t.notOk(isRejected('PathConflict', message, sharing('c,b')));
 });
+
+t.test("a missing TLS Secret is cert-manager's to explain if a Certificate names it", async (t) => {
+  const issuer = { 'cert-manager.io/cluster-issuer': 'acme' };
+  const both = { ...issuer, 'kubernetes.io/tls-acme': 'true' };
+  const left = { metadata: {}, reason: 'CertificateNotManaged', message: 'secret tls: it is left to cert-manager' };
+  const stepFor = (annotations: object, secretNames: string[] | undefined): string => {
+    const facts = {
+      events: () => (annotations === both ? [left] : []),
+      get: ({ kind }) => (kind === 'Secret' ? null : undefined),
+      list: ({ kind }) => (kind === 'Certificate' ? secretNames?.map((secretName) => ({ spec: { secretName } })) : []),
+    };
+    const metadata = { ...ingress.metadata, annotations };
+    const [{ next, command }] = checkIngress(
+      { ...ingress, metadata, spec: { tls: [{ secretName: 'tls' }] } },
+      { facts },
+    );
+    return `${next}: ${command}`;
+  };
+  const askCertManager = /kubectl get certificaterequests,challenges -o wide -n b$/;
+  for (const annotations of [{}, issuer, both]) t.match(stepFor(annotations, ['tls']), askCertManager);
+  t.match(stepFor(issuer, undefined), askCertManager, 'Certificates cannot be read');
+  t.match(stepFor(issuer, []), /^install or start cert-manager/);
+  t.match(stepFor(both, []), /remove any annotation of cert-manager/);
+  t.match(stepFor({}, ['other']), /kubectl create secret tls/);
+});

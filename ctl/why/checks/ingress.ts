@@ -10,6 +10,7 @@ import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { allOf, type Check, ifSound } from '../walk.ts';
 import { commandFor, editCommand, patchCommand, some } from '../words.ts';
 import { checkIssuance } from './acme.ts';
+import { certManagerStep } from './cert-manager.ts';
 import { certificateFlaw } from './certificate.ts';
 import { addressesOf, checkProblems } from './ingress-problems.ts';
 import { checkVisit, proxyFor, replyTo, skipRequests } from './route-client.ts';
@@ -75,7 +76,10 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
     const flaw = secretFlaw(secret, hosts, facts.now);
     if (flaw === undefined) return [];
     const create = commandFor(ingress, 'kubectl create secret tls', secretName, '--cert=tls.crt', '--key=tls.key');
-    const issuer = Object.keys(ingress.metadata.annotations ?? {}).some((key) => key.startsWith('cert-manager.io/'));
+    const step = certManagerStep(ingress, secretName, facts) ?? {
+      next: `${secret ? 'replace' : 'create'} it, with a valid certificate in tls.crt and its key in tls.key`,
+      command: `${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
+    };
     return [
       {
         id: 'TLSSecret',
@@ -85,12 +89,7 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
           ...(hosts.length > 0 ? [`needed for ${some(hosts)}`] : []),
           ...(secret ? [] : inOtherNamespaces(facts, secrets, secretName)),
         ],
-        next: issuer
-          ? 'see why cert-manager has not issued it'
-          : `${secret ? 'replace' : 'create'} it, with a valid certificate in tls.crt and its key in tls.key`,
-        command: issuer
-          ? commandFor(ingress, 'balsactl why', `certificate/${secretName}`)
-          : `${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
+        ...step,
       },
     ];
   });
