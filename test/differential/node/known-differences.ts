@@ -85,13 +85,18 @@ const left: readonly KnownDifference[] = [
 /** Meant, by the runtime's name. */
 const onRuntime: Readonly<Record<string, readonly KnownDifference[]>> = {
   containerd: [
-  {
-    why: 'Balsa mounts image volumes itself, so they work before containerd 2.1',
-    title: /^image-volume/,
-    line: /^create app\.mounts\.\/v\/data\.|^(status|events|calls\.stops)\.|^(view app|cgroup|cgroup app) is \{/,
-  },
+    {
+      why: 'Balsa mounts image volumes itself, so they work before containerd 2.1',
+      title: /^image-volume/,
+      line: /^create app\.mounts\.\/v\/data\.|^(status|events|calls\.stops)\.|^(view app|cgroup|cgroup app) is \{/,
+    },
   ],
   'cri-o': [
+    {
+      why: "an image volume's image lacks the pod's annotations, which CRI-O does not read there",
+      title: /^image-volume/,
+      line: /\.image\.annotations is undefined/,
+    },
     {
       why: 'lifecycle.stopSignal, an alpha field, is reported as ignored',
       title: /^hooks deleted$/,
