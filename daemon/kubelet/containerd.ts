@@ -43,6 +43,8 @@ export interface ContainerdOptions {
 export interface Containerd {
   /** The CRI socket, as `unix://` URL. */
   readonly endpoint: string;
+  /** Where it keeps pods' network namespaces, unless that is /run/netns. */
+  readonly privateNetnsDir: string | undefined;
   readonly socket: string;
   /** Why the drop-in files, or some of their keys, are not in effect. */
   readonly problem: string | undefined;
@@ -241,6 +243,9 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
 
   return {
     endpoint: `unix://${socket}`,
+    privateNetnsDir: usesHostNetnsDirectory(options.dataDir, options.runDir)
+      ? undefined
+      : join(state, 'state/io.containerd.grpc.v1.cri/netns'),
     socket,
     get problem() {
       return problem;

@@ -49,6 +49,8 @@ export interface KubeletOptions {
   readonly logger: Logger;
   /** Default: `<dataDir>/logs/pods`. */
   readonly podLogsDir?: string;
+  /** Where the runtime keeps pods' network namespaces, unless that is /run/netns. */
+  readonly privateNetnsDir?: string | undefined;
   /** null: the node shall not have it. */
   readonly nodeLabels?: Readonly<Record<string, string | null>>;
   /** Set only on a new Node. */

@@ -6,6 +6,8 @@ import { uidOf } from './container/labels.ts';
 export interface KubeletPaths {
   readonly root: string;
   readonly podLogs: string;
+  /** Pods' network namespaces, if they are not in /run/netns. */
+  readonly privateNetns?: string | undefined;
 }
 
 export const podsDirectory = (paths: KubeletPaths): string => join(paths.root, 'pods');

@@ -109,6 +109,7 @@ export async function kubeletOptions(
     secondNodeIp: addresses[1],
     dataDir: config.dataDir,
     podLogsDir: config.podLogsDir,
+    privateNetnsDir: containerd?.privateNetnsDir,
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,

@@ -22,6 +22,7 @@ import { allocate, type NodeAllocation } from '../node/allocatable.ts';
 import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
 import { PodRanges } from '../node/pod-ranges.ts';
+import type { KubeletPaths } from '../paths.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
 import { createSandboxQueue } from '../pods/sandbox-queue.ts';
 import { ProbeManager } from '../probes/probe-manager.ts';
@@ -62,6 +63,12 @@ const imageVolumesFor = (options: ImageVolumeOptions): VolumePlugin =>
     ? createImageVolumes(options)
     : createRuntimeImageVolumes(options);
 
+const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => ({
+  root: join(options.dataDir, 'kubelet'),
+  podLogs: options.podLogsDir ?? join(options.dataDir, 'logs/pods'),
+  privateNetns: options.privateNetnsDir,
+});
+
 export function createPodParts(
   {
     runtime: { cri: runtime, version, metrics, socket, cgroups, imageStore, layers },
@@ -72,10 +79,7 @@ export function createPodParts(
   const { client, nodeName, host, logger } = options;
   const podObjects = options.podObjects?.(client) ?? client;
   const [node, podSources] = [later('node'), later('pod-sources')];
-  const paths = {
-    root: join(options.dataDir, 'kubelet'),
-    podLogs: options.podLogsDir ?? join(options.dataDir, 'logs/pods'),
-  };
+  const paths = pathsOf(options);
   // Its file system is measured before there is a pod.
   mkdirSync(paths.root, { recursive: true });
   const tokens = new TokenManager(podObjects);

@@ -1,6 +1,8 @@
+import { mkdir } from 'node:fs/promises';
 import { type FileType, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { fromCustomary } from '../customary-root.ts';
 import { ifMissing } from '../files.ts';
+import type { KubeletPaths } from '../paths.ts';
 import type { VolumePlugin } from './plugin.ts';
 
 interface TypeRule {
@@ -30,17 +32,25 @@ export async function checkHostPath(path: string, type: string): Promise<void> {
     throw new Error(`hostPath type check failed: ${path} is not ${rule.what}`);
 }
 
+/** A node with a private layout gives its pods its own directories under the customary names. */
+const pathOnHost = (paths: KubeletPaths, path = ''): string =>
+  paths.privateNetns !== undefined && /^(\/var)?\/run\/netns\/?$/.test(path)
+    ? paths.privateNetns
+    : fromCustomary(paths, path);
+
 export const hostPath: VolumePlugin = {
   name: 'kubernetes.io/host-path',
   handles: (volume) => volume.hostPath !== undefined,
   async setUp({ volume, paths }) {
     const { type = '' } = volume.hostPath ?? {};
-    const path = fromCustomary(paths, volume.hostPath?.path ?? '');
+    const path = pathOnHost(paths, volume.hostPath?.path);
+    // containerd makes it only for the first pod with a network of its own.
+    if (path === paths.privateNetns) await mkdir(path, { recursive: true });
     await checkHostPath(path, type);
     return { path, readOnly: false };
   },
   // Upstream checks the type only before the pod's first start.
-  existing: async ({ volume, paths }) => ({ path: fromCustomary(paths, volume.hostPath?.path ?? ''), readOnly: false }),
+  existing: async ({ volume, paths }) => ({ path: pathOnHost(paths, volume.hostPath?.path), readOnly: false }),
   // The host's files are not ours to remove.
   tearDown: async () => {},
 };
