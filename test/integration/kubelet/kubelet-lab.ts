@@ -17,6 +17,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { dockerSocket, OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
+const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 
 /** Links and addresses, as the network role would configure them. */
 const cniConfig = (dataDir: string): string =>
@@ -151,7 +152,7 @@ export class KubeletLab {
     return this.client.get(pods, { namespace: 'default', name });
   }
 
-  async until(name: string, accept: (pod: Pod) => unknown, timeoutMs = 120_000): Promise<Pod> {
+  async until(name: string, accept: (pod: Pod) => unknown, timeoutMs = 120_000 * slowness): Promise<Pod> {
     const end = Date.now() + timeoutMs;
     for (;;) {
       const pod = await this.get(name);
