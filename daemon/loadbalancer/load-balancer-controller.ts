@@ -8,14 +8,17 @@ import { createWorkQueue } from '../client/work-queue.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
-import { addressesOf, wantsAddress } from './load-balancer-class.ts';
-import { conditionType } from './node-balancing.ts';
+import { addressesOf, poolClass, wantsAddress } from './load-balancer-class.ts';
+import { conditionType, isClassless, fieldManager as nodeFieldManager } from './node-balancing.ts';
+import { addressWriters, installedLoadBalancer } from './other-load-balancers.ts';
 
 export interface LoadBalancerControllerOptions {
   /** Acts as `system:serviceaccount:kube-system:service-controller`. */
   readonly client: ApiClient;
   readonly informers: SharedInformers;
   readonly pool: readonly string[];
+  /** The API groups of the CRDs that are installed. */
+  readonly customGroups?: () => readonly string[];
   readonly logger: Logger;
 }
 
@@ -25,6 +28,8 @@ class AllocationError extends Error {
 }
 
 const retryMs = 30_000;
+/** The field managers of this controller and of the nodes' load balancer. */
+const ownWriters = ['system:serviceaccount:kube-system:service-controller', nodeFieldManager];
 
 /** A Service from before the pool was set has the condition of the nodes' load balancer. */
 function withoutNodeCondition({ status }: Service): object {
@@ -102,9 +107,21 @@ export async function startLoadBalancerController(
     for (const key of waiting) queue.add(key);
   };
 
+  /** Services whose addresses someone else has removed. */
+  const cleared = new Set<string>();
+  /** Names the installed load balancer that has claimed a Service. Each would replace the other's address without end. */
+  const claimant = (service: Service, key: string): string | undefined => {
+    const current = addressesOf(service);
+    if (!isClassless(service) || current.some((address) => pool.includes(address))) return undefined;
+    const isClaimed =
+      current.length === 0 ? cleared.has(key) : !addressWriters(service).some((name) => ownWriters.includes(name));
+    return isClaimed ? installedLoadBalancer(options.customGroups?.() ?? []) : undefined;
+  };
+
   const reconcile = async (key: string): Promise<void> => {
     const service = informer.lister.get(key);
     if (service === undefined) {
+      cleared.delete(key);
       waiting.delete(key);
       release(key);
       return;
@@ -121,6 +138,16 @@ export async function startLoadBalancerController(
       release(key);
       return;
     }
+    const other = claimant(service, key);
+    if (other !== undefined) {
+      const advice = `for an address of the pool, create it with loadBalancerClass: ${poolClass}`;
+      if (!waiting.has(key)) event(service, 'Normal', 'AnotherLoadBalancer', `left to ${other}: ${advice}`);
+      release(key);
+      waiting.add(key);
+      queue.addAfter(key, retryMs);
+      return;
+    }
+    cleared.delete(key);
     let addresses: string[];
     try {
       addresses = chosen(service, key);
@@ -145,7 +172,11 @@ export async function startLoadBalancerController(
   const unsubscribe = informer.addHandler({
     logger,
     onAdd: (service) => queue.add(keyOf(service)),
-    onUpdate: (service) => queue.add(keyOf(service)),
+    onUpdate(service, old) {
+      if (wantsAddress(service) && addressesOf(old).length > 0 && addressesOf(service).length === 0)
+        cleared.add(keyOf(service));
+      queue.add(keyOf(service));
+    },
     onDelete: (service) => queue.add(keyOf(service)),
   });
   await informers.start();

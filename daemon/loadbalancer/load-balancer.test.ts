@@ -87,7 +87,8 @@ async function startedWith(pool: string[], ...seed: Service[]) {
   client.seed(nodes, { metadata: { name: 'n' }, status: { addresses: [{ type: 'InternalIP', address: '10.8.0.1' }] } });
   client.seed(services, ...seed);
   const informers = createSharedInformers(client, logger);
-  const controller = await startLoadBalancerController({ client, informers, pool, logger });
+  const groups: string[] = [];
+  const controller = await startLoadBalancerController({ client, informers, pool, customGroups: () => groups, logger });
   t.teardown(async () => {
     await controller.stop();
     await informers.stop();
@@ -104,7 +105,7 @@ async function startedWith(pool: string[], ...seed: Service[]) {
       await delay(5);
     }
   };
-  return { client, get, has, said };
+  return { client, groups, get, has, said };
 }
 
 t.test('each Service gets one address, the one that it wishes for if that is free', async () => {
@@ -151,3 +152,18 @@ t.test('another class is left alone, and a change of type gives the address back
   await said('DeletedLoadBalancer');
   t.same(addressesOf(await get('other')), ['192.0.2.9']);
 });
+
+for (const [what, addresses] of Object.entries({ replaces: ['192.0.2.9'], removes: [] }))
+  t.test(`a Service whose address MetalLB ${what} is left to it, until MetalLB is gone`, async (t) => {
+    const { client, groups, get, has, said } = await started(service('web'));
+    const key = { namespace: 'x', name: 'web' };
+    await has('web', '10.9.0.1');
+    groups.push('metallb.io');
+    const status = { loadBalancer: { ingress: addresses.map((ip) => ({ ip })) } };
+    await client.patch(services, key, { status }, { type: 'merge', subresource: 'status' });
+    t.match(await said('AnotherLoadBalancer'), /^left to MetalLB/);
+    t.same(addressesOf(await get('web')), addresses);
+    groups.pop();
+    await client.patch(services, key, { metadata: { labels: { a: 'b' } } }, { type: 'merge' });
+    await has('web', '10.9.0.1');
+  });

@@ -13,11 +13,11 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';
-import { own } from '../lib/own-keys.ts';
 import { awsControllerName, isForAwsController } from './aws-services.ts';
 import { wantsAddress } from './load-balancer-class.ts';
 import { type Assignment, assignNodes } from './node-assignment.ts';
 import { conditionType, fieldManager, hasForeignAddress, portKey } from './node-balancing.ts';
+import { installedLoadBalancer } from './other-load-balancers.ts';
 
 export interface NodeBalancerControllerOptions {
   /** Acts as `system:serviceaccount:kube-system:service-controller`. */
@@ -31,11 +31,6 @@ export interface NodeBalancerControllerOptions {
   readonly logger: Logger;
 }
 
-/** Load balancers that serve every Service without a class, by the API group of their CRDs. */
-const otherLoadBalancers: Readonly<Record<string, string>> = {
-  'metallb.io': 'MetalLB',
-  'purelb.io': 'PureLB',
-};
 /** How long a Service is left alone after someone else has removed its addresses. */
 const standBackMs = 600_000;
 const resyncMs = 30_000;
@@ -143,7 +138,7 @@ export async function startNodeBalancerController(
       const wasServed = spec.type === 'LoadBalancer' && isConditionTrue(status?.conditions, conditionType);
       if (wasServed && !status?.loadBalancer?.ingress?.length) clearedAt.set(metadata.uid ?? '', now);
     }
-    const [installed] = options.customGroups().flatMap((group) => own(otherLoadBalancers, group) ?? []);
+    const installed = installedLoadBalancer(options.customGroups());
     const isInCloud = options.isInCloud || nodeInformer.lister.list().some(hasCloudProvider);
     const assignments = assignNodes({
       services: all,

@@ -2,6 +2,7 @@
 import { findCondition } from '../apimachinery/conditions.ts';
 import { nodeLoadBalancerCondition } from '../apimachinery/node-load-balancer.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
+import { addressWriters } from './other-load-balancers.ts';
 
 export const conditionType = nodeLoadBalancerCondition;
 /** On a Node: the state of each port that a Service asks for, as `22/TCP=host,9090/TCP=free`. */
@@ -31,13 +32,12 @@ export const isClassless = ({ spec }: Service): boolean =>
   spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
 
 /** Whether the Service has an address that another load balancer wrote. */
-export function hasForeignAddress({ metadata, status }: Service): boolean {
+export function hasForeignAddress(service: Service): boolean {
+  const { status } = service;
   const ingress = status?.loadBalancer?.ingress ?? [];
   if (ingress.length === 0) return false;
   if (findCondition(status?.conditions, conditionType) === undefined) return true;
   if (ingress.some(({ ipMode }) => ipMode !== 'Proxy')) return true;
-  const writers = (metadata.managedFields ?? []).filter(
-    ({ subresource, fieldsV1 }) => subresource === 'status' && JSON.stringify(fieldsV1 ?? {}).includes('"f:ingress"'),
-  );
-  return writers.length > 0 && writers.every(({ manager }) => manager !== fieldManager);
+  const writers = addressWriters(service);
+  return writers.length > 0 && !writers.includes(fieldManager);
 }

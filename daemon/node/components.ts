@@ -320,7 +320,7 @@ export const nodeComponents = {
   'load-balancer': on('leader', {
     part: 'load-balancer',
     when: hasPool,
-    needs: ['leader', 'informers'],
+    needs: ['api', 'leader', 'informers'],
     start: fromServer(({ leader }) => leader.startLoadBalancer),
   }),
   'disabled-objects': on('leader', {

@@ -221,11 +221,12 @@ export function startAcmeController({ leader }: NodeNeeds<'leader'>, { config, l
 }
 
 export function startLoadBalancer(
-  { leader, informers }: NodeNeeds<'leader' | 'informers'>,
+  { api, leader, informers }: NodeNeeds<'api' | 'leader' | 'informers'>,
   { config, logger }: NodeContext,
 ): Promise<Stoppable> {
   const client = leader.clientFor(serviceAccount('service-controller'));
-  return startLoadBalancerController({ client, informers, pool: config.loadBalancerPool, logger });
+  const customGroups = (): string[] => api.customResources().map(({ group }) => group);
+  return startLoadBalancerController({ client, informers, pool: config.loadBalancerPool, customGroups, logger });
 }
 
 export function startNodeLoadBalancer(
