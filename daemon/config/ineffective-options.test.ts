@@ -8,12 +8,12 @@ t.test('an option that lacks the one it depends on is reported', async (t) => {
   t.strictSame(warnings(), []);
   t.match(warnings('--token', 'x'), [/^--token has no effect without --join: .* use --token-file$/]);
   t.strictSame(warnings('--token', 'x', '--join', 'server'), []);
-  const dependent = ['--external-cni-bin-dir', '/b', '--audit-log-maxage', '3', '--oidc-signing-algs', 'ES256'];
+  t.match(warnings('--external-cni-bin-dir', '/b', '--role', 'server'), [/no effect without --role agent$/]);
+  const dependent = ['--audit-log-maxage', '3', '--oidc-signing-algs', 'ES256'];
   t.strictSame(warnings(...dependent), [
-    '--external-cni-bin-dir has no effect without --disable network',
     '--audit-log-maxage has no effect without --audit-policy-file',
     '--oidc-signing-algs has no effect without --oidc-issuer-url',
   ]);
-  const needed = ['--disable', 'network', '--audit-policy-file', '/p', '--oidc-issuer-url', 'https://issuer.test'];
+  const needed = ['--audit-policy-file', '/p', '--oidc-issuer-url', 'https://issuer.test'];
   t.strictSame(warnings(...dependent, ...needed), []);
 });

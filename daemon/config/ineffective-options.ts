@@ -12,7 +12,7 @@ interface Dependency {
 }
 
 const dependencies: readonly Dependency[] = [
-  { options: /^externalCni/, needs: '--disable network', isMet: (config) => isDisabled(config, 'network') },
+  { options: /^externalCni/, needs: '--role agent', isMet: (config) => config.role.includes('agent') },
   {
     options: /^podRouting$/,
     needs: "Balsa's pod network on this node",

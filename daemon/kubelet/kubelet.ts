@@ -1,5 +1,6 @@
-import type { Taint } from '../apimachinery/types/core-v1.ts';
+import type { Pod, Taint } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import type { Informer } from '../client/informer.ts';
 import { measuredClient } from '../client/measured-client.ts';
 import { defaultKubeletSettings, type KubeletSettings } from '../config/kubelet-settings.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
@@ -84,6 +85,8 @@ export interface KubeletOptions {
 export interface Kubelet {
   /** Port of the HTTPS server. */
   readonly port: number;
+  /** The pods that are bound to this node. */
+  readonly pods: Informer<Pod>;
   /** Why the container runtime cannot be used, or a shutdown would not be graceful. */
   problem(): string | undefined;
   /** A row for `balsactl status` for each archive that cannot be imported. */
@@ -121,14 +124,15 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     return start(err);
   });
   const { port } = parts.get('node');
-  const { workers, health } = parts.get('pods');
+  const { workers, health, podInformer: pods } = parts.get('pods');
   const stop = (): Promise<void> => parts.stop();
   const runtimeProblem = (): string => health.hostProblems.join('; ') || health.runtimeProblem;
-  if (isWaiting) return { port, problem: runtimeProblem, failedImports: () => [], stop };
+  if (isWaiting) return { port, pods, problem: runtimeProblem, failedImports: () => [], stop };
   const shutdown = parts.get('shutdown');
   logger.info({ node: nodeName, port, pods: workers.all.length }, 'kubelet is running');
   return {
     port,
+    pods,
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     failedImports: () => parts.get('image-directory')?.failures('images/') ?? [],
     stop,

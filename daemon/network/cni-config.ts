@@ -22,10 +22,10 @@ export const portmapPlugin = { type: 'portmap', capabilities: { portMappings: tr
 export const ipamDirOf = (dataDir: string): string => path.join(dataDir, 'cni/networks');
 
 /** First in the alphabet wins: our file comes before those that packages leave behind. */
-const fileName = '05-balsa.conflist';
+export const cniConfigFileName = '05-balsa.conflist';
 
 export const ownCniConfDir = (dataDir: string): string => path.join(dataDir, 'cni/net.d');
-export const ownCniConfigPath = (dataDir: string): string => path.join(ownCniConfDir(dataDir), fileName);
+export const ownCniConfigPath = (dataDir: string): string => path.join(ownCniConfDir(dataDir), cniConfigFileName);
 
 /**
  * The network configuration of the pods. Each pod hangs on a link of its own (`ptp`) rather than on a shared bridge: traffic
@@ -55,7 +55,7 @@ export function cniConfig({ ipamDir, podCidrs, mtu, portmapBackend }: CniConfigO
 
 /** Writes the configuration in one step; false: it already says this. */
 export async function writeCniConfig(options: CniConfigOptions): Promise<boolean> {
-  const file = path.join(options.confDir, fileName);
+  const file = path.join(options.confDir, cniConfigFileName);
   const content = `${JSON.stringify(cniConfig(options), undefined, 2)}\n`;
   await mkdir(options.confDir, { recursive: true });
   await mkdir(options.ipamDir, { recursive: true });

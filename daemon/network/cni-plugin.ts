@@ -12,7 +12,12 @@ export async function runCniPlugin(
 ): Promise<string> {
   const running = runProgram(path.join(cniBinDir, plugin.type), [], {
     timeoutMs: 30_000,
-    input: JSON.stringify({ cniVersion, name: networkName, ...plugin, prevResult: result }),
+    input: JSON.stringify({
+      cniVersion: result.cniVersion ?? cniVersion,
+      name: networkName,
+      ...plugin,
+      prevResult: result,
+    }),
     env: {
       ...process.env,
       CNI_COMMAND: command,

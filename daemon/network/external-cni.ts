@@ -1,4 +1,5 @@
-import { link, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { link, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFileAsync } from '../lib/replace-file.ts';
 
@@ -14,8 +15,8 @@ export async function provideCniPlugins(from: string, to: string): Promise<strin
   const added: string[] = [];
   for (const name of await readdir(from)) {
     if (present.has(name)) continue;
-    const source = await stat(join(from, name));
-    if (!source.isFile()) continue;
+    const source = statSync(join(from, name), { throwIfNoEntry: false });
+    if (!source?.isFile()) continue;
     const draft = join(to, `.${name}.balsa`);
     try {
       // A plugin that a power cut has left empty would never be copied again.

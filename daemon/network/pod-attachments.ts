@@ -19,6 +19,8 @@ export interface PodAttachment {
   readonly portMappings: readonly PortMapping[];
   /** The plugins' result, as the CNI specification defines it. */
   readonly result: {
+    /** Multus may have converted the result to an earlier version. */
+    readonly cniVersion?: string;
     readonly interfaces?: readonly { readonly name: string; readonly sandbox?: string }[];
     readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
   };
@@ -30,11 +32,14 @@ export interface PodAttachment {
  */
 export async function readPodAttachments(ipamDir: string): Promise<PodAttachment[]> {
   const attachments = new Map<string, PodAttachment>();
+  let results: string[] | undefined;
   for (const { containerId, ifName } of await readLeases(ipamDir)) {
     if (containerId === '' || attachments.has(containerId)) continue;
-    let cached: string | undefined;
-    for (const directory of cniResultsDirectories)
-      cached ??= textOf(path.join(directory, `${networkName}-${containerId}-${ifName}`));
+    results ??= await listResults();
+    // The name begins with the network's, which behind Multus is not Balsa's.
+    const suffix = `-${containerId}-${ifName}`;
+    const file = results.find((one) => one.endsWith(suffix));
+    const cached = file === undefined ? undefined : textOf(file);
     const parsed = cached === undefined ? undefined : parseCachedResult(cached);
     if (parsed !== undefined) attachments.set(containerId, { containerId, ifName, ...parsed });
   }
@@ -51,6 +56,13 @@ export async function releaseLeakedAddresses(ipamDir: string, sandboxIds: readon
     if (result.interfaces?.some(({ sandbox }) => sandbox !== undefined && existsSync(sandbox))) owners.add(containerId);
   for (const { file, containerId } of await readLeases(ipamDir))
     if (!owners.has(containerId)) await rm(file, { force: true });
+}
+
+async function listResults(): Promise<string[]> {
+  const files: string[] = [];
+  for (const directory of cniResultsDirectories)
+    for (const name of (await readdir(directory).catch(unlessGone)) ?? []) files.push(path.join(directory, name));
+  return files;
 }
 
 interface Lease {

@@ -30,6 +30,7 @@ import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { NodeBalancer } from '../loadbalancer/node-balancer.ts';
 import { limitPodBandwidth } from '../network/bandwidth.ts';
+import { type CniAddOns, startCniAddOns } from '../network/cni-add-ons.ts';
 import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
 import { type Network, startNetwork } from '../network/network.ts';
 import { writeNetworkRecord } from '../network/network-record.ts';
@@ -186,6 +187,11 @@ export function startPodNetwork({ access }: Needs, { config, logger }: Context, 
     logger,
   });
 }
+
+export const startNetworkAddOns = (
+  { kubelet }: NodeNeeds<'kubelet'>,
+  { config, logger }: Context,
+): Promise<CniAddOns> => startCniAddOns({ directories: config, pods: kubelet.pods, logger });
 
 export function startPolicyEnforcement({ access }: Needs, { config, logger }: Context): Promise<NetworkPolicyEnforcer> {
   return startNetworkPolicy({

@@ -20,6 +20,7 @@ import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
+import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
 import { confirmFiles, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
@@ -164,6 +165,8 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   // The question about volumes covers the files too.
   await confirmFiles(files, isConfirmed || volumes.deleted.length > 0);
   await confirmVolumes(volumes, isConfirmed);
+  // First: without its daemon, Multus would not take the pods' host ports away.
+  await withdrawFromCniAddOns(config);
   await removePods(config, logger);
   await removeDataPlane(config, logger);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });

@@ -20,6 +20,7 @@ import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
 import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
+import type { Kubelet } from '../kubelet/kubelet.ts';
 import { startMarkerProcess } from '../kubelet/marker-process.ts';
 import type {
   Component,
@@ -103,6 +104,7 @@ export interface NodeParts {
   access: access.AgentAccess;
   addresses: string[];
   'network-policy': NetworkPolicyEnforcer;
+  kubelet: Kubelet;
   proxy: agent.Proxy;
   haproxy: Router;
 }
@@ -438,6 +440,13 @@ export const nodeComponents = {
     needs: ['access'],
     start: (needs, context) => agent.startPodNetwork(needs, context),
     health: (network) => network.problem(),
+  }),
+  'cni-add-ons': on('agent', {
+    part: 'network',
+    mode: 'parallel',
+    needs: ['kubelet'],
+    start: agent.startNetworkAddOns,
+    health: (addOns) => addOns.problem(),
   }),
   'disabled-network': on('agent', {
     when: (config) => isDisabled(config, 'network'),

@@ -33,6 +33,7 @@ import { loadNetlink } from '../netlink/netlink.ts';
 import { removeServiceAddress, removeServiceAddressesIn } from '../netlink/service-address.ts';
 import { applySysctls, forwardingSysctls } from '../netlink/sysctls.ts';
 import { uplinkOf } from '../netlink/uplink.ts';
+import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
 import { ownCniConfigPath } from '../network/cni-config.ts';
 import { provideCniPlugins } from '../network/external-cni.ts';
 import { removePodNetwork } from '../network/network.ts';
@@ -59,11 +60,13 @@ const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<u
     const wasIptables = (await readNetworkRecord(runDir))?.proxyMode === 'iptables';
     await cleanupBackends(loadNetlink(), logger, wasIptables ? [] : ['iptables']);
   },
-  async network({ dataDir, podCidr, nodeIp, cniBinDir, externalCniBinDir }, logger) {
+  async network(config, logger) {
+    const { dataDir, podCidr, nodeIp, cniBinDir, externalCniBinDir } = config;
     if (existsSync(keyFileOf(dataDir))) logger.warn('--disable network ends the encryption of pod traffic by Balsa');
     await removePodNetwork(loadNetlink());
     await removeServiceAddressesIn(podCidr.split(','));
     removeWireguardFiles(dataDir);
+    await withdrawFromCniAddOns(config);
     await rm(ownCniConfigPath(dataDir), { force: true });
     if (podCidr.includes(':'))
       applySysctls(await advertisementSysctls(loadNetlink(), await uplinkOf(loadNetlink(), [nodeIp])));

@@ -143,14 +143,14 @@ export const networkOptions = {
       scope: 'node',
       kind: 'path',
       fallback: '/etc/cni/net.d',
-      help: 'with --disable network: directory in which your network installs its CNI configuration',
+      help: 'directory in which another network, or an add-on such as Multus, installs its CNI configuration',
     },
     {
       name: 'externalCniBinDir',
       scope: 'node',
       kind: 'path',
       fallback: '/opt/cni/bin',
-      help: 'with --disable network: directory in which your network installs its CNI plugins; missing ones are copied from --cni-bin-dir',
+      help: 'directory in which another network or an add-on installs its CNI plugins; missing ones are copied from --cni-bin-dir',
     },
   ],
 } as const satisfies OptionGroups;

@@ -1,6 +1,16 @@
 // What add-ons hard-code about a node. The paths and mounts are those of their own manifests and sources.
 import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -124,6 +134,10 @@ const web = (name: string) =>
 
 if (onOwnHost(t, import.meta.url, 600_000)) {
   const node = createDefaultNode(t);
+  // Multus's plugin gets a link in there.
+  const cniBinDir = join(node.directory, 'cni-bin');
+  cpSync(process.env['BALSA_CNI_BIN_DIR'] ?? defaultCniBinDir(), cniBinDir, { recursive: true });
+  node.configure(`--cni-bin-dir=${cniBinDir}`);
   const run = async (object: ReturnType<typeof pod>) => {
     const name = `pod/${object.metadata.name}`;
     await eventually('the pod is created', () => node.apply({ apiVersion: 'v1', kind: 'Pod', ...object }));
@@ -147,6 +161,24 @@ if (onOwnHost(t, import.meta.url, 600_000)) {
       const { code, stderr } = await inAgent(`${variables.join(' ')} ${script}`);
       t.equal(code, 0, `${addOns}: ${expects}`, { stderr });
     }
+  });
+
+  await t.test("Multus: a plugin that delegates to Balsa's network sets pods up", async (t) => {
+    await eventually('the plugins', () => ['ptp', 'host-local'].every((name) => existsSync(`/opt/cni/bin/${name}`)));
+    const network = JSON.parse(readFileSync('/etc/cni/net.d/05-balsa.conflist', 'utf8'));
+    const cniVersion = '0.3.1';
+    const ptp = JSON.stringify({ ...network.plugins[0], name: network.name, cniVersion });
+    const script = `#!/bin/sh\ntouch "/opt/cni/bin/$CNI_COMMAND"\necho '${ptp}' | CNI_PATH=/opt/cni/bin /opt/cni/bin/ptp\n`;
+    writeFileSync('/opt/cni/bin/multus', script, { mode: 0o755 });
+    const multus = { cniVersion, name: 'multus', plugins: [{ type: 'multus', delegates: [network] }] };
+    writeFileSync('/etc/cni/net.d/00-multus.conflist', JSON.stringify(multus));
+    await eventually('the configuration', () => node.tail().includes('new pods get other CNI plugins'));
+    const limited = web('limited');
+    limited.metadata.annotations = { 'kubernetes.io/ingress-bandwidth': '10M' };
+    await run(limited);
+    t.ok(existsSync('/opt/cni/bin/ADD'));
+    t.match((await inAgent(`${onHost} tc qdisc`)).stdout, /qdisc tbf/, 'Balsa still knows the link of the pod');
+    rmSync('/etc/cni/net.d/00-multus.conflist');
   });
 
   await t.test(
@@ -186,6 +218,7 @@ if (onOwnHost(t, import.meta.url, 600_000)) {
       );
       node.configure('--disable=network');
       await node.start();
+      t.same(readdirSync('/etc/cni/net.d'), ['00-own.conflist']);
       t.match((await run(web('other'))).status.podIP, /^10\.99\.0\./);
     },
   );
