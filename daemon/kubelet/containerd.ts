@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorMessage } from '../lib/errors.ts';
 import { isInUserNamespace } from '../lib/id-maps.ts';
@@ -49,10 +50,11 @@ export interface Containerd {
   /** Why the drop-in files, or some of their keys, are not in effect. */
   readonly problem: string | undefined;
   /**
-   * Ends containerd. Containers live on under their shims when `keepContainers` is set (the default) and are found again by
-   * the next start; otherwise every pod is stopped and removed first. With `keepContainers` on a full disk it is left running.
+   * Leaves containerd running while it has pods: it reads their output, and they would block without it. The next start restarts it.
    */
-  stop(options?: { keepContainers?: boolean; evenOnFullDisk?: boolean }): Promise<void>;
+  stop(): Promise<void>;
+  /** Ends containerd. Containers live on under their shims, unless `removePods` is set. */
+  end(options?: { removePods: boolean }): Promise<void>;
 }
 
 const MAX_SOCKET_PATH = 107;
@@ -191,6 +193,8 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     pidFile: join(state, 'containerd.pid'),
     gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
   };
+  /** A restart of balsad is also one of containerd, which then takes a new program, environment and CA certificates. */
+  const restartRequest = join(state, 'restart');
   const socketNames = socketNamesOf(options.runDir);
   const isReady = async (): Promise<boolean> => {
     if (!(await answers(socket))) return false;
@@ -202,7 +206,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const stopped = new AbortController();
   const start = (): Promise<void> => {
     stopped.signal.throwIfAborted();
-    rmSync(socket, { force: true });
+    for (const file of [socket, restartRequest]) rmSync(file, { force: true });
     return supervisor.start({ program, args: ['--config', configFile], variables }, isReady).catch(throwLastWords);
   };
   const supervisor = new Supervisor({
@@ -219,7 +223,8 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
 
   const adoptOrStart = async (hasChanged: boolean): Promise<void> => {
     const earlier = recordedPid(service);
-    const isUsable = earlier !== undefined && !hasChanged && (hasOurPullVariables(earlier) || isNearlyFull(directory));
+    const isCurrent = earlier !== undefined && hasOurPullVariables(earlier) && !existsSync(restartRequest);
+    const isUsable = earlier !== undefined && !hasChanged && (isCurrent || isNearlyFull(directory));
     if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
       await supervisor.stop();
       await start();
@@ -240,6 +245,22 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   await configure(adoptOrStart);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);
+  /** Returns whether containerd runs. */
+  const release = (): boolean => {
+    const { pid } = supervisor;
+    stopShimChecks();
+    stopped.abort();
+    supervisor.release();
+    return pid !== undefined;
+  };
+  const end = async ({ removePods = false } = {}): Promise<void> => {
+    if (!release()) return;
+    if (removePods) await removeAllPods(`unix://${socket}`);
+    await supervisor.stop();
+    await (removePods ? removeSocketNames : unlinkSocket)(socketNames);
+    // With no containerd left, nobody else would ever end these.
+    if (removePods) findShims(socket).forEach(endShim);
+  };
 
   return {
     endpoint: `unix://${socket}`,
@@ -250,22 +271,15 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     get problem() {
       return problem;
     },
-    async stop({ keepContainers = true, evenOnFullDisk = false } = {}) {
-      const { pid } = supervisor;
-      stopShimChecks();
-      stopped.abort();
-      supervisor.release();
-      if (pid === undefined) return;
-      if (keepContainers && !evenOnFullDisk && existsSync(directory) && isNearlyFull(directory)) {
-        logger.warn({ pid }, 'the disk is full: containerd is left running, and the next start adopts it');
-        return;
-      }
-      if (!keepContainers) await removeAllPods(`unix://${socket}`);
-      await supervisor.stop();
-      await (keepContainers ? unlinkSocket : removeSocketNames)(socketNames);
-      // With no containerd left, nobody else would ever end these.
-      if (!keepContainers) findShims(socket).forEach(endShim);
+    async stop() {
+      const isOnFullDisk = existsSync(directory) && isNearlyFull(directory);
+      if (!isOnFullDisk && findShims(socket).length === 0) return end();
+      if (!release()) return;
+      await writeFile(restartRequest, '').catch((err: unknown) =>
+        logger.warn({ err }, 'the next start will adopt containerd instead of restarting it'),
+      );
     },
+    end,
   };
 }
 

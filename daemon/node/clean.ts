@@ -113,7 +113,7 @@ async function removePods(config: Config, logger: Logger): Promise<void> {
   if (!hasOwnContainerd(config)) return;
   const containerd = await resumeContainerd(config, logger);
   await stopVolumeUsers(containerd.endpoint, config, logger);
-  await containerd.stop({ keepContainers: false });
+  await containerd.end({ removePods: true });
 }
 
 /** Removes the rules, interfaces and addresses that outlive balsad, and ends HAProxy and the DNS responder. */

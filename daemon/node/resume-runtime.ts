@@ -47,7 +47,7 @@ async function resume(config: Config, logger: Logger): Promise<Resumed> {
   if (usesOwnContainerd(config)) {
     const containerd = await resumeContainerd(config, logger);
     const stop = async (): Promise<void> => {
-      await containerd.stop({ evenOnFullDisk: true });
+      await containerd.end();
       findShims(containerd.socket).forEach(endShim);
     };
     return { endpoint: containerd.endpoint, stop };

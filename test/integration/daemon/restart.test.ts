@@ -1,5 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** What survives: an orderly stop, kill -9 at random moments of a rolling update, and kill -9 of containerd. */
@@ -68,8 +71,25 @@ await t.test('pods live through an orderly stop and are adopted by the next star
   await node.kubectl(['rollout', 'status', 'deployment/survivor', '--timeout=90s']);
   const before = await runningContainers();
   t.equal(before.length, 3);
+  const gate = join(node.directory, 'gate');
+  mkdirSync(gate);
+  const script = 'until [ -e /gate/go ]; do sleep 0.1; done; seq 100000; touch /gate/done; exec sleep 600';
+  const container = { command: ['sh', '-c', script], volumeMounts: [{ name: 'gate', mountPath: '/gate' }] };
+  const volumes = [{ name: 'gate', hostPath: { path: gate } }];
+  await node.apply(
+    pod('writer', { image: 'balsa.local/demo:v1', container, volumes, terminationGracePeriodSeconds: 0 }),
+  );
+  await node.kubectl(['wait', '--for=condition=Ready', 'pod/writer', '--timeout=90s']);
+  const containerd = () => node.ownProcesses().find((pid) => basename(commandLineOf(pid)[0] ?? '') === 'containerd');
+  const earlier = containerd();
   t.equal(await node.stop(), 0);
+  writeFileSync(join(gate, 'go'), '');
+  await eventually('a pod writes more than a pipe holds while balsad is stopped', () => existsSync(join(gate, 'done')));
   await node.start();
+  t.not(containerd(), earlier, 'the start has restarted containerd');
+  await eventually('its log is whole', async () => (await node.kubectl(['logs', 'writer', '--tail=1'])) === '100000\n');
+  await node.kubectl(['delete', 'pod', 'writer']);
+  await eventually('its container has gone', async () => (await runningContainers()).length === 3);
   t.same((await podNames()).sort(), before.map(({ pod }) => pod).sort());
   const ready = await eventually('three pods ready again', async () =>
     /survivor +3\/3 /.test(await node.kubectl(['get', 'deployment', 'survivor'])),

@@ -78,7 +78,7 @@ export class KubeletLab {
 
   /** Containers keep running. */
   async stopRuntime(): Promise<void> {
-    await this.#containerd?.stop();
+    await this.#containerd?.end();
     await this.#other?.kill();
   }
 
@@ -118,7 +118,7 @@ export class KubeletLab {
   /** Ends everything and removes what it left. */
   async destroy(): Promise<void> {
     await this.stopKubelet();
-    await this.#containerd?.stop({ keepContainers: false });
+    await this.#containerd?.end({ removePods: true });
     await this.#other?.destroy();
     for (const directory of [this.dataDir, this.#runDir]) await unmountBelow(directory);
     for (const directory of [this.dataDir, this.#runDir])
