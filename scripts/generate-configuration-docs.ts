@@ -93,9 +93,9 @@ A node that has joined a cluster keeps the \`--role\` that it joined with. Optio
 |---|---|
 | \`balsad\` | runs a node in the foreground. SIGINT or SIGTERM stops it; pods keep running |
 | \`balsad join <server>\` | short for \`balsad --join <server>\`: see [clusters](../guide/clusters.md) |
-| \`balsad crio-config\` | prints [CRI-O's drop-in](../guide/installation.md#use-cri-o) for a node with these options |
 | \`balsad leave\` | drains this node, removes it from its cluster for good and stops the \`balsad\` that runs here |
 | \`balsad rejoin <server>\` | [replaces this node's certificates and store](../guide/clusters.md#rejoin-a-node), keeps all else, and exits |
+| \`balsad crio-config\` | prints [CRI-O's drop-in](../guide/installation.md#use-cri-o) for a node with these options |
 
 These flags have no key in the file, and only \`--config\` has a variable:
 

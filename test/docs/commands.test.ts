@@ -16,7 +16,7 @@ const helpOf = (program: string, file: string) =>
 /** Adds the flags and subcommands that a help text lists. */
 function withHelp(command: Command, help: string): Command {
   for (const [, flags = ''] of help.matchAll(/^ {2}((?:-\w, )?--[\w-]+(?: <\S+>)?)/gm)) command.option(flags);
-  for (const [, name, argument] of (help.split('\nCommands:')[1] ?? '').matchAll(/^ {2}(\w+) \S+( <\w+>)?/gm))
+  for (const [, name, argument] of (help.split('\nCommands:')[1] ?? '').matchAll(/^ {2}(\w[\w-]*) \S+( <\w+>)?/gm))
     command.command(`${name}${argument ?? ''}`);
   return command;
 }

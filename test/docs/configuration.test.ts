@@ -17,7 +17,10 @@ t.test('configuration.md has a row for each flag and command of balsad --help, a
   const balsad = fileURLToPath(new URL('../../dist/balsad.js', import.meta.url));
   const help = execFileSync(process.execPath, [balsad, '--help'], { encoding: 'utf8' });
   t.strictSame(matches(page, /^\| `(--[\w-]+)`/gm).sort(), matches(help, /^ {2}(?:-\w, )?(--[\w-]+)/gm).sort());
-  t.strictSame(matches(page, /^\| `balsad (\w+)/gm), matches(help.split('\nCommands:')[1] ?? '', /^ {2}(\w+)/gm));
+  t.strictSame(
+    matches(page, /^\| `balsad (\w[\w-]*)/gm),
+    matches(help.split('\nCommands:')[1] ?? '', /^ {2}(\w[\w-]*)/gm),
+  );
 });
 
 t.test('ports.md has each port option with its default', async (t) => {
