@@ -8,6 +8,7 @@ import { createWorkQueue } from '../client/work-queue.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
+import { awsControllerName, isForAwsController } from './aws-services.ts';
 import { addressesOf, poolClass, wantsAddress } from './load-balancer-class.ts';
 import { conditionType, isClassless, fieldManager as nodeFieldManager } from './node-balancing.ts';
 import { addressWriters, installedLoadBalancer } from './other-load-balancers.ts';
@@ -113,6 +114,7 @@ export async function startLoadBalancerController(
   const claimant = (service: Service, key: string): string | undefined => {
     const current = addressesOf(service);
     if (!isClassless(service) || current.some((address) => pool.includes(address))) return undefined;
+    if (isForAwsController(service, options.customGroups?.() ?? [])) return awsControllerName;
     const isClaimed =
       current.length === 0 ? cleared.has(key) : !addressWriters(service).some((name) => ownWriters.includes(name));
     return isClaimed ? installedLoadBalancer(options.customGroups?.() ?? []) : undefined;

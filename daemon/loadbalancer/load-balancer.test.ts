@@ -167,3 +167,13 @@ for (const [what, addresses] of Object.entries({ replaces: ['192.0.2.9'], remove
     await client.patch(services, key, { metadata: { labels: { a: 'b' } } }, { type: 'merge' });
     await has('web', '10.9.0.1');
   });
+
+t.test('a Service that asks for the AWS Load Balancer Controller is left to it', async (t) => {
+  const { client, groups, get, said } = await started();
+  groups.push('elbv2.k8s.aws');
+  const web = service('web');
+  const annotations = { 'service.beta.kubernetes.io/aws-load-balancer-type': 'external' };
+  await client.create(services, { ...web, metadata: { ...web.metadata, annotations } });
+  t.match(await said('AnotherLoadBalancer'), /^left to the AWS Load Balancer Controller/);
+  t.same(addressesOf(await get('web')), []);
+});
