@@ -1,5 +1,6 @@
 // Where cri-dockerd answers otherwise than CRI says.
 
+import { posix } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import { cgroupUsage, findContainerCgroup, findPodCgroup } from '../container/cgroup-usage.ts';
 import type { CgroupHost } from '../container/cgroups.ts';
@@ -14,6 +15,9 @@ const withFullNames = (image: Image): Image => ({
   repoTags: image.repoTags.flatMap((name) => fullImageName(name) ?? []),
   repoDigests: image.repoDigests.flatMap((name) => fullImageName(name) ?? []),
 });
+
+/** An annotation with the paths of a container's recursively read-only mounts, which its status does not tell. */
+const recursiveMounts = 'balsa.io/container.recursiveReadOnly';
 
 /** A time that has not come is Go's zero time, which overflows to a negative number. */
 const orZero = (nanoseconds: bigint): bigint => (nanoseconds < 0n ? 0n : nanoseconds);
@@ -71,9 +75,24 @@ export function dockerRuntime(
       for (const { id, metadata } of sandboxes) if (metadata?.uid === '') release(id);
       return sandboxes;
     },
+    createContainer(sandboxId, config, sandbox) {
+      const paths = config.mounts
+        .filter((mount) => mount.recursiveReadOnly)
+        .map((mount) => posix.resolve('/', mount.containerPath));
+      const annotations = {
+        ...config.annotations,
+        ...(paths.length > 0 && { [recursiveMounts]: JSON.stringify(paths) }),
+      };
+      return cri.createContainer(sandboxId, { ...config, annotations }, sandbox);
+    },
     async containerStatus(id) {
       const status = await cri.containerStatus(id);
-      return { ...status, startedAt: orZero(status.startedAt), finishedAt: orZero(status.finishedAt) };
+      const paths: string[] = JSON.parse(status.annotations[recursiveMounts] ?? '[]');
+      const mounts = status.mounts.map((mount) => ({
+        ...mount,
+        recursiveReadOnly: paths.includes(mount.containerPath),
+      }));
+      return { ...status, mounts, startedAt: orZero(status.startedAt), finishedAt: orZero(status.finishedAt) };
     },
     listContainerStats: async () =>
       Promise.all((await cri.listContainerStats()).map((stats) => withCgroupMemory(stats, cgroups))),

@@ -90,10 +90,12 @@ t.test('Docker gets an OCI archive with an index that it reads, and may refuse i
 t.test("cri-dockerd's answers become those of CRI", async (t) => {
   const cri = new HollowRuntime({ images: ['app:1', '<none>:<none>'] });
   const stopped: string[] = [];
+  const [annotations, mounts] = [{}, [{ containerPath: '/tree' }]];
   const runtime = dockerRuntime(
     {
       listImages: () => cri.listImages(),
-      containerStatus: async () => ContainerStatus.fromPartial({ startedAt: -6795364578871345152n }),
+      containerStatus: async () =>
+        ContainerStatus.fromPartial({ startedAt: -6795364578871345152n, annotations, mounts }),
       listPodSandboxes: async () => [
         PodSandbox.fromPartial({ id: 'removed', metadata: { name: 'p' } }),
         PodSandbox.fromPartial({ id: 'running', metadata: { name: 'p', uid: 'u' } }),
@@ -101,6 +103,7 @@ t.test("cri-dockerd's answers become those of CRI", async (t) => {
       stopPodSandbox: async (id) => void stopped.push(id),
       removePodSandbox: async () => {},
       runPodSandbox: async () => 'id',
+      createContainer: async (_, config) => Object.assign(annotations, config.annotations) && 'new',
     },
     {
       cgroups: { systemd: false, cgroup2: false },
@@ -112,7 +115,9 @@ t.test("cri-dockerd's answers become those of CRI", async (t) => {
     (await runtime.listImages()).flatMap(({ repoTags }) => repoTags),
     ['docker.io/library/app:1'],
   );
-  t.equal((await runtime.containerStatus('new')).startedAt, 0n);
+  await runtime.createContainer('s', { mounts: [{ containerPath: '/tree/', recursiveReadOnly: true }] }, {});
+  const status = await runtime.containerStatus('new');
+  t.same([status.startedAt, status.mounts[0].recursiveReadOnly], [0n, true]);
   await runtime.listPodSandboxes();
   t.same(stopped, ['removed'], 'a sandbox that only cri-dockerd remembers gives up its address');
   await t.rejects(runtime.runPodSandbox({}, ''), /restoring/, 'a pruned pause image comes back before a sandbox');

@@ -91,6 +91,13 @@ const onRuntime: Readonly<Record<string, readonly KnownDifference[]>> = {
       line: /^create app\.mounts\.\/v\/data\.|^(status|events|calls\.stops)\.|^(view app|cgroup|cgroup app) is \{/,
     },
   ],
+  docker: [
+    {
+      why: "the status has a container's new resources, which cri-dockerd applies but does not report",
+      title: /^resources-resized changed$/,
+      line: /^status\.containers\.in-place\.resources\./,
+    },
+  ],
   'cri-o': [
     {
       why: "an image volume's image lacks the pod's annotations, which CRI-O does not read there",

@@ -31,6 +31,15 @@ const table: readonly RuntimeDifference[] = [
       };
     },
   },
+  {
+    runtime: 'docker',
+    pod: 'resources-burstable',
+    why: "Docker's handler runc cannot be given the lab's runc, which needs no CAP_SYS_RESOURCE",
+    adapt(one) {
+      const { runtimeClassName: _, overhead: __, ...spec } = one.pod.spec;
+      return { ...one, pod: { ...one.pod, spec } };
+    },
+  },
 ];
 
 /** Returns the case as both kubelets get it on `runtime`. */
