@@ -1,4 +1,4 @@
-import { basename, isAbsolute } from 'node:path';
+import { basename, dirname, isAbsolute } from 'node:path';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
 
 // What the controller, the kubelet and balsactl agree on about local-path volumes; docs/internals/storage.md has the protocol.
@@ -125,8 +125,14 @@ export const isAccepted = (volume: PersistentVolume): boolean => makeOrderOf(vol
 export const isMissing = (volume: PersistentVolume): boolean =>
   volume.status?.reason === volumeMissing && localPathOf(volume) !== undefined;
 
-export const missingMessage = ({ volume, node, path }: LocalPath, problem: string): string =>
-  `the volume is missing on node ${node}: ${path} ${problem}. Mount its disk, or give its data up with: balsactl volume accept ${volume}`;
+/** `movedTo`: another directory of volumes that holds this one. */
+export function missingMessage({ volume, node, path }: LocalPath, problem: string, movedTo?: string): string {
+  const remedy =
+    movedTo === undefined
+      ? `Mount its disk, or give its data up with: balsactl volume accept ${volume}`
+      : `It is in ${movedTo}, as after a change of --data-dir: make ${dirname(path)} a symbolic link to that directory`;
+  return `the volume is missing on node ${node}: ${path} ${problem}. ${remedy}`;
+}
 
 /** The directories that a node reports as orphaned. Throws when the annotation is not a JSON list. */
 export function orphansOf({ metadata }: Node): LocalPath[] {

@@ -1,4 +1,14 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
@@ -114,6 +124,19 @@ t.test('an empty volume that is copied with its identity, and a restored directo
   remove(path);
   mkdirSync(join(path, 'restored'), { recursive: true });
   await t.resolves(admit());
+});
+
+t.test('a volume that has moved with the data directory is pointed out, and the link brings it back', async (t) => {
+  const { dataDir, disk, used } = setUp(t);
+  const { path, read, admit } = await used();
+  const moved = join(dataDir, 'local-path');
+  renameSync(disk, moved);
+  const remedy = `It is in ${moved}, as after a change of --data-dir: make ${disk} a symbolic link to that directory`;
+  await t.rejects(admit(), { message: remedy });
+  t.match((await read()).status.message, remedy);
+  symlinkSync(moved, disk);
+  await admit();
+  t.equal(readFileSync(join(path, 'table'), 'utf8'), 'rows');
 });
 
 t.test('an acceptance holds once, needs no pod, and outdates the lost disk', async (t) => {

@@ -22,6 +22,7 @@ import { KeyedMutex } from '../../lib/mutex.ts';
 import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './local-path-directories.ts';
 import { recordDisk, whyDiskIsAbsent } from './local-path-disks.ts';
 import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { type FoundVolume, findVolume } from './local-path-moved.ts';
 import { hasStarted } from './mount-checks.ts';
 
 /** A node is refused a volume that does not exist, like one that is another node's. */
@@ -42,6 +43,7 @@ interface Outcome {
   readonly generation: number;
   /** Why the volume is missing. */
   readonly problem?: string | undefined;
+  readonly movedTo?: string | undefined;
   /** The volume is new, and keeps its order until its disk is there. */
   readonly awaitsDisk?: boolean;
 }
@@ -64,13 +66,13 @@ export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boo
   (makeOrderOf(volume) === firstGeneration ? !hasUsedItsVolumes(pod) : isFirstConsumer(pod, volume));
 
 /** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
-function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, awaitsDisk }: Outcome) {
+function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, movedTo, awaitsDisk }: Outcome) {
   const annotations = {
     ...(generation > generationOf(volume) && { [generationAnnotation]: String(generation) }),
     ...(makeOrderOf(volume) > 0 && !awaitsDisk && { [makeOrderAnnotation]: null }),
   };
   const { phase, reason, message } = volume.status ?? {};
-  const wanted = problem === undefined ? undefined : missingMessage(local, problem);
+  const wanted = problem === undefined ? undefined : missingMessage(local, problem, movedTo);
   const status = {
     ...(wanted === undefined && reason === volumeMissing && { reason: null, message: null }),
     ...(wanted !== undefined && wanted !== message && phase === 'Bound' && { reason: volumeMissing, message: wanted }),
@@ -98,8 +100,8 @@ export class LocalPathGuard {
     const local = localPathOf(volume);
     if (local === undefined) return undefined;
     const { nodeName, dataDir } = this.#options;
-    const refuse = (problem: string | undefined): void => {
-      if (problem !== undefined) throw new Error(missingMessage(local, problem));
+    const refuse = (problem: string | undefined, movedTo?: string): void => {
+      if (problem !== undefined) throw new Error(missingMessage(local, problem, movedTo));
     };
     // The second directory of a split volume has no identity, and is never made again.
     if (local.node !== nodeName) {
@@ -111,8 +113,8 @@ export class LocalPathGuard {
       await recordDirectory(dataDir, local);
       return verify;
     }
-    const { generation, problem } = await this.#check(volume, local, pod, signal);
-    refuse(problem);
+    const { generation, problem, movedTo } = await this.#check(volume, local, pod, signal);
+    refuse(problem, movedTo);
     return async () => refuse(whyMissing(await inspectVolume(local, signal), generation));
   }
 
@@ -145,7 +147,7 @@ export class LocalPathGuard {
     const { client, dataDir, logger, offline } = this.#options;
     return this.#locks.run(local.volume, async () => {
       const isUsed = await isRecorded(dataDir, local.volume);
-      const found = await inspectVolume(local, signal);
+      const found = await findVolume(dataDir, local, generationOf(known), signal);
       const seen = outcomeOf(known, found);
       if (offline || (isUsed && found.isCurrent && patchFor(known, local, seen) === undefined))
         return this.#note(local, seen);
@@ -164,7 +166,7 @@ export class LocalPathGuard {
   }
 
   /** Does on the disk what the freshly read volume asks for. */
-  async #settle(volume: PersistentVolume, local: LocalPath, found: VolumeOnDisk, isFirst: boolean): Promise<Outcome> {
+  async #settle(volume: PersistentVolume, local: LocalPath, found: FoundVolume, isFirst: boolean): Promise<Outcome> {
     const seen = outcomeOf(volume, found);
     if (seen.problem === undefined && !isFirst) return found.isCurrent ? seen : this.#adopt(local, found);
     const isOrdered = isAccepted(volume) && makeOrderOf(volume) > found.generation;
@@ -217,7 +219,7 @@ export class LocalPathGuard {
     if (outcome.problem === undefined) this.#missing.delete(local.volume);
     else if (!this.#missing.has(local.volume)) {
       this.#missing.add(local.volume);
-      this.#options.logger.warn({ volume: local.volume }, missingMessage(local, outcome.problem));
+      this.#options.logger.warn({ volume: local.volume }, missingMessage(local, outcome.problem, outcome.movedTo));
     }
     return outcome;
   }
@@ -227,7 +229,8 @@ export class LocalPathGuard {
   }
 }
 
-const outcomeOf = (volume: PersistentVolume, found: VolumeOnDisk): Outcome => ({
+const outcomeOf = (volume: PersistentVolume, found: FoundVolume): Outcome => ({
   generation: Math.max(found.generation, generationOf(volume)),
   problem: whyMissing(found, generationOf(volume)),
+  movedTo: found.movedTo,
 });

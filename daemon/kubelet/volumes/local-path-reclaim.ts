@@ -23,7 +23,8 @@ import { ifMissing, removeWithRm } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
 import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import { isAbsent, isNew } from './local-path-guard.ts';
-import { inspectVolume, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { findVolume } from './local-path-moved.ts';
 
 /** Keeps the annotation well below the API's limit; the log names them all. */
 const maxReportedOrphans = 500;
@@ -111,12 +112,12 @@ export class LocalPathVolumes {
     await refuseMountsBelow(path, files);
     // Starts no process on a share that hangs.
     await files.statfs(path).catch(ifMissing(undefined));
-    const found = await inspectVolume(local, signal);
+    const found = await findVolume(dataDir, local, generationOf(volume), signal);
     const problem = whyMissing(found, generationOf(volume));
     const isOnThisDisk = found.generation >= Math.max(generationOf(volume), firstGeneration);
     const isUnmade = isNew(volume, found, await isRecorded(dataDir, local.volume));
     if (problem !== undefined && !isOnThisDisk && !isUnmade && !isAccepted(volume))
-      return { reason: volumeMissing, message: missingMessage(local, problem) };
+      return { reason: volumeMissing, message: missingMessage(local, problem, found.movedTo) };
     // A full disk must not keep a volume from being deleted.
     if (problem === undefined && !isOnThisDisk)
       await writeIdentity(local, firstGeneration).catch((err: unknown) => logger.debug({ err, path }, 'no identity'));
