@@ -1,9 +1,14 @@
 import { readFile, realpath } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../lib/run-program.ts';
 
 interface MountPoint {
+  readonly id: string;
+  readonly parentId: string;
+  readonly device: string;
+  /** The directory of the file system that is mounted. */
+  readonly root: string;
   readonly path: string;
   /** Those of the mount itself, not of its file system. */
   readonly options: string;
@@ -36,6 +41,10 @@ async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]>
     const upper = /(?:^|,)upperdir=([^,]+)/.exec(fields.at(-1) ?? '')?.[1];
     const hasLabels = /(^|,)seclabel(,|$)/.test(fields.at(-1) ?? '');
     return {
+      id: fields[0] ?? '',
+      parentId: fields[1] ?? '',
+      device: fields[2] ?? '',
+      root: decode(fields[3] ?? ''),
       path: decode(fields[4] ?? ''),
       options: fields[5] ?? '',
       shared,
@@ -158,4 +167,16 @@ export async function shareMounts(directory: string, inUse = 'pods'): Promise<vo
   if (all.some((mount) => isBelow(mount.path, join(path, inUse)))) return;
   await runProgram('mount', ['--bind', path, path]);
   await runProgram('mount', ['--make-shared', path]);
+}
+
+/** Undoes `shareMounts`, unless something is mounted below the directory. A disk that is mounted on it stays. */
+export async function unshareMounts(directory: string): Promise<void> {
+  const path = await realpath(directory).catch(() => directory);
+  const all = await mountPoints();
+  const top = all.findLast((mount) => mount.path === path);
+  const parent = all.find(({ id }) => id === top?.parentId);
+  if (top === undefined || parent === undefined || all.some(({ parentId }) => parentId === top.id)) return;
+  const isBoundOnItself = top.device === parent.device && top.root === join(parent.root, relative(parent.path, path));
+  // An administrator may bind a directory on itself to give it other options, such as exec.
+  if (isBoundOnItself && top.options === parent.options && !parent.shared) await detach(path);
 }

@@ -5,7 +5,7 @@ import { wasRemoved } from '../cluster/left-cluster.ts';
 import { claimRunDir, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
-import { unmountBelow } from '../kubelet/mount-table.ts';
+import { unmountBelow, unshareMounts } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -58,6 +58,7 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
       })) ?? [];
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
+    await unshareMounts(join(root, 'kubelet'));
     await unmountBelow(join(root, 'kubelet-memory'));
     await unlinkKubeletDirectory(kubeletLinkOf(config.dataDir));
     await removeDataPlane(config, logger);

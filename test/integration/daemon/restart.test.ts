@@ -174,7 +174,7 @@ await t.test('--stop-all leaves nothing running, and a start brings the pods bac
   const before = await podNames();
   await node.balsad('--stop-all');
   await eventually('no process is left', async () => node.ownProcesses().length === 0);
-  t.notMatch(readFileSync('/proc/self/mountinfo', 'utf8'), new RegExp(`${node.runDir}/|${node.dataDir}/kubelet[-/]`));
+  t.notMatch(readFileSync('/proc/self/mountinfo', 'utf8'), new RegExp(`${node.runDir}/|${node.dataDir}/kubelet[-/ ]`));
   t.notMatch(await node.namespace.exec(['nft', 'list', 'tables']), 'balsa');
   await node.start();
   await eventually('each pod has restarted once', async () =>
