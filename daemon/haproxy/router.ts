@@ -240,7 +240,7 @@ export class Router {
         const { port } = listener;
         const reserved = source === 'gateway' ? this.#options.reserved(listener) : undefined;
         if (reserved === undefined && !errors.has(port))
-          errors.set(port, await this.#portError(port, held.includes(port)));
+          errors.set(port, await this.#portError(port, held.includes(port), source));
         const why = reserved ?? errors.get(port);
         if (why === undefined) open.add(socketName(listener));
         else closed.push({ source, listener, why });
@@ -258,9 +258,12 @@ export class Router {
     return { routings, closed, held };
   }
 
-  async #portError(port: number, isHeld: boolean): Promise<string | undefined> {
+  async #portError(port: number, isHeld: boolean, source: SourceName): Promise<string | undefined> {
     const conflict = await this.#portUsers.conflict(port, isHeld);
-    return conflict ?? (isHeld ? undefined : listenError(port));
+    if (conflict !== undefined || isHeld) return conflict;
+    const error = await listenError(port);
+    const setting = source === 'gateway' ? "the listener's port" : '--ingress-http-port or --ingress-https-port';
+    return error && `${error}; stop the program that ss -ltnp names there, or change ${setting}`;
   }
 
   async #apply(routing: Routing, held: readonly number[], challenges?: readonly string[]): Promise<void> {

@@ -86,7 +86,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const squatters = [80, 443].map((port) => createServer().listen(port));
     await lab.start({ sources: ['ingress'] });
     await create('plain');
-    t.match(await lab.event('plain', 'PortUnavailable'), /node one: port \d+ is not served: .*EADDRINUSE/);
+    t.match(
+      await lab.event('plain', 'PortUnavailable'),
+      /node one: port \d+ is not served: .*EADDRINUSE.*; stop the program .* --ingress-http-port/,
+    );
     t.equal(await addressesOf('plain'), '');
     for (const squatter of squatters) await once(squatter.close(), 'close');
     await applied();
