@@ -1,6 +1,7 @@
 import { cniPluginNames } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, kebab } from '../../daemon/config/options.ts';
 import { cgroupProblem, remedies } from '../../daemon/kubelet/node/host-checks.ts';
+import { inotifyRemedy } from '../../daemon/kubelet/node/host-probes.ts';
 import { isPlausibleTime, setClockAdvice } from '../../daemon/lib/plausible-clock.ts';
 import { formatBytes } from '../output/columns.ts';
 import type { HostFacts } from './host-facts.ts';
@@ -175,6 +176,7 @@ export const checks: readonly Check[] = [
   { name: 'user namespace', judge: judgeUserNamespace },
   { name: 'D-Bus', judge: judgeSystemdBus },
   { name: 'overlay', judge: judgeOverlay },
+  kernelCheck('inotify', 'watching files', 'failure', inotifyRemedy),
   kernelCheck('veth', 'making veth pairs', 'failure', remedies.veth),
   kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; install nftables'),
   kernelCheck(

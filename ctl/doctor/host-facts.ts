@@ -20,6 +20,7 @@ import {
   type CgroupFacts,
   cgroupFacts,
   existingDirectory,
+  inotifyProblem,
   overlayProblem,
   type ProbeResult,
   probeNetwork,
@@ -48,7 +49,7 @@ export interface HostFacts {
   readonly kernel: string;
   readonly hostname: string;
   readonly memoryBytes: number;
-  /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`. */
+  /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`, `inotify`. */
   readonly probes: Readonly<Record<string, ProbeResult>>;
   readonly cgroups: CgroupFacts;
   /** Only if this host is a container with a user namespace. */
@@ -190,7 +191,12 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
     kernel: readText('/proc/sys/kernel/osrelease').trim(),
     hostname: hostname(),
     memoryBytes: totalmem(),
-    probes: { ...Object.fromEntries(probes), veth: await vethProblem(), overlay: await overlayProblem(target.dataDir) },
+    probes: {
+      ...Object.fromEntries(probes),
+      veth: await vethProblem(),
+      overlay: await overlayProblem(target.dataDir),
+      inotify: inotifyProblem(),
+    },
     snapshotter: target.snapshotter,
     cgroups: cgroupFacts(),
     userNamespace: isInUserNamespace() ? { problem: await userNamespaceProblem() } : undefined,

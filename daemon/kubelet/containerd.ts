@@ -24,6 +24,7 @@ import { reportUnknownKeys } from './containerd-unknown-keys.ts';
 import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
 import { shareMounts } from './mount-table.ts';
+import { inotifyRemedy } from './node/host-probes.ts';
 import { retryStop } from './pods/retry-stop.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -173,7 +174,10 @@ async function shareNetnsDirectory({ dataDir, runDir, logger }: ContainerdOption
 /** containerd's reason for exiting follows many lines about its plug-ins. */
 function throwLastWords(error: unknown): never {
   const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(errorMessage(error))?.[1];
-  throw reason === undefined ? error : new Error(`containerd did not start: ${reason}`);
+  if (reason === undefined) throw error;
+  // containerd calls the end of inotify's instances "too many open files", and of its watches "no space left on device".
+  const remedy = /fsnotify watcher|failed to watch/.test(reason) ? `; ${inotifyRemedy}` : '';
+  throw new Error(`containerd did not start: ${reason.trimEnd()}${remedy}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 // Asks the kernel and systemd for what pods need. The node and `balsactl doctor` both judge the answers.
-import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync, watch } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { programDirectories } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -10,6 +10,20 @@ export type ProbeResult = string | undefined;
 export interface CgroupFacts {
   readonly version: 1 | 2 | undefined;
   readonly controllers: ReadonlySet<string>;
+}
+
+/** Runtimes and many pods watch files, and all that run as root share one user's limits. */
+export const inotifyRemedy =
+  "raise inotify's limits, now and in /etc/sysctl.d: sysctl fs.inotify.max_user_instances=8192 fs.inotify.max_user_watches=524288";
+
+/** Only for a process that watches nothing yet: Node keeps its first inotify instance. */
+export function inotifyProblem(): ProbeResult {
+  try {
+    watch('/').close();
+    return undefined;
+  } catch (error) {
+    return `no file can be watched (${(error as NodeJS.ErrnoException).code})`;
+  }
 }
 
 /** The controllers that pods need. */
