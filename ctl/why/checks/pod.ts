@@ -143,6 +143,7 @@ const setUpAdvice: Advice = [
   [/does not exist|no such file/, 'create that path on the node'],
   [/no runtime for|runtime ?handler/i, "add that handler to the node's container runtime, or remove runtimeClassName"],
   [/no IP addresses available/, 'move pods to other nodes: the pod range of this one is used up'],
+  [/another CNI configuration/, "point that node's runtime at Balsa's CNI directory, and restart the runtime"],
   [/sysctl/, "remove that sysctl from the pod's securityContext"],
 ];
 

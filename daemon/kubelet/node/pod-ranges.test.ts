@@ -35,3 +35,18 @@ t.test('a deleted Node asks for its range again, and its pods move only if it ge
     await node.until(name, (pod) => pod.status?.podIP === '10.2.0.2' && pod.status.containerStatuses?.[0]?.ready);
   t.equal(node.containerOf('host'), host);
 });
+
+t.test("a pod that gets its address from another CNI configuration than the node's is told so", async (t) => {
+  let configured: string[] = [];
+  const node = await startHollowNode(t, {}, { podCidrs: () => configured });
+  Object.assign(node.runtime, { nextPodIp: () => '10.85.0.2' });
+  await node.client.patch(nodes, { name: 'n1' }, { spec: { podCIDR: '10.1.0.0/24' } }, { type: 'merge' });
+  configured = ['10.1.0.0/24'];
+  await node.create('web');
+  t.match(
+    await node.warning('web', 'FailedCreatePodSandBox'),
+    /outside the node's range 10\.1\.0\.0.* balsad crio-config/,
+  );
+  t.same(await node.runtime.listContainers(), []);
+  await node.run('host', { hostNetwork: true });
+});

@@ -2,6 +2,13 @@ import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';
 
+const isOutside = (cidrs: readonly string[], ips: readonly string[]): boolean =>
+  cidrs.some((cidr) => {
+    const prefix = parsePrefix(cidr);
+    const ip = ips.find((one) => one.includes(':') === cidr.includes(':'));
+    return prefix !== undefined && ip !== undefined && !prefixContains(prefix, ip);
+  });
+
 /** Compares the ranges from which this host gives pods their addresses with the Node's. They differ after the Node was deleted. */
 export class PodRanges {
   /** Empty while there is no configuration, and with a pod network that is not Balsa's. */
@@ -31,10 +38,13 @@ export class PodRanges {
 
   /** Whether one of a pod's addresses lies outside the node's range of its IP family. */
   excludes(ips: readonly string[]): boolean {
-    return this.#agreed.some((cidr) => {
-      const prefix = parsePrefix(cidr);
-      const ip = ips.find((one) => one.includes(':') === cidr.includes(':'));
-      return prefix !== undefined && ip !== undefined && !prefixContains(prefix, ip);
-    });
+    return isOutside(this.#agreed, ips);
+  }
+
+  /** Returns why a sandbox that was just made cannot keep its addresses: another CNI configuration has given them. */
+  foreignAddressProblem(ips: readonly string[]): string | undefined {
+    const configured = this.configured();
+    if (!isOutside(configured, ips)) return undefined;
+    return `its address is outside the node's range ${configured.join()}: the runtime uses another CNI configuration than Balsa's, usually one in /etc/cni/net.d. Point the runtime at <data-dir>/cni/net.d (CRI-O: balsad crio-config), or keep that network with --disable network`;
   }
 }

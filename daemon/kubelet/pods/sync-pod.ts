@@ -172,6 +172,18 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
   }
 }
 
+/** Removes a new sandbox that the next sync would replace for its address. */
+async function refuseForeignAddress(context: KubeletContext, { pod, runtime }: PodState): Promise<void> {
+  const sandbox = readySandbox(runtime);
+  const problem = pod.spec.hostNetwork ? undefined : context.podRanges.foreignAddressProblem(sandboxIps(runtime));
+  if (sandbox === undefined || problem === undefined) return;
+  await context.runtime.stopPodSandbox(sandbox.id);
+  await context.runtime.removePodSandbox(sandbox.id);
+  const message = `Failed to create pod sandbox: ${problem}`;
+  context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', message);
+  throw new SyncError(message);
+}
+
 /** The runtime's name for the pod's RuntimeClass. */
 async function runtimeHandler(context: KubeletContext, pod: Pod): Promise<string> {
   const name = pod.spec?.runtimeClassName;
@@ -347,6 +359,7 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     await prepareClaims(context, state);
     await createSandbox(context, state, config);
     state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
+    await refuseForeignAddress(context, state);
     // Other nodes' NetworkPolicies need the pod's address before its first connection.
     await reportStatus(context, state, false, context.mayHaveNetworkPolicies() ? 0 : SANDBOX_STATUS_DELAY_MS);
   } else if (actions.kills.length > 0) state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
