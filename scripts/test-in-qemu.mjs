@@ -29,6 +29,7 @@ const work = mkdtempSync(join(root, 'build/qemu-'));
 process.on('exit', () => rmSync(work, { recursive: true }));
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'balsa');
 const timeoutSeconds = 3600;
+const dbusDaemon = '/usr/bin/dbus-daemon --system --address=systemd: --nofork --nopidfile --systemd-activation';
 /** In the order they are needed; what they depend on is added. */
 const wantedModules = [
   ...['crc32c_generic', 'virtio_pci', '9pnet_virtio', '9p', 'veth', 'dummy', 'bridge'],
@@ -116,8 +117,14 @@ function initramfs(modules, nodeArguments) {
 # Setting the terminal waits for its output.
 $b stty -onlcr
 echo o > ${guestRoot}/proc/sysrq-trigger; $b sleep 10`;
-  const unit = '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sh /run/test\nTasksMax=infinity\n';
-  writeFileSync(join(directory, 'test.service'), unit);
+  const units = {
+    'dbus.socket': '[Socket]\nListenStream=/run/dbus/system_bus_socket',
+    'dbus.service': `Requires=dbus.socket\nAfter=dbus.socket\n[Service]\nExecStart=${dbusDaemon}`,
+    'test.service':
+      'Requires=dbus.service\nAfter=dbus.service\n[Service]\nExecStart=/bin/sh /run/test\nTasksMax=infinity',
+  };
+  for (const [name, text] of Object.entries(units))
+    writeFileSync(join(directory, name), `[Unit]\nDefaultDependencies=no\n${text}\n`);
   writeFileSync(
     join(directory, 'test'),
     `b=/usr/bin/busybox\nexec </dev/console >/dev/console 2>&1\n$b stty -onlcr\n${runAndPowerOff('', '')}\n`,
@@ -126,7 +133,7 @@ echo o > ${guestRoot}/proc/sysrq-trigger; $b sleep 10`;
 $b mount -t overlay -o lowerdir=/host,upperdir=/changes/upper,workdir=/changes/work none /new
 for d in proc sys dev; do $b mount --move /$d /new/$d; done
 for d in run var/tmp var/lib var/log; do $b mount -t tmpfs none /new/$d; done
-$b mkdir -p /new/run/systemd/system; $b cp /test.service /new/run/systemd/system; $b cp /test /new/run
+$b mkdir -p /new/run/systemd/system; $b cp /*.service /*.socket /new/run/systemd/system; $b cp /test /new/run
 # This machine's units and generators stay out, and so does its mark of a container.
 $b rm -f /new/.dockerenv; echo 0123456789abcdef0123456789abcdef > /new/etc/machine-id
 export SYSTEMD_UNIT_PATH=/run/systemd/system.control:/run/systemd/transient:/run/systemd/system
