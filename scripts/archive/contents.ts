@@ -57,7 +57,10 @@ export const programs: Readonly<Record<string, readonly string[]>> = {
   bin: ['usr/bin/containerd', 'usr/bin/containerd-shim-runc-v2', 'usr/bin/ctr', 'usr/sbin/runc', 'usr/sbin/haproxy'],
   fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
   libexec: ['usr/bin/node', 'usr/bin/crun', 'usr/sbin/xtables-nft-multi'],
-  cni: ['ptp', 'host-local', 'portmap', 'loopback', 'bandwidth'].map((name) => `usr/lib/cni/${name}`),
+  // Flannel needs `bridge`, and Multus's usual networks the last three.
+  cni: ['ptp', 'host-local', 'portmap', 'loopback', 'bandwidth', 'bridge', 'macvlan', 'ipvlan', 'static'].map(
+    (name) => `usr/lib/cni/${name}`,
+  ),
 };
 
 /** Links to `deploy/archive/iptables`. */
