@@ -36,7 +36,7 @@ const pressures: Readonly<Record<string, { summary: string; next: string; comman
   },
   DiskPressure: {
     summary: 'the node is short of disk space (DiskPressure): it evicts pods and takes no new ones',
-    next: "free space on the file system of balsad's data directory",
+    next: 'free disk space on the node, or restart it with lower thresholds in --eviction-hard',
   },
   PIDPressure: {
     summary: 'the node is short of process ids (PIDPressure): it evicts pods and takes no new ones',

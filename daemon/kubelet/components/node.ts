@@ -76,6 +76,7 @@ export function createNodeParts(
         images,
         features: features.node,
         pressures: health.pressures,
+        pressureCauses: health.pressureCauses,
         volumesInUse: await storage.volumes.inUse(),
         problem,
       };

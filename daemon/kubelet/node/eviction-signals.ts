@@ -90,10 +90,17 @@ export async function readSignals(
 export const isDiskFull = ({ condition, resource, available }: Shortage): boolean =>
   condition === 'disk' && available < (resource === 'inodes' ? full.inodes : full.bytes);
 
+const quantity = (resource: Reading['resource'], amount: number): string =>
+  resource === 'inodes' || resource === 'pids' ? `${Math.round(amount)}` : `${Math.round(amount / 2 ** 20)}Mi`;
+
 /** The message of a pod that is evicted for a shortage, in upstream's words. */
 export function evictionMessage({ resource, threshold, available }: Shortage): string {
-  const isCount = resource === 'inodes' || resource === 'pids';
-  const quantity = (amount: number): string =>
-    isCount ? `${Math.round(amount)}` : `${Math.round(amount / 2 ** 20)}Mi`;
-  return `The node was low on resource: ${resource}. Threshold quantity: ${quantity(threshold)}, available: ${quantity(available)}. `;
+  return `The node was low on resource: ${resource}. Threshold quantity: ${quantity(resource, threshold)}, available: ${quantity(resource, available)}. `;
+}
+
+/** For the node's condition, so without the amount that is left: the Node would be written at every change. */
+export function describeShortage(shortage: Shortage, fileSystems: FileSystems): string {
+  const { signal, resource, threshold, fileSystem, isHard } = shortage;
+  const where = fileSystem === undefined ? '' : ` on the file system of ${fileSystems[fileSystem]}`;
+  return `${signal} fell below ${quantity(resource, threshold)} (--eviction-${isHard ? 'hard' : 'soft'})${where}`;
 }

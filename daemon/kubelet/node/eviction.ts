@@ -14,7 +14,14 @@ import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
 import { evictionOrder, measurePods } from './eviction-ranking.ts';
-import { evictionMessage, type FileSystems, isDiskFull, readSignals, type Shortage } from './eviction-signals.ts';
+import {
+  describeShortage,
+  evictionMessage,
+  type FileSystems,
+  isDiskFull,
+  readSignals,
+  type Shortage,
+} from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
@@ -71,7 +78,7 @@ export class EvictionManager {
 
   async check(): Promise<void> {
     const shortages = await this.#shortages();
-    this.#reportPressure(shortages);
+    this.#reportPressure(shortages, await this.#options.fileSystems());
     const isDiskShort = shortages.some(({ condition }) => condition === 'disk');
     if ((isDiskShort || performance.now() >= this.#limitsDueAt) && (await this.#enforceLimits())) return;
     const shortage = mostUrgent(shortages);
@@ -92,12 +99,15 @@ export class EvictionManager {
     return this.#thresholds.update(readings);
   }
 
-  #reportPressure(shortages: readonly Shortage[]): void {
+  #reportPressure(shortages: readonly Shortage[], fileSystems: FileSystems): void {
     const { context, health, refreshNode } = this.#options;
     // A condition outlasts its shortage, so that the scheduler does not send pods back and forth.
     const transitionMs = context.settings.eviction.pressureTransitionMs;
     const now = performance.now();
-    for (const { condition } of shortages) this.#pressedAt.set(condition, now);
+    for (const shortage of shortages.toReversed()) {
+      this.#pressedAt.set(shortage.condition, now);
+      health.pressureCauses[shortage.condition] = describeShortage(shortage, fileSystems);
+    }
     const isPressed = (condition: Shortage['condition']): boolean =>
       now - (this.#pressedAt.get(condition) ?? Number.NEGATIVE_INFINITY) <= transitionMs;
     const before = health.pressures;

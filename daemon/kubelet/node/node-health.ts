@@ -1,6 +1,6 @@
 import type { ContainerRuntime } from '../runtime.ts';
 import { runtimeProblem } from '../runtime-check.ts';
-import type { Pressures } from './node-status.ts';
+import type { PressureCauses, Pressures } from './node-status.ts';
 
 /** Without a list from the runtime for this long, what pods do is not known. */
 const LIST_TOO_OLD_MS = 180_000;
@@ -12,6 +12,7 @@ export class NodeHealth {
   readonly #listAge: () => number;
   readonly #startError: unknown;
   pressures: Pressures = { memory: false, disk: false, pid: false };
+  readonly pressureCauses: PressureCauses = {};
   /** Why pods cannot have a network; undefined when they can. */
   networkProblem: string | undefined = 'not yet known';
   /** Whether the runtime answered when it was last asked. */

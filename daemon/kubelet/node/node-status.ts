@@ -20,6 +20,9 @@ export interface Pressures {
   readonly pid: boolean;
 }
 
+/** What last ran short, for each kind of pressure. */
+export type PressureCauses = Partial<Record<keyof Pressures, string>>;
+
 export interface NodeFacts {
   readonly addresses: readonly NodeAddress[];
   readonly port: number;
@@ -28,6 +31,7 @@ export interface NodeFacts {
   readonly images: readonly Image[];
   readonly features: Pick<NodeStatus, 'runtimeHandlers' | 'features'>;
   readonly pressures: Pressures;
+  readonly pressureCauses?: PressureCauses;
   /** Volumes that must not be detached from the node now. */
   readonly volumesInUse: readonly string[];
   /** Why the node cannot run pods; undefined when it can. */
@@ -57,20 +61,20 @@ const pressureTexts = {
 
 type PressureType = keyof typeof pressureTexts;
 
-function pressure(type: PressureType, pressed: boolean): ConditionText {
+function pressure(type: PressureType, pressed: boolean, cause: string | undefined): ConditionText {
   const [reason, message] = pressureTexts[type][pressed ? 'pressed' : 'clear'];
-  return { status: pressed ? 'True' : 'False', reason, message };
+  return { status: pressed ? 'True' : 'False', reason, message: pressed && cause ? `${message}: ${cause}` : message };
 }
 
-function findings({ pressures, problem }: NodeFacts): [string, ConditionText][] {
+function findings({ pressures, pressureCauses: causes, problem }: NodeFacts): [string, ConditionText][] {
   const ready: ConditionText =
     problem === undefined
       ? { status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' }
       : { status: 'False', reason: 'KubeletNotReady', message: problem };
   return [
-    ['MemoryPressure', pressure('MemoryPressure', pressures.memory)],
-    ['DiskPressure', pressure('DiskPressure', pressures.disk)],
-    ['PIDPressure', pressure('PIDPressure', pressures.pid)],
+    ['MemoryPressure', pressure('MemoryPressure', pressures.memory, causes?.memory)],
+    ['DiskPressure', pressure('DiskPressure', pressures.disk, causes?.disk)],
+    ['PIDPressure', pressure('PIDPressure', pressures.pid, causes?.pid)],
     ['Ready', ready],
   ];
 }

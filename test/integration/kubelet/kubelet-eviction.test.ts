@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import t from 'tap';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { eventually } from '../../harness/test-node.ts';
@@ -87,5 +88,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.ok(isRunning(await lab.get('bystander')));
     await lab.create('late', {});
     t.match((await lab.until('late', isEvicted, timeoutMs)).status?.message, 'The node had condition: [DiskPressure]');
+    const { items } = await lab.client.list(nodes, {});
+    t.match(
+      items[0]?.status?.conditions?.find(({ type }) => type === 'DiskPressure')?.message,
+      /^kubelet has disk pressure: \w+fs\.\w+ fell below \w+ \(--eviction-hard\) on the file system of \//,
+    );
   });
 }
