@@ -9,7 +9,7 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
 import { imageAccess } from './image-access.ts';
-import { pullAdvice } from './image-advice.ts';
+import { k3sRegistriesAdvice, pullAdvice } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { PullRecords } from './pull-records.ts';
 import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
@@ -121,7 +121,7 @@ export function createImageManager(
       }
     }
     const message = errorMessage(last);
-    const advice = pullAdvice(image, message, triedLogin, runtimeName);
+    const advice = pullAdvice(image, message, triedLogin, runtimeName) + k3sRegistriesAdvice();
     events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
     throw new ImageError('ErrImagePull', message);
   }
