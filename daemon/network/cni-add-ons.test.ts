@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
@@ -104,10 +104,12 @@ t.test('a chained plugin stays when the network changes', async (t) => {
 t.test('a configuration that cannot be used is reported, and changes nothing', async (t) => {
   const host = await startHost(t);
   await host.install();
+  symlinkSync('gone', join(host.directories.cniBinDir, 'multus'));
   for (const [config, problem] of [
     [thin({ name: 'cbr0' }), /00-other.conflist does not build on Balsa's pod network/],
     [{ type: '../multus', clusterNetwork: 'balsa' }, /00-other.conflist is no CNI configuration/],
     [{ type: 'absent', clusterNetwork: 'balsa' }, /the plugin absent is not in/],
+    [{ type: 'multus', clusterNetwork: 'balsa' }, /cannot link the plugin multus .* --cni-bin-dir .*\/opt$/],
   ]) {
     host.write('00-other.conflist', config);
     await host.restart();

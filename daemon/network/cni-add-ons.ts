@@ -66,7 +66,11 @@ async function adopt(directories: CniDirectories, list: CniList | undefined): Pr
   for (const type of types.filter((one) => !existsSync(join(cniBinDir, one)))) {
     if (!existsSync(join(externalCniBinDir, type)))
       throw new Error(`the plugin ${type} is not in ${externalCniBinDir}`);
-    await symlink(join(externalCniBinDir, type), join(cniBinDir, type));
+    await symlink(join(externalCniBinDir, type), join(cniBinDir, type)).catch((error: unknown) => {
+      throw new Error(
+        `cannot link the plugin ${type} into ${cniBinDir} (${errorMessage(error)}): start balsad with --cni-bin-dir ${externalCniBinDir}`,
+      );
+    });
   }
   if (list === undefined) await rm(file, { force: true });
   else replaceFile(file, format(list), 0o600);
