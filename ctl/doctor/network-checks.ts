@@ -4,7 +4,7 @@ import { isDisabled } from '../../daemon/config/parts.ts';
 import { inheritedDns } from '../../daemon/kubelet/container/dns.ts';
 import { isMissingProgram, runProgram } from '../../daemon/lib/run-program.ts';
 import { IptablesCommands } from '../../daemon/netlink/iptables/commands.ts';
-import { hasJump, parseSavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
+import { hasJump, parseSavedTable, type SavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
 import { differingSysctls, forwardingSysctls } from '../../daemon/netlink/sysctls.ts';
 import { tunnels } from '../../daemon/netlink/tunnels.ts';
@@ -53,10 +53,29 @@ async function checkOverlap(subject: Subject): Promise<Judgement[]> {
   return [ok(`${[...subject.podCidrs, ...subject.serviceCidrs].join(', ')} overlap no route of this host`)];
 }
 
+/** The cluster DNS and the API server run on the host, and a network such as Flannel opens only FORWARD. */
+export function judgeOtherNetwork(name: string, table: SavedTable, podCidr: string): Judgement {
+  const acceptsPods = [...table.chains].some(
+    ([chain, rules]) =>
+      /input/i.test(chain) && rules.some((rule) => rule.includes(`-s ${podCidr} `) && rule.endsWith('-j ACCEPT')),
+  );
+  if (acceptsPods || !deniesByDefault(table, 'INPUT'))
+    return ok(`${name} denies by default; accepting pods is up to your network`);
+  const command = [...table.chains.keys()].some((chain) => /^ufw6?-user-input$/.test(chain))
+    ? `ufw allow from ${podCidr}`
+    : `${name} -I INPUT -s ${podCidr} -j ACCEPT`;
+  return {
+    verdict: 'warning',
+    found: `${name} denies by default in INPUT, and with --disable network balsad adds no rule for pods`,
+    advice: `if pods reach neither the cluster DNS nor the API, run: ${command}`,
+  };
+}
+
 async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): Promise<Judgement[]> {
   const judgements: Judgement[] = [];
   for (const { family, variant, name, commands } of await findFilterTables(loadNetlink())) {
-    if (!podCidrs.some((cidr) => cidr.includes(':') === (family === 'ip6'))) continue;
+    const cidr = podCidrs.find((one) => one.includes(':') === (family === 'ip6'));
+    if (cidr === undefined) continue;
     if (commands === undefined && variant === 'legacy') {
       const found = `${name} has a filter table, but its program is missing`;
       judgements.push({ verdict: 'warning', found, advice: 'install iptables, so that balsad can add accept rules' });
@@ -68,8 +87,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
     const hasRules = denying.every(
       (chain) => hasJump(table, chain, acceptChainOf(chain)) && hasJump(table, acceptChainOf(chain), 'ACCEPT'),
     );
-    if (running !== undefined && isDisabled(running, 'network'))
-      judgements.push(ok(`${found}; accepting pods is up to your network`));
+    if (running !== undefined && isDisabled(running, 'network')) judgements.push(judgeOtherNetwork(name, table, cidr));
     else if (hasRules) judgements.push(ok(`${found}; pods are accepted`));
     else if (running === undefined) judgements.push(ok(`${found}; balsad will add accept rules for pods`));
     else judgements.push({ verdict: 'failure', found: `${found}; no rule accepts pods`, advice: restoreAdvice });
