@@ -45,7 +45,8 @@ const wantedModules = [
   ],
   ...['nft_reject', 'nft_reject_ipv4', 'nft_reject_ipv6', 'nft_reject_inet', 'nft_fib', 'nft_fib_ipv4', 'nft_fib_ipv6'],
   ...['ip_vs', 'ip_vs_rr', 'ip_vs_lc', 'ip_vs_sh'],
-  ...['overlay', 'vxlan', 'nft_fib_inet', 'nft_hash', 'nft_limit', 'nft_redir'],
+  // Without `tun`, runc 1.1 writes a warning into every container's log under systemd.
+  ...['overlay', 'tun', 'vxlan', 'nft_fib_inet', 'nft_hash', 'nft_limit', 'nft_redir', 'nft_socket'],
   ...['wireguard', 'nft_compat', 'xt_comment', 'xt_conntrack', 'xt_mark', 'xt_tcpudp'],
   ...['xt_MASQUERADE', 'xt_addrtype', 'xt_multiport', 'xt_nat', 'nft_counter', 'br_netfilter'],
 ];
