@@ -41,7 +41,7 @@ export function mergeRepeated(row: OptionRow, flag: string, warn: Warn): (value:
 /** Makes `command` and its subcommands warn when a flag that takes one value is repeated with another. */
 export function warnOfReplacedFlags(command: Command, warn: Warn): void {
   for (const option of command.options) {
-    if (!option.required || option.variadic || option instanceof ListOption) continue;
+    if (option.isBoolean() || option.negate || option.variadic || option instanceof ListOption) continue;
     let earlier: string | undefined;
     command.on(`option:${option.name()}`, (value: string) => {
       if (earlier !== undefined && earlier !== value) warn(lastWins(`--${option.name()}`));
