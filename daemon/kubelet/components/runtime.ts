@@ -13,6 +13,7 @@ import {
   loadLocalImages,
   localImages,
   pauseImage,
+  restoringPauseImage,
 } from '../images/local-images.ts';
 import { sparingUsersImages } from '../images/shared-images.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
@@ -111,11 +112,15 @@ export async function openRuntime(
   let adapted = withDurablePulls(cri, layers);
   if (imageStore !== undefined) {
     const shipped = { runtime: cri, socket, layers, images: localImages(imagesDirectory()), logger };
-    await (isContainerd ? importLocalImages(shipped) : loadLocalImages(shipped, imageStore));
+    const importShipped = (): Promise<void> =>
+      isContainerd ? importLocalImages(shipped) : loadLocalImages(shipped, imageStore);
+    await importShipped();
     const oneAtATime = new Mutex();
     // By name alone: with containerd's image store, Docker has other ids.
     const restoreImages = (): Promise<void> => oneAtATime.run(() => loadLocalImages(shipped, imageStore, () => true));
     if (version.runtimeName === 'docker') adapted = dockerRuntime(adapted, { cgroups, restoreImages, logger });
+    // CRI-O without skopeo has a pause image of its own.
+    else if (await cri.imageStatus(pauseImage)) adapted = restoringPauseImage(adapted, importShipped);
   }
   if (traits.sharesImages) adapted = sparingUsersImages(adapted, join(options.dataDir, 'kubelet/pulled-images.json'));
   return {

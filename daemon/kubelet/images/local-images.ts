@@ -1,7 +1,9 @@
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { runProgram } from '../../lib/run-program.ts';
+import { overrideRuntime } from '../override-runtime.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import type { DurableLayers } from './durable-layers.ts';
 import type { ImageStore } from './image-store.ts';
@@ -83,6 +85,17 @@ export async function loadLocalImages(
     );
     input.destroy();
   }
+}
+
+/** Returns a runtime that calls `restore` before it creates a sandbox, if the pause image is gone, as after `crictl rmi --prune`. */
+export function restoringPauseImage(runtime: ContainerRuntime, restore: () => Promise<void>): ContainerRuntime {
+  const oneAtATime = new Mutex();
+  return overrideRuntime(runtime, {
+    async runPodSandbox(config, handler) {
+      if ((await runtime.imageStatus(pauseImage)) === undefined) await oneAtATime.run(restore);
+      return runtime.runPodSandbox(config, handler);
+    },
+  });
 }
 
 /** containerd's CRI service learns of imported images from events, a moment after `ctr` returns. */
