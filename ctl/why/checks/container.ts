@@ -8,7 +8,7 @@ import type {
   Probe,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { registryAdvice } from '../../../daemon/kubelet/images/image-advice.ts';
+import { registryAdvice, shortNameAdvice } from '../../../daemon/kubelet/images/image-advice.ts';
 import { registryOf } from '../../../daemon/kubelet/images/reference.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
@@ -93,6 +93,7 @@ function nodeAdvice({ pod, spec }: Subject, { facts }: Walk): Advice {
   const [runtimeName = ''] = node?.status?.nodeInfo?.containerRuntimeVersion.split(':') ?? [];
   const { plainHttp, privateCa } = registryAdvice(runtimeName, registry);
   return [
+    shortNameAdvice,
     [/no space left/, "free space on the file system that has the node's images"],
     [/HTTP response to HTTPS/, `the registry speaks plain HTTP: ${plainHttp}`],
     [/x509|certificate/i, `give the registry a valid certificate, or ${privateCa}`],

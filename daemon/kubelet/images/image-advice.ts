@@ -32,6 +32,16 @@ export function registryAdvice(runtimeName: string, registry: string): RegistryA
   );
 }
 
+/** CRI-O does not take `nginx` for `docker.io/library/nginx` unless it is told to. */
+export const shortNameAdvice: readonly [RegExp, string] = [
+  /no unqualified-search registries|short name mode is enforcing/,
+  'begin the image name with its registry, such as docker.io/, or set unqualified-search-registries = ["docker.io"] in /etc/containers/registries.conf on each node, and reload CRI-O',
+];
+
+/** Returns a sentence to append to the error of a look-up of an image, or ''. */
+export const inspectAdvice = (error: string): string =>
+  shortNameAdvice[0].test(error) ? `. To use this image, ${shortNameAdvice[1]}` : '';
+
 /** Returns a sentence to append to the error of a pull, or ''. `triedLogin`: the pull had credentials. */
 export function pullAdvice(image: string, error: string, triedLogin: boolean, runtimeName: string): string {
   const registry = registryOf(image);
@@ -51,7 +61,7 @@ export function pullAdvice(image: string, error: string, triedLogin: boolean, ru
     ],
   ];
   const found = advice.find(([pattern]) => pattern.test(error));
-  return found === undefined ? '' : `. ${found[1]}`;
+  return found === undefined ? inspectAdvice(error) : `. ${found[1]}`;
 }
 
 /** Returns a sentence to append to the error of a pull on a host that has k3s's file, or ''. */

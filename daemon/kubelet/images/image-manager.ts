@@ -9,7 +9,7 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
 import { imageAccess } from './image-access.ts';
-import { k3sRegistriesAdvice, pullAdvice } from './image-advice.ts';
+import { inspectAdvice, k3sRegistriesAdvice, pullAdvice } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { PullRecords } from './pull-records.ts';
 import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
@@ -74,7 +74,7 @@ async function inspectImage(
     return await runtime.imageStatus(image);
   } catch (error) {
     const message = `Failed to inspect image ${quoted(image)}: ${errorMessage(error)}`;
-    events.container(pod, container, 'Warning', 'InspectFailed', message);
+    events.container(pod, container, 'Warning', 'InspectFailed', message + inspectAdvice(message));
     throw new ImageError('ImageInspectError', message);
   }
 }
