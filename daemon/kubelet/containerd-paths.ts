@@ -27,6 +27,9 @@ export const socketNamesOf = (runDir: string): SocketNames | undefined =>
     ? { own: join(defaultRunDir, 'containerd/containerd.sock'), k3s: '/run/k3s/containerd/containerd.sock' }
     : undefined;
 
+/** The documented name of a runtime's socket, if it has one. */
+export const publicSocketName = (socket: string): string => socketNamesOf(dirname(dirname(socket)))?.own ?? socket;
+
 const fileAt = (path: string) => lstat(path).catch(ifMissing(undefined));
 
 /** Leaves the directories, which pods may have mounted. */

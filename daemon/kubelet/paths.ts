@@ -8,6 +8,8 @@ export interface KubeletPaths {
   readonly podLogs: string;
   /** Pods' network namespaces, if they are not in /run/netns. */
   readonly privateNetns?: string | undefined;
+  /** The CRI socket, by the name that add-ons should mount. */
+  readonly runtimeSocket?: string;
 }
 
 export const podsDirectory = (paths: KubeletPaths): string => join(paths.root, 'pods');

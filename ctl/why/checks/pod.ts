@@ -130,6 +130,10 @@ const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
 };
 
 const setUpAdvice: Advice = [
+  [
+    /This node's CRI socket/,
+    "set the hostPath to this node's CRI socket; a pod that needs Docker's API needs Docker on the node",
+  ],
   [/hostPath type check/, 'create that path on the node, or use the hostPath type DirectoryOrCreate or FileOrCreate'],
   [/(secret|configmap)s? "[^"]*" not found/i, "create that object in the pod's namespace, or mark the volume optional"],
   [/non-existent \w+ key/, "add that key, or remove it from the volume's items"],

@@ -6,6 +6,7 @@ import type { Informer, SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { BackOff } from '../back-off.ts';
+import { publicSocketName } from '../containerd-paths.ts';
 import type { KubeletContext } from '../context.ts';
 import type { Csi } from '../csi/csi.ts';
 import { createCsi } from '../csi/csi.ts';
@@ -67,6 +68,7 @@ const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => (
   root: join(options.dataDir, 'kubelet'),
   podLogs: options.podLogsDir ?? join(options.dataDir, 'logs/pods'),
   privateNetns: options.privateNetnsDir,
+  runtimeSocket: publicSocketName(options.host.runtimeSocket),
 });
 
 export function createPodParts(

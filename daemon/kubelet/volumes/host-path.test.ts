@@ -15,3 +15,11 @@ t.test("a private layout's directories have their customary names in pods", asyn
   t.equal(await mounted('/run/netns/vpn', netns), '/run/netns/vpn', "a namespace of the host's is left alone");
   t.equal(await mounted('/run/netns'), '/run/netns');
 });
+
+t.test("a pod that asks for an absent runtime's socket is told the node's", async (t) => {
+  const paths = { root, runtimeSocket: '/run/own.sock' };
+  const mount = (name: string) =>
+    hostPath.setUp({ volume: { name: 'v', hostPath: { path: join(root, name), type: 'Socket' } }, paths });
+  await t.rejects(mount('containerd.sock'), /not a socket file\. This node's CRI socket is \/run\/own\.sock$/);
+  await t.rejects(mount('mysql.sock'), /not a socket file$/);
+});

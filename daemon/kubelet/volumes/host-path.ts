@@ -19,7 +19,7 @@ const rules: Readonly<Record<string, TypeRule>> = {
 };
 
 /** Creates what the `...OrCreate` types allow, and rejects unless `path` is of the type asked for. */
-export async function checkHostPath(path: string, type: string): Promise<void> {
+export async function checkHostPath(path: string, type: string, advice = ''): Promise<void> {
   if (type === '') return;
   const files = isolatedFiles(path);
   const existing = () => files.stat(path).catch(ifMissing(undefined));
@@ -29,7 +29,7 @@ export async function checkHostPath(path: string, type: string): Promise<void> {
   if (rule === undefined) throw new Error(`${type} is an invalid volume type`);
   const found = await existing();
   if (found === undefined || !hasType(found, rule.type))
-    throw new Error(`hostPath type check failed: ${path} is not ${rule.what}`);
+    throw new Error(`hostPath type check failed: ${path} is not ${rule.what}${advice}`);
 }
 
 /** A node with a private layout gives its pods its own directories under the customary names. */
@@ -37,6 +37,12 @@ const pathOnHost = (paths: KubeletPaths, path = ''): string =>
   paths.privateNetns !== undefined && /^(\/var)?\/run\/netns\/?$/.test(path)
     ? paths.privateNetns
     : fromCustomary(paths, path);
+
+/** Add-ons name the socket of the runtime that they expect. */
+const socketAdvice = ({ runtimeSocket }: KubeletPaths, path: string): string =>
+  runtimeSocket && path !== runtimeSocket && /\/(containerd|crio|docker|dockershim|cri-dockerd)\.sock$/.test(path)
+    ? `. This node's CRI socket is ${runtimeSocket}`
+    : '';
 
 export const hostPath: VolumePlugin = {
   name: 'kubernetes.io/host-path',
@@ -46,7 +52,7 @@ export const hostPath: VolumePlugin = {
     const path = pathOnHost(paths, volume.hostPath?.path);
     // containerd makes it only for the first pod with a network of its own.
     if (path === paths.privateNetns) await mkdir(path, { recursive: true });
-    await checkHostPath(path, type);
+    await checkHostPath(path, type, socketAdvice(paths, path));
     return { path, readOnly: false };
   },
   // Upstream checks the type only before the pod's first start.
