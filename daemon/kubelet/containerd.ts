@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { errorMessage } from '../lib/errors.ts';
 import { isInUserNamespace } from '../lib/id-maps.ts';
 import type { Logger } from '../lib/logger.ts';
 import { environmentOf } from '../lib/processes.ts';
@@ -20,11 +19,11 @@ import {
   unlinkSocket,
   usesHostNetnsDirectory,
 } from './containerd-paths.ts';
+import { containerdStartError } from './containerd-start-error.ts';
 import { reportUnknownKeys } from './containerd-unknown-keys.ts';
 import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
 import { shareMounts } from './mount-table.ts';
-import { inotifyRemedy } from './node/host-probes.ts';
 import { retryStop } from './pods/retry-stop.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -171,15 +170,6 @@ async function shareNetnsDirectory({ dataDir, runDir, logger }: ContainerdOption
   );
 }
 
-/** containerd's reason for exiting follows many lines about its plug-ins. */
-function throwLastWords(error: unknown): never {
-  const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(errorMessage(error))?.[1];
-  if (reason === undefined) throw error;
-  // containerd calls the end of inotify's instances "too many open files", and of its watches "no space left on device".
-  const remedy = /fsnotify watcher|failed to watch/.test(reason) ? `; ${inotifyRemedy}` : '';
-  throw new Error(`containerd did not start: ${reason.trimEnd()}${remedy}`);
-}
-
 /**
  * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
  * `balsad` left behind is adopted when its configuration and proxy are still ours, else replaced (containers live on
@@ -211,7 +201,9 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const start = (): Promise<void> => {
     stopped.signal.throwIfAborted();
     for (const file of [socket, restartRequest]) rmSync(file, { force: true });
-    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady).catch(throwLastWords);
+    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady).catch((error: unknown) => {
+      throw containerdStartError(error, join(directory, 'root'));
+    });
   };
   const supervisor = new Supervisor({
     ...service,

@@ -1,0 +1,20 @@
+import t from 'tap';
+import { containerdStartError } from './containerd-start-error.ts';
+
+const told = (output: string) =>
+  containerdStartError(new Error(`containerd did not start: log ends with: loading\n${output}`), '/d/root').message;
+
+t.test('a damaged database is named, with the directory to move away', async (t) => {
+  const outputs = [
+    'panic: invalid freelist page: 0\n\ngoroutine 33 [running]:\ngo.etcd.io/bbolt.(*freelist).read(0x2)',
+    'containerd: could not load required differ due plugin init error: walking: invalid database',
+    'level=fatal msg="Failed to run CRI service" error="failed to recover state: failed to reserve sandbox name"',
+  ];
+  for (const output of outputs) t.match(told(output), /^[^\n]*seems damaged.*Move \/d\/root away[^\n]*$/);
+});
+
+t.test('other failures do not ask to move anything', async (t) => {
+  t.equal(told('containerd: address in use\n'), 'containerd did not start: address in use');
+  t.match(told('containerd: failed to create fsnotify watcher'), /inotify/);
+  t.notMatch(told('error="failed to recover state: no space left on device"'), /Move/);
+});
