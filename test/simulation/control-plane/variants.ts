@@ -85,7 +85,7 @@ export const variants: readonly Variant[] = [
     edits: [
       {
         file: 'daemon/kubelet/volumes/local-path-guard.ts',
-        find: 'const found = await inspectVolume(local, signal);',
+        find: 'const found = await findVolume(',
         replace: 'await isolatedFiles(local.path).mkdir(local.path, { recursive: true }); $&',
       },
       {
