@@ -15,7 +15,7 @@ import { frame, question } from '../../../daemon/dns/testing/test-dns.ts';
 import { apiMetricsText } from '../../../daemon/lib/metrics/metrics.ts';
 import { nativeProgram } from '../../../daemon/lib/native-addon.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
-import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
+import { eventually, lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { removeNetwork } from '../../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../../daemon/proxy/proxy.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -167,10 +167,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await clusterDnsAnswers('on port 53, as an earlier release listens');
     dns = await startDns(dnsOptions);
     await dns.listening;
-    await lastAnswer(
-      async () => run('ss', '-Hlntu', 'sport', '53'),
-      (sockets) => sockets === '',
-    );
+    await eventually('that responder has left port 53', () => run('ss', '-Hlntu', 'sport', '53') === '');
 
     for (const protocol of ['UDP', 'TCP'] as const) await lab.node.listen(53, protocol, '0.0.0.0');
     await clusterDnsAnswers('beside a server on all addresses');
@@ -203,10 +200,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
     run('sh', '-c', 'nft list table ip balsa-dns | nft --check -f -');
     run('nft', 'flush', 'table', 'ip', 'balsa-dns');
-    await lastAnswer(
-      async () => run('nft', 'list', 'table', 'ip', 'balsa-dns'),
-      (rules) => rules.includes('dnat'),
-    );
+    await eventually('the rules are back', () => run('nft', 'list', 'table', 'ip', 'balsa-dns').includes('dnat'));
     await clusterDnsAnswers('after a flush');
   });
 
