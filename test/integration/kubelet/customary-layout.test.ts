@@ -62,7 +62,7 @@ const contract: readonly (readonly [addOns: string, expects: string, script: str
   [
     'Longhorn',
     "a process named kubelet tells the kubelet's directory",
-    `for f in /host/proc/[0-9]*/cmdline; do tr '\\0' ' ' <$f; echo; done | grep -x 'kubelet .* --root-dir=/var/lib/kubelet '`,
+    `for f in /host/proc/[0-9]*/cmdline; do cat $f | tr '\\0' ' '; echo; done | grep -x 'kubelet .* --root-dir=/var/lib/kubelet '`,
   ],
   [
     "NVIDIA's DRA driver",
