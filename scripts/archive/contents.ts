@@ -40,6 +40,8 @@ export const packages: readonly string[] = [
   'iproute2',
   'conntrack',
   'wireguard-tools',
+  'restic',
+  'rsync',
   'kubectl',
   'busybox-static',
   // The texts of the licences that copyright files refer to.
@@ -54,7 +56,10 @@ export const packages: readonly string[] = [
 
 /** Programs by their directory in the archive. `deploy/archive/environment` puts `bin` before the host's, `fallback` after. */
 export const programs: Readonly<Record<string, readonly string[]>> = {
-  bin: ['usr/bin/containerd', 'usr/bin/containerd-shim-runc-v2', 'usr/bin/ctr', 'usr/sbin/runc', 'usr/sbin/haproxy'],
+  bin: [
+    ...['containerd', 'containerd-shim-runc-v2', 'ctr', 'restic', 'rsync'].map((name) => `usr/bin/${name}`),
+    ...['runc', 'haproxy'].map((name) => `usr/sbin/${name}`),
+  ],
   fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
   libexec: ['usr/bin/node', 'usr/bin/crun', 'usr/sbin/xtables-nft-multi'],
   // Flannel needs `bridge`, and Multus's usual networks the last three.
