@@ -27,6 +27,9 @@ import { exitCodes } from '../command-line/exit-codes.ts';
 import { list, patch } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
+import { cancel } from '../volumes/cancel.ts';
+import { withVolumes } from '../volumes/follow.ts';
+import { NamespaceOption } from './namespace-flag.ts';
 
 const pollIntervalMs = 500;
 
@@ -164,6 +167,12 @@ export function addVolume(program: Command): void {
         process.stdout.write(formatColumns(['name', 'status', 'claim', 'reclaim', 'node', 'path'], cells));
       }),
     );
+  volume
+    .command('cancel <claim>')
+    .description('stop and undo the backup, restore or move of a claim')
+    .addOption(new NamespaceOption())
+    .addOption(jsonOption())
+    .action((claim: string, flags: OutputFlags) => withVolumes(program, (client) => cancel(client, claim, flags)));
   volume
     .command('accept <name>')
     .description('give up the data of a Missing volume, and go on with an empty directory or the one at its path')

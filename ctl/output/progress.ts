@@ -18,6 +18,13 @@ export function progressLine(what: string, done: number, expected: number): stri
   return `${what} [${bar}] ${Math.floor(part * 100)}%, ${formatBytes(done)}`;
 }
 
+/** Redraws the last line of standard error. Returns false, and writes nothing, where no person watches. */
+export function showLine(text: string): boolean {
+  const { isTTY, columns } = process.stderr;
+  if (isTTY === true) process.stderr.write(`${clearLine()}${text.slice(0, (columns || 80) - 1)}`);
+  return isTTY === true;
+}
+
 /** A bar on standard error while something long goes on; nothing where no person watches. `expected` in bytes. */
 export function showProgress(what: string, expected: () => number): Progress {
   const shown = process.stderr.isTTY === true;

@@ -5,3 +5,7 @@ export interface Identity {
   readonly groups: readonly string[];
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
+
+/** The group alone is not enough: the API server has it too when it proxies for a user of `nodes/proxy`. */
+export const isClusterAdministrator = ({ name, groups }: Identity): boolean =>
+  name === 'kubernetes-admin' && groups.includes('system:masters');

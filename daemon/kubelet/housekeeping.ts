@@ -5,7 +5,6 @@ import { namesIn, removeTree } from './files.ts';
 import { diskUsage, ImageGarbageCollector } from './images/image-garbage-collection.ts';
 import { pauseImage } from './images/local-images.ts';
 import { rotateLogs } from './log-rotation.ts';
-import { isBelow } from './mount-table.ts';
 import { EvictionManager } from './node/eviction.ts';
 import { findFileSystems } from './node/file-systems.ts';
 import type { NodeHealth } from './node/node-health.ts';
@@ -16,6 +15,7 @@ import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
 import type { PodWorkers } from './pods/pod-workers.ts';
 import { traitsOf } from './runtime-traits.ts';
 import { LocalPathVolumes } from './volumes/local-path-reclaim.ts';
+import { podsUsingDirectory } from './volumes/local-path-users.ts';
 
 /** How long a run of an overlapping chore holds up the next one, and any run the stop. */
 const choreWaitMs = 3000;
@@ -109,7 +109,7 @@ export class Housekeeping {
       dataDir,
       isSimulated,
       signal,
-      userOf: (directory) => this.#userOf(directory),
+      userOf: (directory) => podsUsingDirectory(workers, directory)[0]?.metadata.name,
     });
     const chores: readonly Chore[] = [
       { name: 'pod directories', everyMs: 2000, simulated: true, overlaps: true, run: () => this.#removeRemains() },
@@ -140,14 +140,6 @@ export class Housekeeping {
     this.#timers.push(
       every(chore.everyMs, { logger, isAligned: true }, chore.overlaps ? () => waitBriefly(run()) : run),
     );
-  }
-
-  #userOf(directory: string): string | undefined {
-    return this.#options.workers.all
-      .filter(({ phase }) => phase === 'syncing' || phase === 'terminating')
-      .find(({ state }) =>
-        [...(state.volumes?.values() ?? [])].some(({ path, source = path }) => isBelow(source, directory)),
-      )?.state.pod.metadata.name;
   }
 
   async #rotateLogs(): Promise<void> {

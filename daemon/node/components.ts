@@ -292,6 +292,10 @@ export const nodeComponents = {
     needs: ['store', 'leader', 'informers'],
     start: fromServer(({ leader }) => leader.startServerLabels),
   }),
+  'volume-operations': on('leader', {
+    needs: ['certificates', 'api', 'leader', 'informers'],
+    start: fromServer(({ volumes }) => volumes.startVolumeOperations),
+  }),
   controllers: on('leader', {
     part: 'controllers',
     needs: ['certificates', 'api', 'leader', 'informers'],

@@ -135,7 +135,7 @@ export function createControllerInformers(
 }
 
 /** Runs a component that leaves the start of the shared informers to the controllers, which may be disabled. */
-async function withInformers(
+export async function withInformers(
   running: Stoppable,
   informers: SharedInformers,
   { config, onStop }: NodeContext,

@@ -4,3 +4,4 @@ export * as api from './server-api.ts';
 export * as control from './server-control.ts';
 export * as plugins from './server-plugins.ts';
 export * as store from './server-store.ts';
+export * as volumes from './server-volumes.ts';

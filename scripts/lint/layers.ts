@@ -32,6 +32,7 @@ const daemonLayers: Layers = {
   // It reads the objects of both, and their rule for who has a host.
   acme: [...belowComponents, 'haproxy', 'ingress', 'gateway'],
   helm: belowComponents,
+  volumes: belowComponents,
   haproxy: belowComponents,
   loadbalancer: belowComponents,
   cluster: [...belowComponents, 'store'],
@@ -66,6 +67,7 @@ const ctlLayers: Layers = {
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   kubeconfig: belowFeatures,
   upgrade: belowFeatures,
+  volumes: belowFeatures,
   trace: [...belowFeatures, 'history'],
   undo: [...belowFeatures, 'history', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],

@@ -3,6 +3,7 @@ import { hasSameReferences, referencesOf } from '../../apimachinery/pod-referenc
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
+import { operationOf } from '../../apimachinery/volume-operation.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
 /** Secrets that a node needs to mount a volume, as `secrets namespace/name`. */
@@ -42,7 +43,9 @@ export class NodeReferences {
         const volume = this.#cacheOf('', resource).get(name)?.object as PersistentVolume | undefined;
         if (volume === undefined) return false;
         const keepsIt = localPathOf(volume)?.node === node;
-        return keepsIt || (subresource !== 'status' && this.#holdsVolume(node, volume));
+        const { source, target } = operationOf(volume) ?? {};
+        const takesPart = source?.node === node || target?.node === node;
+        return keepsIt || (subresource !== 'status' && (takesPart || this.#holdsVolume(node, volume)));
       }
       case 'volumeattachments': {
         const attachment = this.#cacheOf('storage.k8s.io', resource).get(name)?.object as VolumeAttachment | undefined;

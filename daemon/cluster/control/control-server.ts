@@ -40,6 +40,7 @@ import {
   type UpgradesServer,
   UpgradesService,
 } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
+import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
@@ -73,6 +74,7 @@ import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
 import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
+import { volumeHandlers } from './volumes/operations.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -318,6 +320,10 @@ export async function startControlServer(
   server.addService(ControlService, controlHandlers(options, adapters));
   server.addService(SettingsService, settingsHandlers(options, adapters));
   addAdministrationServices(server, options, adapters);
+  server.addService(
+    VolumesService,
+    volumeHandlers(() => removalOf(options).client, adapters),
+  );
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
   const { port, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { NodeRelease, UpgradeStep } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
-import type { Identity } from '../../apimachinery/identity.ts';
+import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { type HttpRequest, sendRequest } from '../../transport/http/client.ts';
 import { DialingAgent } from '../../transport/http/dialer.ts';
@@ -28,15 +28,11 @@ async function bodyOf(message: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-/** The group alone is not enough: the API server has it too when it proxies for a user of `nodes/proxy`. */
-const isAdministrator = ({ name, groups }: Identity): boolean =>
-  name === 'kubernetes-admin' && groups.includes('system:masters');
-
 export const upgradeRoute =
   (upgrader: NodeUpgrader) =>
   async (request: IncomingMessage, response: ServerResponse, caller: Identity): Promise<void> => {
     try {
-      if (!isAdministrator(caller)) throw apiError('Forbidden', 'only balsactl upgrade may use this path');
+      if (!isClusterAdministrator(caller)) throw apiError('Forbidden', 'only balsactl upgrade may use this path');
       const reply = await upgrader.take(UpgradeStep.decode(await bodyOf(request)));
       response.writeHead(200, { 'Content-Type': 'application/x-protobuf' }).end(NodeRelease.encode(reply).finish());
     } catch (error) {

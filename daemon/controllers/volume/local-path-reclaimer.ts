@@ -12,6 +12,7 @@ import {
 } from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { operationOf } from '../../apimachinery/volume-operation.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
@@ -104,7 +105,8 @@ export class LocalPathReclaimer {
       this.#warn(volume, `node ${local.node} is gone: the directory ${local.path} stays on its disk`);
       return this.#delete(volume);
     }
-    if (hasDeleteOrder(volume)) return;
+    // The operation undoes itself first.
+    if (hasDeleteOrder(volume) || operationOf(volume) !== undefined) return;
     const { items } = await this.#context.client.list(persistentvolumes);
     const other = items.find((one) => one.metadata.name !== local.volume && usesDirectory(one, local.path));
     if (other !== undefined) return this.#warn(volume, `the volume ${other.metadata.name} uses ${local.path} too`);

@@ -15,6 +15,7 @@ import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import { GracefulShutdown } from '../node/graceful-shutdown.ts';
 import type { KubeletServer } from '../server/server.ts';
 import { startKubeletServer } from '../server/server.ts';
+import { VolumeJobsRoute } from '../volume-jobs/route.ts';
 import { createNodeParts, type NodeParts } from './node.ts';
 import { eventsToLog } from './offline.ts';
 import { createPodParts, type PodParts } from './pod-context.ts';
@@ -37,6 +38,7 @@ export interface KubeletParts {
   runtime: Runtime;
   events: KubeletEvents;
   pods: PodParts;
+  'volume-jobs': VolumeJobsRoute;
   server: KubeletServer | undefined;
   node: NodeParts;
   'pod-sources': PodSources;
@@ -63,12 +65,20 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     },
   }),
   pods: row({ needs: ['runtime', 'events'], start: createPodParts }),
-  server: row({
+  'volume-jobs': row({
     needs: ['pods'],
-    start: ({ pods: { context, workers } }, { options: { serving, upgradeRoute, nodeName, logger } }) =>
+    start: ({ pods: { context, workers } }, { options: { nodeName, dataDir } }) =>
+      new VolumeJobsRoute({ kubelet: context, workers, nodeName, dataDir }),
+  }),
+  server: row({
+    needs: ['pods', 'volume-jobs'],
+    start: (
+      { pods: { context, workers }, 'volume-jobs': volumeJobs },
+      { options: { serving, upgradeRoute, nodeName, logger } },
+    ) =>
       serving === undefined
         ? undefined
-        : startKubeletServer({ context, workers, serving, upgradeRoute, nodeName, logger }),
+        : startKubeletServer({ context, workers, serving, upgradeRoute, volumeJobs, nodeName, logger }),
   }),
   node: row({ needs: ['runtime', 'pods', 'server'], start: createNodeParts }),
   'pod-sources': row({ needs: ['pods', 'node'], start: createPodSources }),

@@ -5,6 +5,7 @@ import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts
 import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
+import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
@@ -150,7 +151,11 @@ export class NodeRegistration {
   async #register(signal?: AbortSignal): Promise<void> {
     const { client, nodeName, labels, taints, cloud, podRanges, duplicates, logger, localPathRoot } = this.#options;
     const wanted = { ...labels, ...this.#standardLabels() };
-    const ofVolumes = { [localPathRootAnnotation]: localPathRoot, [identitiesAnnotation]: 'true' };
+    const ofVolumes = {
+      [localPathRootAnnotation]: localPathRoot,
+      [identitiesAnnotation]: 'true',
+      [volumeJobsAnnotation]: 'true',
+    };
     try {
       const node = await client.get(nodes, { name: nodeName });
       if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);

@@ -16,6 +16,7 @@ import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isRuntimeError } from '../runtime.ts';
+import type { VolumeJobsRoute } from '../volume-jobs/route.ts';
 import { AccessControl, urlOf } from './access.ts';
 import { cadvisorMetrics } from './cadvisor-metrics.ts';
 import { parseLogOptions, readContainerLog } from './container-logs.ts';
@@ -61,6 +62,7 @@ interface ServerOptions {
   readonly workers: PodWorkers;
   readonly serving: ServingOptions;
   readonly upgradeRoute?: UpgradeRoute | undefined;
+  readonly volumeJobs?: VolumeJobsRoute;
   readonly nodeName: string;
   readonly logger: Logger;
 }
@@ -109,7 +111,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
 }
 
 function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
-  const { context, workers, nodeName, upgradeRoute } = options;
+  const { context, workers, nodeName, upgradeRoute, volumeJobs } = options;
   const rates = new UsageRates();
   const directories = new DirectorySizes(options.logger);
   const refreshCredentials = podCredentials(context, workers);
@@ -152,6 +154,10 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
       sendJson(response, await refreshCredentials(url.searchParams));
     },
     ...(upgradeRoute && { upgrade: (_, request, response, caller) => upgradeRoute(request, response, caller) }),
+    ...(volumeJobs && {
+      'volume-jobs': async (_, request, response, caller) =>
+        sendJson(response, await volumeJobs.handle(request, caller)),
+    }),
     configz: async (_, __, response) => sendJson(response, { kubeletconfig: kubeletConfiguration(context) }),
     exec: upgradeRequired,
     attach: upgradeRequired,

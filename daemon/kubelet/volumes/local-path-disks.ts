@@ -19,16 +19,24 @@ export async function recordDisk(dataDir: string, { path }: LocalPath): Promise<
   await replaceFileAsync(diskRecord(dataDir, path), mountPoint, 0o644, { directoryMode: 0o755 });
 }
 
+/** Says so if the disk is not mounted on which this node has seen the volume's neighbours. */
+export async function whyNotMounted(dataDir: string, { path }: LocalPath): Promise<string | undefined> {
+  if (await exists(identitiesDirectory(path), path)) return undefined;
+  const mountPoint = await readFile(diskRecord(dataDir, path), 'utf8').catch(ifMissing('/'));
+  const isMounted = mountPoint === '/' || (await isMountPoint(mountPoint, isolatedFiles(path)));
+  return isMounted ? undefined : `is not made while nothing is mounted on ${mountPoint}`;
+}
+
 /** Why a new volume would not get onto the disk of its class; undefined if nothing says so. */
 export async function whyDiskIsAbsent(
   dataDir: string,
-  { path }: LocalPath,
+  local: LocalPath,
   isInApi: (volume: string) => Promise<boolean>,
 ): Promise<string | undefined> {
+  const { path } = local;
   if (await exists(identitiesDirectory(path), path)) return undefined;
-  const mountPoint = await readFile(diskRecord(dataDir, path), 'utf8').catch(ifMissing('/'));
-  if (mountPoint !== '/' && !(await isMountPoint(mountPoint, isolatedFiles(path))))
-    return `is not made while nothing is mounted on ${mountPoint}`;
+  const unmounted = await whyNotMounted(dataDir, local);
+  if (unmounted !== undefined) return unmounted;
   const neighbours = (await recordedDirectories(dataDir)).filter((other) => dirname(other) === dirname(path));
   for (const other of neighbours) if (await exists(other, path)) return undefined;
   for (const other of neighbours)

@@ -15,18 +15,23 @@ import {
 } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { describeOperation, holdOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
+import { NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
+import { makeDirectory } from './local-path-backing.ts';
 import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './local-path-directories.ts';
 import { recordDisk, whyDiskIsAbsent } from './local-path-disks.ts';
+import { fenceOf, removeFence } from './local-path-fence.ts';
 import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './local-path-identity.ts';
 import { type FoundVolume, findVolume } from './local-path-moved.ts';
 import { hasStarted } from './mount-checks.ts';
 
 /** A node is refused a volume that does not exist, like one that is another node's. */
 export const isAbsent = (error: unknown): boolean => isApiError(error, 'NotFound') || isApiError(error, 'Forbidden');
+
+const fencedMessage = 'the volume is being moved or restored, and no server has said that this node may use it again';
 
 export interface GuardOptions {
   /** Answers from a server, unless `offline` is set. */
@@ -103,10 +108,14 @@ export class LocalPathGuard {
     const refuse = (problem: string | undefined, movedTo?: string): void => {
       if (problem !== undefined) throw new Error(missingMessage(local, problem, movedTo));
     };
+    const hold = holdOf(volume);
+    if (hold !== undefined && !hasStarted(pod))
+      throw new Error(`the volume ${describeOperation(hold)}${hold.waitingFor ? `: ${hold.waitingFor}` : ''}`);
     // The second directory of a split volume has no identity, and is never made again.
     if (local.node !== nodeName) {
       const verify = async (): Promise<void> => {
-        const { problem } = await inspectVolume(local, signal);
+        const found = await inspectVolume(local, signal);
+        const problem = found.problem ?? (found.generation > 0 ? 'is an earlier copy' : undefined);
         if (problem !== undefined) throw new Error(`the volume is on node ${local.node}; ${local.path} ${problem}`);
       };
       await verify();
@@ -115,7 +124,15 @@ export class LocalPathGuard {
     }
     const { generation, problem, movedTo } = await this.#check(volume, local, pod, signal);
     refuse(problem, movedTo);
-    return async () => refuse(whyMissing(await inspectVolume(local, signal), generation));
+    return async () => {
+      if ((await fenceOf(dataDir, local.volume)) !== undefined) throw new Error(fencedMessage);
+      refuse(whyMissing(await inspectVolume(local, signal), generation));
+    };
+  }
+
+  /** Runs a task that changes a volume's directory or its fence, with no check of that volume beside it. */
+  exclusive<T>(volume: string, task: () => Promise<T>): Promise<T> {
+    return this.#locks.run(volume, task);
   }
 
   /** Checks the volumes that no pod asks for too: gives them their identity, reports them, and carries out their orders. */
@@ -128,7 +145,7 @@ export class LocalPathGuard {
       const volume = await this.#read(name);
       const local = volume && localPathOf(volume);
       if (volume === undefined || local?.node !== nodeName || hasDeleteOrder(volume)) this.#missing.delete(name);
-      else
+      else if (holdOf(volume) === undefined)
         await this.#check(volume, local, undefined, signal).catch((err: unknown) => {
           const isExpected = err instanceof NotRespondingError || signal?.aborted;
           logger[isExpected ? 'debug' : 'warn']({ err, volume: name }, 'cannot check a volume');
@@ -143,9 +160,21 @@ export class LocalPathGuard {
     });
   }
 
-  #check(known: PersistentVolume, local: LocalPath, pod?: Pod, signal?: AbortSignal): Promise<Outcome> {
+  /** Returns the volume to check. Only a server's word that the volume is here, and not held, lifts a fence. */
+  async #passFence(known: PersistentVolume, { volume: name }: LocalPath): Promise<PersistentVolume> {
+    const { client, dataDir, nodeName, offline } = this.#options;
+    if ((await fenceOf(dataDir, name)) === undefined) return known;
+    const volume = offline ? undefined : await client.get(persistentvolumes, { name });
+    if (volume === undefined || holdOf(volume) !== undefined || localPathOf(volume)?.node !== nodeName)
+      throw new Error(fencedMessage);
+    await removeFence(dataDir, name);
+    return volume;
+  }
+
+  #check(given: PersistentVolume, local: LocalPath, pod?: Pod, signal?: AbortSignal): Promise<Outcome> {
     const { client, dataDir, logger, offline } = this.#options;
     return this.#locks.run(local.volume, async () => {
+      const known = await this.#passFence(given, local);
       const isUsed = await isRecorded(dataDir, local.volume);
       const found = await findVolume(dataDir, local, generationOf(known), signal);
       const seen = outcomeOf(known, found);
@@ -156,7 +185,7 @@ export class LocalPathGuard {
         if (!isUsed && makeOrderOf(known) > 0) throw err;
         logger.debug({ err, volume: local.volume }, 'cannot read a volume');
       });
-      if (volume === undefined || hasDeleteOrder(volume)) return this.#note(local, seen);
+      if (volume === undefined || hasDeleteOrder(volume) || holdOf(volume)) return this.#note(local, seen);
       const outcome = await this.#settle(volume, local, found, isNew(volume, found, isUsed, pod));
       await this.#report(volume, local, outcome);
       if (outcome.problem === undefined || outcome.generation > 0)
@@ -177,7 +206,7 @@ export class LocalPathGuard {
       if (problem !== undefined) return { generation: 0, problem, awaitsDisk: true };
     }
     const generation = isOrdered ? makeOrderOf(volume) : firstGeneration;
-    await isolatedFiles(local.path).mkdir(local.path, { recursive: true });
+    await makeDirectory(local.path, volume);
     await this.#identify(local, generation);
     if (isOrdered) this.#options.logger.warn(local, 'accepted the directory in place of a missing volume');
     return { generation };

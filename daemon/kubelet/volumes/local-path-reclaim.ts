@@ -19,9 +19,11 @@ import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts'
 import type { ApiClient } from '../../client/api-client.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { ifMissing, removeWithRm } from '../files.ts';
+import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
+import { removeDirectory } from './local-path-backing.ts';
 import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
+import { removeFence } from './local-path-fence.ts';
 import { isAbsent, isNew } from './local-path-guard.ts';
 import { removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
 import { findVolume } from './local-path-moved.ts';
@@ -92,6 +94,7 @@ export class LocalPathVolumes {
       // Until the API knows, only the identity tells a removed directory from one whose disk is absent.
       await removeIdentity(local);
       await removeRecord(this.#options.dataDir, name);
+      await removeFence(this.#options.dataDir, name);
     } catch (err) {
       logger[isApiError(err, 'Conflict') || isAbsent(err) ? 'debug' : 'warn'](
         { err, volume: name },
@@ -121,7 +124,7 @@ export class LocalPathVolumes {
     // A full disk must not keep a volume from being deleted.
     if (problem === undefined && !isOnThisDisk)
       await writeIdentity(local, firstGeneration).catch((err: unknown) => logger.debug({ err, path }, 'no identity'));
-    await removeWithRm(path, signal);
+    await removeDirectory(path, signal);
     logger.info({ volume: local.volume, path }, 'removed the directory of a deleted volume');
     return removed;
   }

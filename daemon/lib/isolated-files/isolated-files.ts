@@ -57,6 +57,8 @@ export interface Files {
 export interface IsolatedFiles extends Files {
   open(path: string, flags: number): Promise<OpenFile>;
   unlink(path: string): Promise<void>;
+  /** The new name survives a power cut. */
+  renameDurably(from: string, to: string): Promise<void>;
   /** Makes a file's content, or a directory's entries, survive a power cut. */
   sync(path: string): Promise<void>;
   /** Replaces a file atomically and durably. `draft`: the temporary file, in the same directory. */
@@ -124,6 +126,10 @@ export function isolatedFiles(root: string, options: CallOptions = {}): Isolated
     lchown: call('lchown'),
     open: async (path, flags) => open(CallQueue.of(root), options, path, flags),
     unlink: call('unlink'),
+    async renameDurably(from, to) {
+      await call('rename')(from, to);
+      for (const path of [to, from]) await sync(dirname(path));
+    },
     sync,
     async replaceFile(path, text, draft) {
       await call('writeFile')(draft, text);

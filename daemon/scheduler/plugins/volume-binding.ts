@@ -13,6 +13,7 @@ import {
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
+import { describeOperation, holdOf } from '../../apimachinery/volume-operation.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,
@@ -78,6 +79,12 @@ function claimsOf(cycle: Cycle): Claims | Rejection {
   const isDelayed = (claim: PersistentVolumeClaim): boolean =>
     !claim.spec.volumeName && storageClassOf(cycle, claim)?.volumeBindingMode === 'WaitForFirstConsumer';
   if (!unbound.every(isDelayed)) return unboundImmediate;
+  for (const claim of claims) {
+    const volume = cycle.listers.volumes.lister.get(claim.spec.volumeName ?? '');
+    const hold = volume && holdOf(volume);
+    if (hold !== undefined)
+      return rejection(`persistentvolumeclaim "${claim.metadata.name}" ${describeOperation(hold)}`, true);
+  }
   return { bound: claims.filter(isBound), delayed: unbound.map((claim) => choicesFor(cycle, claim)) };
 }
 

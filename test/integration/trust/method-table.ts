@@ -21,6 +21,7 @@ const readers = ['reader of pods and nodes', ...writers] as const;
 
 const pod = { namespace: 'default', pod: 'absent' };
 const object = { resource: 'pods', namespace: 'default', name: 'absent' };
+const claim = { namespace: 'default', claim: 'absent' };
 const member = { member: 'absent' };
 const node = { node: 'absent' };
 const configMap = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"applied"}}';
@@ -96,6 +97,9 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Nodes/Remove of another node', admits: administrator, request: node },
   { method: 'Nodes/Remove of the agent', admits: ['agent', ...administrator], request: { node: agentName } },
   { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },
+
+  { method: 'Volumes/GetOperation', admits: writers, request: claim },
+  { method: 'Volumes/CancelOperation', admits: writers, request: claim },
 
   { method: 'Upgrades/Step', admits: administrator, request: node },
 

@@ -86,7 +86,7 @@ export const variants: readonly Variant[] = [
       {
         file: 'daemon/kubelet/volumes/local-path-guard.ts',
         find: 'const found = await findVolume(',
-        replace: 'await isolatedFiles(local.path).mkdir(local.path, { recursive: true }); $&',
+        replace: 'await makeDirectory(local.path, known); $&',
       },
       {
         file: 'daemon/kubelet/volumes/local-path-identity.ts',

@@ -1,6 +1,7 @@
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { relocated } from '../../../apimachinery/volume-operation.ts';
 import {
   type Errors,
   forbidden,
@@ -124,8 +125,13 @@ const withStableLabels = (affinity: Spec['nodeAffinity']) =>
     matchExpressions: term.matchExpressions?.map((one) => ({ ...one, key: stableLabels.get(one.key) ?? one.key })),
   }));
 
-export function validatePersistentVolumeUpdate(volume: PersistentVolume, old: PersistentVolume, errors: Errors): void {
+export function validatePersistentVolumeUpdate(
+  volume: PersistentVolume,
+  stored: PersistentVolume,
+  errors: Errors,
+): void {
   validatePersistentVolume(volume, errors);
+  const old = relocated(stored, volume);
   const [now, before] = [sourceBeside(volume, old), Object.fromEntries(sourcesOf(old))];
   if (!equalJson(now, before)) {
     const difference = unifiedDiff('core.v1.PersistentVolumeSpec', before, now);

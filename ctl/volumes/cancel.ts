@@ -1,0 +1,18 @@
+import type { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
+import { type OutputFlags, tell } from '../output/output.ts';
+import { follow } from './follow.ts';
+
+/** `balsactl volume cancel`. */
+export async function cancel(
+  client: VolumesClient,
+  claim: string,
+  flags: OutputFlags & { readonly namespace?: string },
+): Promise<void> {
+  const request = { namespace: flags.namespace ?? 'default', claim, id: '' };
+  const undoing = await call<VolumeOperation>((done) => client.cancelOperation(request, done));
+  const { namespace, type, error, message } = await follow(client, undoing);
+  if (error === '') throw new Error(`the ${type.toLowerCase()} of ${namespace}/${claim} had already finished`);
+  const text = `the ${type.toLowerCase()} of ${namespace}/${claim} was cancelled${message && `; ${message}`}`;
+  tell(flags, text, { namespace, claim, type });
+}

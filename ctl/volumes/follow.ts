@@ -1,0 +1,83 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import type { Command } from 'commander';
+import { type VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { formatBytes } from '../output/columns.ts';
+import { progressLine, showLine } from '../output/progress.ts';
+
+const pollIntervalMs = 200;
+/** An election or a server's restart takes less. */
+const unreachableTimeoutMs = 120_000;
+/** Between two lines of progress where no terminal redraws them. */
+const lineIntervalMs = 10_000;
+
+const stepTexts: Readonly<Record<string, string>> = {
+  BackUp: 'backing up',
+  Fill: 'copying',
+  Filled: 'copied',
+  Stop: 'stopping its pods',
+  Sync: 'copying the rest',
+  Install: 'putting the new files in place',
+  Commit: 'putting the new files in place',
+  CleanUp: 'cleaning up',
+  Undo: 'undoing',
+};
+
+export async function withVolumes<T>(program: Command, work: (client: VolumesClient) => Promise<T>): Promise<T> {
+  const client = connect(program.opts<ConnectionFlags>(), VolumesClient);
+  try {
+    return await work(client);
+  } finally {
+    client.close();
+  }
+}
+
+const stateOf = ({ namespace, claim, step, waitingFor }: VolumeOperation): string =>
+  `${namespace}/${claim}: ${stepTexts[step] ?? step}${waitingFor && ` (waiting: ${waitingFor})`}`;
+
+function lineOf(operation: VolumeOperation): string {
+  const [done, total] = [Number(operation.doneBytes), Number(operation.totalBytes)];
+  if (total > 0) return progressLine(stateOf(operation), done, total);
+  return done > 0 ? `${stateOf(operation)}, ${formatBytes(done)}` : stateOf(operation);
+}
+
+async function read(client: VolumesClient, { namespace, claim, id }: VolumeOperation): Promise<VolumeOperation> {
+  const deadline = performance.now() + unreachableTimeoutMs;
+  for (;;) {
+    try {
+      return await call((done) => client.getOperation({ namespace, claim, id }, done));
+    } catch (error) {
+      const passes = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED];
+      if (!passes.includes((error as ServiceError).code) || performance.now() > deadline) throw error;
+      await sleep(pollIntervalMs);
+    }
+  }
+}
+
+/** Shows an operation's progress on standard error, and returns the operation when it has finished or failed. */
+export async function follow(client: VolumesClient, ordered: VolumeOperation): Promise<VolumeOperation> {
+  const interrupt = (): void => {
+    const cancel = `balsactl volume cancel ${ordered.claim} -n ${ordered.namespace}`;
+    process.stderr.write(`\nThe cluster goes on with it. To stop it: ${cancel}\n`);
+    process.exit(130);
+  };
+  process.once('SIGINT', interrupt);
+  let [operation, shown, shownAt] = [ordered, '', 0];
+  try {
+    while (operation.step !== '') {
+      const isNews = stateOf(operation) !== shown || performance.now() - shownAt > lineIntervalMs;
+      if (!showLine(lineOf(operation)) && isNews) {
+        process.stderr.write(`${lineOf(operation)}\n`);
+        [shown, shownAt] = [stateOf(operation), performance.now()];
+      }
+      await sleep(pollIntervalMs);
+      operation = await read(client, operation);
+    }
+    return operation;
+  } finally {
+    process.off('SIGINT', interrupt);
+    showLine('');
+  }
+}

@@ -1,0 +1,19 @@
+import { claimNameOf } from './attached-volume.ts';
+import type { Pod } from './types/core-v1.ts';
+
+export const claimsOf = ({ metadata, spec }: Pod): string[] =>
+  (spec.volumes ?? []).flatMap((volume) => claimNameOf(metadata.name ?? '', volume) ?? []);
+
+/** Those pods of a claim's namespace that have a node, have not finished, and name the claim. */
+export const podsUsing = (pods: readonly Pod[], claim: string): Pod[] =>
+  pods.filter(
+    (pod) =>
+      pod.spec.nodeName && !['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') && claimsOf(pod).includes(claim),
+  );
+
+/** Why a pod is not stopped for its volume's sake without `--force`; undefined if it is. */
+export function whyPodStays({ metadata }: Pod): string | undefined {
+  if (metadata.deletionTimestamp !== undefined || metadata.ownerReferences?.some(({ controller }) => controller))
+    return undefined;
+  return `no controller would create pod ${metadata.namespace}/${metadata.name} again: delete it first, or add --force`;
+}

@@ -1,0 +1,19 @@
+// The bodies of `POST /volume-jobs`, with which the leader has a kubelet do its part of a volume operation.
+import type { Progress } from './volume-operation.ts';
+
+export const volumeJobsPath = '/volume-jobs';
+
+/** Starts a job, or asks after the one that runs. The order itself is on the PersistentVolume, which the node reads. */
+export interface JobRequest {
+  readonly volume: string;
+  /** The operation's ID. */
+  readonly operation: string;
+  readonly job: string;
+  /** What must not be in the API, such as a repository's credentials. */
+  readonly input?: unknown;
+}
+
+export type JobReply =
+  | { readonly state: 'Running'; readonly progress?: Progress | undefined }
+  | { readonly state: 'Done'; readonly result?: unknown }
+  | { readonly state: 'Failed'; readonly error: string };

@@ -1,0 +1,146 @@
+// Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
+import { basename, isAbsolute } from 'node:path';
+import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './local-path.ts';
+import type { Node, PersistentVolume } from './types/core-v1.ts';
+
+/** Annotation of a volume: the `VolumeOperation` in flight, as JSON. */
+export const operationAnnotation = 'balsa.io/volume-operation';
+/** Annotation of a volume: its latest `Outcome`s, newest first, as JSON. */
+export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
+/** Annotation of a Node whose release runs the jobs of operations. */
+export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
+
+/** Each type's steps. A failure before `Commit` leads to `Undo` instead. */
+export const stepsOf = {
+  Backup: ['BackUp'],
+  Restore: ['Fill', 'Stop', 'Install', 'Commit', 'CleanUp'],
+  Clone: ['Fill', 'Install', 'Commit', 'CleanUp'],
+  Move: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
+} as const;
+
+export type OperationType = keyof typeof stepsOf;
+export type Step = (typeof stepsOf)[OperationType][number] | 'Undo';
+
+export interface Progress {
+  readonly doneBytes: number;
+  /** 0 while it is not known. */
+  readonly totalBytes: number;
+}
+
+export interface VolumeOperation {
+  /** The volumes of a `group` share it. */
+  readonly id: string;
+  readonly type: OperationType;
+  readonly step: Step;
+  /** Makes the operation void on a copy of the PersistentVolume. Absent if the volume was created with the operation, and has no files yet. */
+  readonly volumeUid?: string;
+  /** Where the volume was when the operation was ordered. For a clone, the volume that is copied. */
+  readonly source: LocalPath;
+  /** Where the volume is afterwards. */
+  readonly target: LocalPath;
+  /** Of the identity that the new files get. */
+  readonly generation: number;
+  /** The ID of the restic snapshot to restore. */
+  readonly backup?: string;
+  /** The volumes that move together, because a pod uses several of them. */
+  readonly group?: readonly string[];
+  /** Pods that no controller would create again may be deleted. */
+  readonly force?: boolean;
+  readonly orderedBy: string;
+  readonly progress?: Progress | undefined;
+  /** Why the step does not advance. */
+  readonly waitingFor?: string | undefined;
+  /** The cause of the step `Undo`. */
+  readonly error?: string;
+}
+
+export interface Outcome {
+  readonly id: string;
+  readonly type: OperationType;
+  readonly finishedAt: string;
+  readonly error?: string | undefined;
+  /** What else the user should know, such as the backup's ID or files that were left behind. */
+  readonly message?: string | undefined;
+}
+
+/** A damaged annotation orders nothing. */
+function parsed({ metadata }: PersistentVolume, annotation: string): unknown {
+  const text = metadata.annotations?.[annotation];
+  try {
+    return text === undefined ? undefined : JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const isPlace = (place: LocalPath | undefined): boolean =>
+  typeof place?.node === 'string' &&
+  typeof place.path === 'string' &&
+  isAbsolute(place.path) &&
+  basename(place.path).startsWith(`${place.volume}_`);
+
+export function operationOf(volume: PersistentVolume): VolumeOperation | undefined {
+  const operation = parsed(volume, operationAnnotation) as VolumeOperation | null | undefined;
+  if (!operation || !Object.hasOwn(stepsOf, operation.type)) return undefined;
+  const { id, type, step, volumeUid = volume.metadata.uid, source, target, generation } = operation;
+  const isWhole =
+    /^[a-z0-9-]{1,40}$/.test(id ?? '') &&
+    [...stepsOf[type], 'Undo'].includes(step) &&
+    Number.isSafeInteger(generation) &&
+    isPlace(source) &&
+    isPlace(target);
+  return isWhole && volumeUid === volume.metadata.uid && target.volume === localPathOf(volume)?.volume
+    ? operation
+    : undefined;
+}
+
+export function outcomesOf(volume: PersistentVolume): Outcome[] {
+  const outcomes = parsed(volume, outcomesAnnotation);
+  return Array.isArray(outcomes) ? outcomes.filter((outcome) => typeof outcome?.id === 'string') : [];
+}
+
+export const runsVolumeJobs = ({ metadata }: Node): boolean =>
+  metadata.annotations?.[volumeJobsAnnotation] !== undefined;
+
+/** The operation gives a new volume its first files. */
+export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
+
+/** The operation replaces the files of a volume where it is. */
+export const isInPlace = (operation: VolumeOperation): boolean =>
+  operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
+
+export const canBeCancelled = ({ step }: VolumeOperation): boolean => !['Commit', 'CleanUp'].includes(step);
+
+export const participles: Readonly<Record<OperationType, string>> = {
+  Backup: 'backed up',
+  Restore: 'restored',
+  Clone: 'cloned',
+  Move: 'moved',
+};
+
+/** Such as "is being moved". */
+export const describeOperation = ({ type }: VolumeOperation): string => `is being ${participles[type]}`;
+
+/** The operation that keeps new pods off the volume now, if there is one. */
+export function holdOf(volume: PersistentVolume): VolumeOperation | undefined {
+  const operation = operationOf(volume);
+  if (operation === undefined || operation.step === 'CleanUp') return undefined;
+  if (fillsNewVolume(operation)) return operation;
+  if (operation.step === 'Undo') return isInPlace(operation) ? operation : undefined;
+  return ['Stop', 'Sync', 'Install', 'Commit'].includes(operation.step) ? operation : undefined;
+}
+
+/** The volume at the operation's target. This one write is the operation's commit. */
+export function committed(volume: PersistentVolume, { target, generation }: VolumeOperation): PersistentVolume {
+  const { spec } = localPathObject(target, volume.spec, volume.spec.local === undefined ? 'hostPath' : 'local');
+  const annotations = { ...volume.metadata.annotations, [generationAnnotation]: String(generation) };
+  return { ...volume, metadata: { ...volume.metadata, annotations }, spec };
+}
+
+/** The stored volume as an update is validated against it: that commit alone may change a volume's node and path. */
+export function relocated(stored: PersistentVolume, update: PersistentVolume): PersistentVolume {
+  const operation = operationOf(stored);
+  return operation?.step === 'Commit' && operationOf(update)?.step === 'CleanUp'
+    ? committed(stored, operation)
+    : stored;
+}

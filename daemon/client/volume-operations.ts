@@ -1,0 +1,106 @@
+// Writes the operation of a local-path volume. Each write names the version that was read.
+import { randomBytes } from 'node:crypto';
+import { apiError, isApiError } from '../apimachinery/api-error.ts';
+import { acceptOrderFor, type LocalPath, localPathOf } from '../apimachinery/local-path.ts';
+import { formatTime } from '../apimachinery/time.ts';
+import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumes } from '../apimachinery/types/resources.ts';
+import {
+  describeOperation,
+  type Outcome,
+  operationAnnotation,
+  operationOf,
+  outcomesAnnotation,
+  outcomesOf,
+  runsVolumeJobs,
+  stepsOf,
+  type VolumeOperation,
+} from '../apimachinery/volume-operation.ts';
+import type { ApiClient } from './api-client.ts';
+
+/** Enough for a client that polls to find its own, although scheduled backups follow. */
+const keptOutcomes = 3;
+const maxMessageLength = 1000;
+
+export const newOperationId = (): string => randomBytes(6).toString('hex');
+
+export const withOperation = (volume: PersistentVolume, operation: VolumeOperation): PersistentVolume => ({
+  ...volume,
+  metadata: {
+    ...volume.metadata,
+    annotations: { ...volume.metadata.annotations, [operationAnnotation]: JSON.stringify(operation) },
+  },
+});
+
+/** The operation at its step `Undo`. */
+export const failed = (operation: VolumeOperation, error: string): VolumeOperation => ({
+  ...operation,
+  step: 'Undo',
+  error: error.slice(0, maxMessageLength),
+  progress: undefined,
+  waitingFor: undefined,
+});
+
+export function finished(volume: PersistentVolume, { id, type, error }: VolumeOperation, message?: string) {
+  const outcome: Outcome = { id, type, finishedAt: formatTime(), error, message: message?.slice(0, maxMessageLength) };
+  const outcomes = JSON.stringify([outcome, ...outcomesOf(volume)].slice(0, keptOutcomes));
+  const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
+  return {
+    ...volume,
+    metadata: { ...volume.metadata, annotations: { ...annotations, [outcomesAnnotation]: outcomes } },
+  };
+}
+
+/** Reads a volume and writes what `change` makes of it, again after a conflict. Returns undefined if `change` does. */
+export async function changeVolume(
+  client: ApiClient,
+  name: string,
+  change: (volume: PersistentVolume) => PersistentVolume | undefined,
+): Promise<PersistentVolume | undefined> {
+  for (;;) {
+    const changed = change(await client.get(persistentvolumes, { name }));
+    try {
+      return changed && (await client.update(persistentvolumes, changed));
+    } catch (error) {
+      if (!isApiError(error, 'Conflict')) throw error;
+    }
+  }
+}
+
+export type Order = Pick<VolumeOperation, 'type' | 'orderedBy' | 'backup' | 'group' | 'force'> & {
+  readonly id?: string;
+  /** Default: where the volume is. */
+  readonly target?: LocalPath;
+};
+
+const isSame = (operation: VolumeOperation, { type, backup, target = operation.source }: Order): boolean =>
+  operation.type === type &&
+  operation.step !== 'Undo' &&
+  operation.backup === backup &&
+  operation.target.node === target.node;
+
+/** Rejects unless the node exists and its release takes part in operations. */
+export async function requireVolumeJobs(client: ApiClient, name: string): Promise<void> {
+  if (!runsVolumeJobs(await client.get(nodes, { name })))
+    throw apiError('BadRequest', `the balsad of node ${name} is too old for this: upgrade it`);
+}
+
+/** Puts an operation on a bound local-path volume. If the same is in flight, returns that; rejects if another is. */
+export async function orderOperation(client: ApiClient, name: string, order: Order): Promise<VolumeOperation> {
+  let ordered: VolumeOperation | undefined;
+  await changeVolume(client, name, (volume) => {
+    const source = localPathOf(volume);
+    if (source === undefined) throw apiError('BadRequest', `${name} is not a local-path volume`);
+    if (volume.status?.phase !== 'Bound') throw apiError('BadRequest', `the volume ${name} is not bound to a claim`);
+    ordered = operationOf(volume);
+    if (ordered !== undefined && isSame(ordered, order)) return undefined;
+    if (ordered !== undefined)
+      throw apiError('Conflict', `the volume ${name} ${describeOperation(ordered)}: wait, or balsactl volume cancel`);
+    const { id = newOperationId(), target = source, ...rest } = order;
+    const [step] = stepsOf[order.type];
+    const volumeUid = volume.metadata.uid ?? '';
+    ordered = { id, ...rest, step, volumeUid, source, target, generation: acceptOrderFor(volume) };
+    return withOperation(volume, ordered);
+  });
+  return ordered!;
+}

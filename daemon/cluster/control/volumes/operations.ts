@@ -1,0 +1,68 @@
+import {
+  VolumeOperation as OperationReply,
+  type VolumeOperationRequest,
+  type VolumesServer,
+} from '../../../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiError } from '../../../apimachinery/api-error.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import {
+  canBeCancelled,
+  fillsNewVolume,
+  operationOf,
+  outcomesOf,
+  type VolumeOperation,
+} from '../../../apimachinery/volume-operation.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { changeVolume, failed, withOperation } from '../../../client/volume-operations.ts';
+import type { CallAdapters } from '../call-adapters.ts';
+import { type ClaimName, localClaim, requireAllowed } from './claims.ts';
+
+const bytes = (count = 0): bigint => BigInt(Math.max(0, Math.round(count)));
+
+export function replyFor({ namespace, claim }: ClaimName, operation: VolumeOperation): OperationReply {
+  const { id, type, step, progress, waitingFor, error } = operation;
+  const [doneBytes, totalBytes] = [bytes(progress?.doneBytes), bytes(progress?.totalBytes)];
+  return OperationReply.create({ namespace, claim, id, type, step, doneBytes, totalBytes, waitingFor, error });
+}
+
+function inFlight(volume: PersistentVolume, { id }: VolumeOperationRequest): VolumeOperation | undefined {
+  const operation = operationOf(volume);
+  return id === '' || operation?.id === id ? operation : undefined;
+}
+
+const noOperation = ({ claim }: ClaimName) =>
+  apiError('NotFound', `the claim ${claim} has no such backup, restore or move in flight`);
+
+async function getOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
+  const { volume } = await localClaim(client, caller, 'get', request);
+  const operation = inFlight(volume, request);
+  if (operation !== undefined) return replyFor(request, operation);
+  const outcome = outcomesOf(volume).find(({ id }) => id === request.id);
+  if (outcome === undefined) throw noOperation(request);
+  const { type, error, message } = outcome;
+  return OperationReply.create({ ...request, type, error, message });
+}
+
+async function cancelOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
+  const { volume: read, local } = await localClaim(client, caller, 'update', request);
+  const { id, type } = inFlight(read, request) ?? {};
+  if (id === undefined) throw noOperation(request);
+  if (type === 'Move')
+    await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
+  await changeVolume(client, local.volume, (volume) => {
+    const operation = operationOf(volume);
+    if (operation?.id !== id || operation.step === 'Undo') return undefined;
+    if (fillsNewVolume(operation)) throw apiError('BadRequest', 'the claim is new, and has no other files: delete it');
+    if (!canBeCancelled(operation))
+      throw apiError('BadRequest', 'it is too late to cancel: the new files are in place');
+    return withOperation(volume, failed(operation, `cancelled by ${caller.name}`));
+  });
+  return getOperation(client, caller, { ...request, id });
+}
+
+/** `client` acts as the administrator. */
+export const volumeHandlers = (client: () => ApiClient, { unary }: CallAdapters): VolumesServer => ({
+  getOperation: unary(({ identity }, request) => getOperation(client(), identity, request)),
+  cancelOperation: unary(({ identity }, request) => cancelOperation(client(), identity, request)),
+});

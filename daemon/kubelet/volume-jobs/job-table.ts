@@ -1,0 +1,12 @@
+import type { Job } from './job.ts';
+import { fenceSource, removeSource } from './source.ts';
+import { finish, install, undo } from './staging.ts';
+
+/** What the leader can have a node do to a volume, by the name in the request. */
+export const jobs: Readonly<Record<string, Job>> = {
+  fence: { steps: ['Stop'], on: 'source', run: fenceSource },
+  install: { steps: ['Install'], on: 'target', run: install },
+  finish: { steps: ['CleanUp'], on: 'target', run: finish },
+  'remove-source': { steps: ['CleanUp'], on: 'source', run: removeSource },
+  undo: { steps: ['Undo'], on: 'target', run: undo },
+};

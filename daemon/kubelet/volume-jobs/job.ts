@@ -1,0 +1,32 @@
+import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import type { Progress, Step, VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import type { KubeletContext } from '../context.ts';
+import type { PodWorkers } from '../pods/pod-workers.ts';
+
+/** The node that runs jobs. */
+export interface JobHost {
+  readonly kubelet: KubeletContext;
+  readonly workers: PodWorkers;
+  readonly nodeName: string;
+  readonly dataDir: string;
+}
+
+export interface JobContext extends JobHost {
+  /** Read from a server just before the job began. */
+  readonly volume: PersistentVolume;
+  readonly operation: VolumeOperation;
+  /** As in the request. */
+  readonly input: unknown;
+  /** Aborted when another job of the volume begins, the leader no longer asks, or the kubelet stops. */
+  readonly signal: AbortSignal;
+  report(progress: Progress): void;
+}
+
+/** A node's part in a step. It may be interrupted anywhere and run again, also after it has succeeded. */
+export interface Job {
+  /** The job is refused at any other step, and on any other node. */
+  readonly steps: readonly Step[];
+  readonly on: 'source' | 'target';
+  /** Returns JSON for the leader. An error fails the operation. */
+  run(context: JobContext): Promise<unknown>;
+}

@@ -1,0 +1,147 @@
+// New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
+import { dirname, join } from 'node:path';
+import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
+import { isInPlace, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { runProgram } from '../../lib/run-program.ts';
+import { ifMissing } from '../files.ts';
+import {
+  makeDirectory,
+  openDirectory,
+  removeDirectory,
+  renameDirectory,
+  whyNotRenamed,
+} from '../volumes/local-path-backing.ts';
+import { recordDirectory, removeRecord } from '../volumes/local-path-directories.ts';
+import { recordDisk, whyNotMounted } from '../volumes/local-path-disks.ts';
+import { fenceOf } from '../volumes/local-path-fence.ts';
+import {
+  identityFile,
+  inspectVolume,
+  removeIdentity,
+  whyMissing,
+  writeIdentity,
+} from '../volumes/local-path-identity.ts';
+import type { JobContext } from './job.ts';
+
+export const stagingName = '.balsa-operations';
+const syncTimeoutMs = 3_600_000;
+
+/** An operation's directory on the target. Which entries exist tells how far it has come. */
+export function stagingOf({ id, target }: VolumeOperation) {
+  const directory = join(dirname(target.path), stagingName, `${target.volume}.${id}`);
+  return {
+    directory,
+    /** The new files, until they are installed. */
+    incoming: join(directory, 'incoming'),
+    /** An empty directory that says that the new files are whole. */
+    filled: join(directory, 'filled'),
+    /** The old files of a restore in place, until the commit. */
+    replaced: join(directory, 'replaced'),
+    replacedIdentity: join(directory, 'replaced-identity'),
+  };
+}
+
+const filesOf = ({ operation, signal }: JobContext) => isolatedFiles(operation.target.path, { signal });
+
+const exists = async (context: JobContext, path: string): Promise<boolean> =>
+  (await filesOf(context).lstat(path).catch(ifMissing(undefined))) !== undefined;
+
+async function renameIfThere(context: JobContext, from: string, to: string): Promise<void> {
+  if (await exists(context, from)) await filesOf(context).renameDurably(from, to);
+}
+
+/** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
+export async function openStaging(context: JobContext): Promise<string> {
+  const { operation, volume, dataDir, signal } = context;
+  const { path } = operation.target;
+  const { directory, incoming, filled } = stagingOf(operation);
+  const unmounted = await whyNotMounted(dataDir, operation.target);
+  if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
+  if (!isInPlace(operation) && (await exists(context, path)))
+    throw new Error(`${path} holds an earlier copy of the volume: delete it, or move it away`);
+  if (isInPlace(operation) && (await inspectVolume(operation.target, signal)).generation >= operation.generation)
+    throw new Error(`${path} is newer than this order`);
+  const problem = await whyNotRenamed(path);
+  if (problem !== undefined) throw new Error(`${path} cannot be replaced: ${problem}`);
+  await filesOf(context).mkdir(dirname(path), { recursive: true });
+  await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
+  await removeDirectory(filled, signal);
+  await makeDirectory(incoming, volume, signal);
+  return incoming;
+}
+
+/** Writes a file system's cache to its disk. */
+export const syncFileSystem = (path: string, signal: AbortSignal): Promise<unknown> =>
+  runProgram('sync', ['-f', path], { signal, timeoutMs: syncTimeoutMs });
+
+/** Declares the new files whole, once they are on disk. */
+export async function closeStaging(context: JobContext): Promise<void> {
+  const { directory, incoming, filled } = stagingOf(context.operation);
+  await syncFileSystem(incoming, context.signal);
+  await filesOf(context).mkdir(filled, { recursive: true });
+  await filesOf(context).sync(directory);
+}
+
+/** Puts the new files at the volume's path, and gives them the next identity. */
+export function install(context: JobContext): Promise<void> {
+  const { kubelet, operation, volume, dataDir, signal } = context;
+  const { target, generation, id } = operation;
+  const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
+  return kubelet.localPaths.exclusive(target.volume, async () => {
+    if (!(await exists(context, filled))) throw new Error(`the new files are not in ${incoming}: is the disk mounted?`);
+    if (await exists(context, incoming)) {
+      if (await exists(context, target.path)) {
+        if (!isInPlace(operation) || (await fenceOf(dataDir, target.volume)) !== id)
+          throw new Error(`${target.path} is kept: it may be in use`);
+        await renameDirectory(target.path, replaced, signal);
+      }
+      await renameIfThere(context, identityFile(target.path), replacedIdentity);
+      await renameDirectory(incoming, target.path, signal);
+    }
+    await openDirectory(target.path, volume, signal);
+    await recordDisk(dataDir, target);
+    await writeIdentity(target, generation);
+    await recordDirectory(dataDir, target);
+  });
+}
+
+/** The marker goes first: without it, nothing takes what is left for a whole copy. */
+async function removeStaging(context: JobContext): Promise<void> {
+  const { directory, incoming, filled, replaced } = stagingOf(context.operation);
+  if (!(await exists(context, directory))) return;
+  await removeDirectory(filled, context.signal);
+  await filesOf(context).sync(directory);
+  for (const path of [incoming, replaced, directory]) await removeDirectory(path, context.signal);
+}
+
+/** After the commit: lets waiting pods in, and removes the files that were replaced. */
+export async function finish(context: JobContext): Promise<void> {
+  const { operation, volume, workers, nodeName, signal } = context;
+  const { target, generation } = operation;
+  if (localPathOf(volume)?.node !== nodeName || generationOf(volume) < generation)
+    throw new Error('the operation has not been committed');
+  const problem = whyMissing(await inspectVolume(target, signal), generation);
+  if (problem !== undefined) throw new Error(`the old files are kept, because ${target.path} ${problem}`);
+  workers.wakeAll();
+  await removeStaging(context);
+}
+
+/** Before the commit: takes the new files away, and puts the old ones back. */
+export async function undo(context: JobContext): Promise<void> {
+  const { kubelet, operation, dataDir, signal } = context;
+  const { target } = operation;
+  const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
+  await kubelet.localPaths.exclusive(target.volume, async () => {
+    if (!(await exists(context, filled))) return;
+    if (!(await exists(context, incoming))) {
+      await removeIdentity(target);
+      await renameDirectory(target.path, incoming, signal);
+    }
+    if (await exists(context, replaced)) await renameDirectory(replaced, target.path, signal);
+    await renameIfThere(context, replacedIdentity, identityFile(target.path));
+    if (!isInPlace(operation)) await removeRecord(dataDir, target.volume);
+  });
+  if (await exists(context, replaced)) throw new Error(`the volume's old files are in ${replaced}`);
+  await removeStaging(context);
+}

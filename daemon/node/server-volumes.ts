@@ -1,0 +1,28 @@
+import { createEventRecorder } from '../client/event-recorder.ts';
+import { systemClock } from '../lib/clock.ts';
+import { liveAgent } from '../transport/tls/live-agent.ts';
+import { VolumeOperationController } from '../volumes/operation-controller.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { administrator } from './identities.ts';
+import { withInformers } from './leader.ts';
+import { clientTlsOf } from './server-api.ts';
+
+export function startVolumeOperations(
+  { certificates: { pki }, api, leader, informers }: NodeNeeds<'certificates' | 'api' | 'leader' | 'informers'>,
+  context: NodeContext,
+): Promise<void> {
+  const { logger, onStop } = context;
+  const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
+  const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
+  onStop(() => agent.destroy());
+  const controller = new VolumeOperationController({
+    client,
+    informers,
+    kubelets: { client, agent, dialerFor: api.kubeletDialer },
+    dataSteps: {},
+    events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
+    clock: systemClock,
+    logger,
+  });
+  return withInformers(controller, informers, context);
+}

@@ -1,0 +1,208 @@
+// Takes the operation of one volume from step to step. All state is on the PersistentVolume, so the next leader goes on from there.
+import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { makeOrderAnnotation } from '../apimachinery/local-path.ts';
+import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../apimachinery/types/resources.ts';
+import {
+  committed,
+  fillsNewVolume,
+  isInPlace,
+  operationOf,
+  participles,
+  type Step,
+  stepsOf,
+  type VolumeOperation,
+} from '../apimachinery/volume-operation.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { EventRecorder } from '../client/event-recorder.ts';
+import { changeVolume, failed, finished, withOperation } from '../client/volume-operations.ts';
+import { backoffMs } from '../lib/backoff.ts';
+import type { Clock } from '../lib/clock.ts';
+import { errorMessage } from '../lib/errors.ts';
+import { type Kubelets, runJob, StepFailed } from './node-jobs.ts';
+import type { StepContext } from './step-context.ts';
+import { commonSteps, type DataSteps } from './steps.ts';
+
+export interface RunOptions {
+  readonly client: ApiClient;
+  readonly kubelets: Kubelets;
+  readonly dataSteps: DataSteps;
+  readonly events: Pick<EventRecorder, 'event'>;
+  readonly clock: Clock;
+  /** Resolves when a pod or a volume has changed, or after `timeoutMs`. */
+  nextChange(timeoutMs: number, signal: AbortSignal): Promise<void>;
+}
+
+/** How long a step may fail in ways that can pass. Where pods are down meanwhile, that is short. */
+const defaultTimeoutMs = 120_000;
+const timeoutsMs: Readonly<Partial<Record<Step, number>>> = { Fill: 600_000, CleanUp: 600_000 };
+const retryLimits = { initialMs: 500, maxMs: 5000 };
+/** A new volume's files have nothing to fall back on, so a failed step is repeated until the claim is deleted. */
+const refillLimits = { initialMs: 5000, maxMs: 300_000 };
+/** Each report is a write, so a long step reports less often. */
+const reportLimits = { initialMs: 250, maxMs: 10_000 };
+
+const isReleased = ({ status }: PersistentVolume): boolean => ['Released', 'Failed'].includes(status?.phase ?? '');
+
+export function wait(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const abort = (): void => {
+      cancel();
+      reject(signal.reason);
+    };
+    const cancel = clock.after(ms, () => {
+      signal.removeEventListener('abort', abort);
+      resolve();
+    });
+    signal.addEventListener('abort', abort, { once: true });
+  });
+}
+
+/** One step of one operation, with its retries. */
+class StepRun {
+  readonly #options: RunOptions;
+  readonly #volume: PersistentVolume;
+  readonly #operation: VolumeOperation;
+  readonly #signal: AbortSignal;
+  #aliveAt: number;
+  #reports = 0;
+  #nextReportAt: number;
+
+  constructor(options: RunOptions, volume: PersistentVolume, operation: VolumeOperation, signal: AbortSignal) {
+    this.#options = options;
+    this.#volume = volume;
+    this.#operation = operation;
+    this.#signal = signal;
+    this.#aliveAt = options.clock.elapsed();
+    this.#nextReportAt = this.#aliveAt + reportLimits.initialMs;
+  }
+
+  async run(): Promise<void> {
+    const { dataSteps, clock } = this.#options;
+    const { type, step } = this.#operation;
+    if (isReleased(this.#volume) && !['Undo', 'CleanUp'].includes(step)) return this.#fail('its claim was deleted');
+    const action = dataSteps[`${type}/${step}`] ?? commonSteps[step];
+    for (let failures = 0; ; failures++) {
+      let message: string | undefined;
+      try {
+        if (action === undefined) throw new StepFailed('no backup repository is set: see --backup-config');
+        message = await action(this.#context());
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        if (this.#givesUp(error)) return this.#fail(errorMessage(error));
+        const isRefused = error instanceof StepFailed;
+        if (isRefused) this.#event('Warning', 'Failed', `${errorMessage(error)}; trying again`);
+        await this.#write((volume, now) => withOperation(volume, { ...now, waitingFor: errorMessage(error) }));
+        await wait(clock, backoffMs(failures, isRefused ? refillLimits : retryLimits), this.#signal);
+        continue;
+      }
+      return this.#advance(message);
+    }
+  }
+
+  #givesUp(error: unknown): boolean {
+    const operation = this.#operation;
+    const { step } = operation;
+    // Until a restore in place is undone, the directory may hold either files.
+    const mustSucceed = step === 'Undo' ? isInPlace(operation) : fillsNewVolume(operation) && step !== 'CleanUp';
+    if (mustSucceed && !isReleased(this.#volume)) return false;
+    const silentMs = this.#options.clock.elapsed() - this.#aliveAt;
+    return error instanceof StepFailed || silentMs >= (timeoutsMs[step] ?? defaultTimeoutMs);
+  }
+
+  #context(): StepContext {
+    const { client, kubelets, nextChange } = this.#options;
+    const [volume, operation, signal] = [this.#volume, this.#operation, this.#signal];
+    const request = { volume: operation.target.volume, operation: operation.id };
+    return {
+      client,
+      kubelets,
+      volume,
+      operation,
+      signal,
+      runJob: (node, job, input) =>
+        runJob(
+          kubelets,
+          node,
+          { ...request, job, input },
+          { signal, onAnswer: (progress) => this.#report({ progress }) },
+        ),
+      report: (state) => this.#report(state),
+      nextChange: () => nextChange(1000, signal),
+    };
+  }
+
+  async #report({ progress, waitingFor }: Pick<VolumeOperation, 'progress' | 'waitingFor'>): Promise<void> {
+    this.#aliveAt = this.#options.clock.elapsed();
+    if (this.#aliveAt < this.#nextReportAt) return;
+    this.#nextReportAt = this.#aliveAt + backoffMs(this.#reports++ / 4, reportLimits);
+    await this.#write((volume, now) =>
+      withOperation(volume, { ...now, progress: progress ?? now.progress, waitingFor }),
+    );
+  }
+
+  /** Writes nothing once the operation is at another step, as after a cancellation. */
+  async #write(change: (volume: PersistentVolume, now: VolumeOperation) => PersistentVolume): Promise<boolean> {
+    const { id, step, target } = this.#operation;
+    const written = await changeVolume(this.#options.client, target.volume, (volume) => {
+      const now = operationOf(volume);
+      return now?.id === id && now.step === step ? change(volume, now) : undefined;
+    });
+    return written !== undefined;
+  }
+
+  async #advance(message: string | undefined): Promise<void> {
+    const { type, step } = this.#operation;
+    const steps: readonly Step[] = stepsOf[type];
+    const next = step === 'Undo' ? undefined : steps[steps.indexOf(step) + 1];
+    if (next === undefined) return this.#finish(message);
+    await this.#write((volume, now) => {
+      const advanced = withOperation(volume, { ...now, step: next, progress: undefined, waitingFor: undefined });
+      if (step !== 'Commit') return advanced;
+      // It is from before these files, and would replace them.
+      delete advanced.metadata.annotations?.[makeOrderAnnotation];
+      return committed(advanced, now);
+    });
+  }
+
+  async #fail(error: string): Promise<void> {
+    const { step } = this.#operation;
+    if (step === 'Undo' || step === 'CleanUp') return this.#finish(`files may be left behind: ${error}`);
+    await this.#write((volume, now) => withOperation(volume, failed(now, error)));
+  }
+
+  async #finish(message: string | undefined): Promise<void> {
+    if (!(await this.#write((volume, now) => finished(volume, now, message)))) return;
+    const { type, error, target } = this.#operation;
+    const done = `The volume on node ${target.node} has been ${participles[type]}`;
+    const text = [error ?? done, message ?? []].flat().join('; ');
+    this.#event(error === undefined ? 'Normal' : 'Warning', error === undefined ? 'Succeeded' : 'Failed', text);
+  }
+
+  #event(type: 'Normal' | 'Warning', result: string, message: string): void {
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', ...this.#volume.spec.claimRef };
+    this.#options.events.event(claim, type, `${this.#operation.type}${result}`, message);
+  }
+}
+
+/** Tells whether a step in flight still has its order: a cancellation or the claim's deletion changes it. */
+export function stepKeyOf(volume: PersistentVolume): string | undefined {
+  const operation = operationOf(volume);
+  return operation && `${operation.id}/${operation.step}/${isReleased(volume)}`;
+}
+
+/** Does the next step of a volume's operation. Returns false if there is none. `onRead` gets the volume as the step sees it. */
+export async function runStep(
+  options: RunOptions,
+  name: string,
+  signal: AbortSignal,
+  onRead: (volume: PersistentVolume) => void,
+): Promise<boolean> {
+  const volume = await unlessNotFound(options.client.get(persistentvolumes, { name }));
+  const operation = volume && operationOf(volume);
+  if (volume === undefined || operation === undefined) return false;
+  onRead(volume);
+  await new StepRun(options, volume, operation, signal).run();
+  return true;
+}

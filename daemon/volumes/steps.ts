@@ -1,0 +1,54 @@
+import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { persistentvolumes } from '../apimachinery/types/resources.ts';
+import { type OperationType, operationOf, outcomesOf, type Step, stepsOf } from '../apimachinery/volume-operation.ts';
+import { StepFailed } from './node-jobs.ts';
+import type { StepAction, StepContext } from './step-context.ts';
+import { evictStragglers, stopPods } from './stop-pods.ts';
+
+/** The steps that depend on where the files come from or go. */
+export type DataSteps = Readonly<Partial<Record<`${OperationType}/${Step}`, StepAction>>>;
+
+/** Whether another volume of the group has reached this volume's step. */
+async function hasCaughtUp({ client, operation }: StepContext, name: string): Promise<boolean> {
+  const volume = await unlessNotFound(client.get(persistentvolumes, { name }));
+  if (volume === undefined) throw new StepFailed(`the volume ${name} was to move with this one, and is gone`);
+  const other = operationOf(volume);
+  const outcome = outcomesOf(volume).find(({ id }) => id === operation.id);
+  const error = other?.id === operation.id ? other.error : outcome?.error;
+  if (error !== undefined) throw new StepFailed(`the volume ${name} was to move with this one: ${error}`);
+  if (outcome !== undefined) return true;
+  if (other?.id !== operation.id) throw new Error(`the volume ${name} has not been ordered to move with this one`);
+  const steps: readonly Step[] = stepsOf[operation.type];
+  return steps.indexOf(other.step) >= steps.indexOf(operation.step);
+}
+
+/** A pod whose volumes were on two nodes could run on neither. */
+async function waitForGroup(context: StepContext): Promise<undefined> {
+  for (const name of context.operation.group ?? [])
+    while (!(await hasCaughtUp(context, name))) {
+      await context.report({ waitingFor: `the volume ${name}` });
+      await context.nextChange();
+    }
+}
+
+async function cleanUp(context: StepContext): Promise<undefined> {
+  const { type, source, target } = context.operation;
+  // It fails unless the new files are there, so the source outlives a target that has lost them.
+  await context.runJob(target.node, 'finish');
+  if (type === 'Move') await context.runJob(source.node, 'remove-source');
+  await evictStragglers(context);
+}
+
+const onTarget =
+  (job: string): StepAction =>
+  async ({ runJob, operation }) =>
+    void (await runJob(operation.target.node, job));
+
+export const commonSteps: Readonly<Partial<Record<Step, StepAction>>> = {
+  Filled: waitForGroup,
+  Stop: stopPods,
+  Install: onTarget('install'),
+  Commit: waitForGroup,
+  CleanUp: cleanUp,
+  Undo: onTarget('undo'),
+};

@@ -1,0 +1,61 @@
+import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
+import { podsUsing, whyPodStays } from '../apimachinery/claim-users.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
+import type { Pod } from '../apimachinery/types/core-v1.ts';
+import { nodes, pods } from '../apimachinery/types/resources.ts';
+import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { StepFailed } from './node-jobs.ts';
+import type { StepContext } from './step-context.ts';
+
+async function usersOf({ client, volume }: StepContext): Promise<Pod[]> {
+  const { namespace = '', name = '' } = volume.spec.claimRef ?? {};
+  return podsUsing((await client.list(pods, { namespace })).items, name);
+}
+
+/** Rejects with an error that is retried while a disruption budget forbids it. */
+async function evict(client: ApiClient, { metadata }: Pod, atOnce: boolean): Promise<void> {
+  const { namespace = '', name = '', uid = '' } = metadata;
+  const deleteOptions = { preconditions: { uid } };
+  const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name }, deleteOptions };
+  try {
+    if (atOnce) await client.delete(pods, { namespace, name }, { ...deleteOptions, gracePeriodSeconds: 0 });
+    else if (metadata.deletionTimestamp === undefined)
+      await client.createSubresource(pods, { namespace, name }, 'eviction', eviction);
+  } catch (cause) {
+    if (isApiError(cause, 'TooManyRequests'))
+      throw new Error(`a PodDisruptionBudget does not allow pod ${name} to stop`, { cause });
+    if (!isApiError(cause, 'NotFound') && !isApiError(cause, 'Conflict')) throw cause;
+  }
+}
+
+/** Only the order to restore a volume elsewhere says that its node is gone for good. */
+async function isSourceGivenUp({ client, operation: { type, source, target } }: StepContext): Promise<boolean> {
+  if (type !== 'Restore' || source.node === target.node) return false;
+  const node = await unlessNotFound(client.get(nodes, { name: source.node }));
+  return !isConditionTrue(node?.status?.conditions, 'Ready');
+}
+
+/** Ends the pods that use the volume. Their replacements stay Pending, because the operation holds the volume. */
+export async function stopPods(context: StepContext): Promise<undefined> {
+  const { client, operation, runJob, report, nextChange } = context;
+  if (fillsNewVolume(operation)) return;
+  const isGivenUp = await isSourceGivenUp(context);
+  for (let users = await usersOf(context); users.length > 0; users = await usersOf(context)) {
+    for (const pod of users) {
+      const problem = operation.force ? undefined : whyPodStays(pod);
+      if (problem !== undefined) throw new StepFailed(problem);
+    }
+    for (const pod of users) await evict(client, pod, isGivenUp);
+    await report({ waitingFor: `pod ${users[0]?.metadata.name} to stop` });
+    await nextChange();
+  }
+  if (!isGivenUp) await runJob(operation.source.node, 'fence');
+}
+
+/** Evicts the pods that were bound to the old node just before the hold. They never started there, and never would. */
+export async function evictStragglers(context: StepContext): Promise<void> {
+  for (const pod of await usersOf(context))
+    if (pod.spec.nodeName !== context.operation.target.node && whyPodStays(pod) === undefined)
+      await evict(context.client, pod, false);
+}
