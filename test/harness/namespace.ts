@@ -103,11 +103,11 @@ export class Switch {
 }
 
 /** Lazily unmounts everything below a directory, deepest first. */
-export function unmountBelow(directory: string): void {
+export function unmountBelow(directory: string, { includesRoot = false } = {}): void {
   const points = readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
     .map((line) => line.split(' ')[4] ?? '')
-    .filter((point) => point.startsWith(`${directory}/`))
+    .filter((point) => point.startsWith(`${directory}/`) || (includesRoot && point === directory))
     .sort((a, b) => b.length - a.length);
   for (const point of points) execFileSync('umount', ['-l', point.replaceAll('\\040', ' ')], { stdio: 'ignore' });
 }
