@@ -68,11 +68,13 @@ export function addNode(program: Command): void {
     .command('remove <node>')
     .description('permanently remove a node, running or not: its pods, store membership, certificates and Node object')
     .option('--drain-seconds <seconds>', 'timeout for evicting its pods', seconds('--drain-seconds'), 120)
+    .option('--leave-volumes', 'go on although volumes have their only copy there; their data stays on its disk')
     .addOption(jsonOption())
-    .action(async (node: string, flags: OutputFlags & { drainSeconds: number }) => {
+    .action(async (node: string, flags: OutputFlags & { drainSeconds: number; leaveVolumes?: boolean }) => {
       const client = connect(program.opts<ConnectionFlags>(), NodesClient);
       try {
-        for await (const step of client.remove({ node, drainSeconds: flags.drainSeconds })) {
+        const request = { node, drainSeconds: flags.drainSeconds, refuseWithVolumes: !flags.leaveVolumes };
+        for await (const step of client.remove(request)) {
           const { text } = step as RemoveNodeStep;
           tell(flags, `${node}: ${text}`, { node, text });
         }

@@ -46,7 +46,7 @@ async function removedBy(
   const client = new NodesClient(`${server}:${config.controlPort}`, channel, controlChannel);
   let hasBegun = false;
   try {
-    for await (const step of client.remove({ node: config.nodeName, drainSeconds })) {
+    for await (const step of client.remove({ node: config.nodeName, drainSeconds, refuseWithVolumes: false })) {
       hasBegun = true;
       say((step as RemoveNodeStep).text);
     }

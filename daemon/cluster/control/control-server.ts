@@ -19,6 +19,7 @@ import {
   type DrainNodeRequest,
   type NodesServer,
   NodesService,
+  type NodeVolumesRequest,
   type RemoveNodeRequest,
   type RemoveNodeStep,
 } from '../../../proto/generated/balsa/control/v1/nodes.ts';
@@ -75,6 +76,7 @@ import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, 
 import { clusterStatus } from './status.ts';
 import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
 import { volumeHandlers } from './volumes/operations.ts';
+import { volumesOn } from './volumes/stranded.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -248,6 +250,9 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
       )(call),
     drain: administrative('drain nodes', async ({ node, seconds }: DrainNodeRequest) => ({
       left: [...(await drain(removalOf(options).client, node, seconds))],
+    })),
+    listVolumes: administrative("list a node's volumes", async ({ node }: NodeVolumesRequest) => ({
+      volumes: await volumesOn(removalOf(options).client, node),
     })),
   };
   server.addService(NodesService, nodes);

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import type { NodeVolume, RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
@@ -11,6 +11,7 @@ import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
+import { describeVolumes, volumesOn } from './volumes/stranded.ts';
 
 export interface NodeRemoval {
   /** May do everything. */
@@ -57,11 +58,20 @@ async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void>
   await store.store.range({ key: Buffer.from('/') });
 }
 
+function strandingRefusal(name: string, node: Node | undefined, volumes: readonly NodeVolume[]): Error {
+  const rescue =
+    node !== undefined && isReady(node)
+      ? `Move them: balsactl node drain ${name} --move-volumes`
+      : `Restore their backups on another node: balsactl volume restore --from-node ${name} --to <node>`;
+  const text = `${name} has the only copy of these volumes: ${describeVolumes(volumes)}`;
+  return apiError('BadRequest', `${text}. ${rescue}. Or leave them on its disk: add --leave-volumes`);
+}
+
 /** Takes a node out of the cluster for good, dead or alive; yields what has been done. */
 export async function* removeNode(
   removal: NodeRemoval,
   caller: Identity,
-  { node: name, drainSeconds }: RemoveNodeRequest,
+  { node: name, drainSeconds, refuseWithVolumes }: RemoveNodeRequest,
 ): AsyncGenerator<RemoveNodeStep> {
   const { client, store, ownName } = removal;
   const node = await nodeObject(client, name);
@@ -73,6 +83,10 @@ export async function* removeNode(
     throw apiError('BadRequest', `${name} is the only server: the cluster would end with it`);
   if (name === ownName) throw apiError('BadRequest', `${name} cannot remove itself: ask another server with --server`);
 
+  const volumes = await retryOnSlowStore(() => volumesOn(client, name));
+  if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes);
+  if (volumes.length > 0)
+    yield { text: `these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}` };
   if (node !== undefined && isReady(node)) {
     const left = await retryOnSlowStore(() => drain(client, name, drainSeconds));
     yield { text: left.length === 0 ? 'its pods have gone elsewhere' : `pods left behind: ${left.join(', ')}` };
