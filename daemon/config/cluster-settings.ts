@@ -17,10 +17,12 @@ interface Traits {
   /** Why `balsactl config` does not change it. */
   readonly flagOnly?: string;
   /**
-   * `stored`: the file's text is the setting. Other files hold credentials or name further files, so each server needs its own.
+   * `stored`: the file's text is the setting. Each server needs its own copy of any other file.
    * A server can do without an `optional` one, which only lets users in.
    */
   readonly file?: 'stored' | 'optional';
+  /** The stored text holds credentials, so `balsactl config` does not show it. */
+  readonly secret?: true;
   /** The API server reads the file again while it runs. */
   readonly reloads?: true;
 }
@@ -47,6 +49,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   authenticationConfig: { file: 'stored', reloads: true },
   oidcCaFile: { file: 'stored' },
   acmeCaFile: { file: 'stored' },
+  backupConfig: { file: 'stored', secret: true },
   tokenAuthFile: { file: 'optional' },
   authenticationTokenWebhookConfigFile: { file: 'optional' },
   encryptionProviderConfig: { flagOnly: 'stored objects could become unreadable' },

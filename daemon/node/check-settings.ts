@@ -7,6 +7,7 @@ import { parseEncryptionConfiguration } from '../api/encryption/configuration.ts
 import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import type { Resolved } from '../cluster/settings/server-values.ts';
+import { parseBackupConfig } from '../config/backup-config.ts';
 import { type Config, ConfigError, validateConfig } from '../config/config.ts';
 import { accessOf } from './api-access.ts';
 
@@ -26,6 +27,7 @@ export function checkSettings({ config, texts }: Resolved): void {
   );
   if (parsed('acmeCaFile', (text) => text.includes('-----BEGIN CERTIFICATE-----')) === false)
     throw new ConfigError(`--acme-ca-file: ${config.acmeCaFile} holds no PEM certificate`);
+  parsed('backupConfig', parseBackupConfig);
   parsed('tokenAuthFile', staticTokens);
   parsed('authorizationConfig', parseAuthorizationConfig);
   parsed('encryptionProviderConfig', parseEncryptionConfiguration);

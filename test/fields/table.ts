@@ -592,6 +592,7 @@ const optionRows: readonly Row[] = [
     integration('store/snapshot-s3'),
     'etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3CredentialsFile etcdS3EndpointCa etcdS3Retention',
   ),
+  options(unit('config/backup-config'), 'backupConfig'),
   options(unit('cluster/backup/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
   options('test/integration/network/matrix/networks.ts', 'podRouting'),
   options('test/integration/network/matrix/cloud-provider.ts', 'cloudProvider providerId'),

@@ -41,7 +41,7 @@ function describe(
   return {
     value: formatValue(row, setting.value),
     source: `${origins[setting.origin]} ${setting.setBy}`,
-    text: setting.text,
+    text: row.secret ? undefined : setting.text,
   };
 }
 

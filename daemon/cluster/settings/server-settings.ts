@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -250,10 +250,13 @@ export class ServerSettings {
       throw error;
     }
     const copies: Record<string, string> = {};
-    for (const { name, reloads } of settingRows) {
+    for (const { name, reloads, secret } of settingRows) {
       const text = resolved.texts[name];
-      if (text === undefined) continue;
       const copy = join(node.own.dataDir, storedFilesDirectory, kebab(name));
+      if (text === undefined) {
+        if (secret && node.config[name] !== copy) rmSync(copy, { force: true });
+        continue;
+      }
       copies[name] = copy;
       if (existsSync(copy) && readFileSync(copy, 'utf8') === text) continue;
       writeSecretFile(copy, text);

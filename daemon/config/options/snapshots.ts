@@ -1,6 +1,15 @@
 import type { OptionGroups } from './row.ts';
 
 export const snapshotOptions = {
+  'Volume backups': [
+    {
+      name: 'backupConfig',
+      scope: 'cluster',
+      kind: 'path',
+      fallback: '',
+      help: "YAML file with a restic repository, its password and a schedule, for backups of local-path volumes and the cluster's snapshot",
+    },
+  ],
   'Snapshots in S3': [
     {
       name: 'etcdS3Endpoint',
