@@ -37,13 +37,17 @@ export async function emptyDirectory(directory: string): Promise<void> {
 }
 
 /** The largest trees in `directory` that hold none of `mounts`, which are suffixes of its path. Touches no mount point. */
-export async function pathsAroundMounts(directory: string, mounts: readonly string[]): Promise<Buffer[]> {
+export async function pathsAroundMounts(
+  directory: string,
+  mounts: readonly string[],
+  files?: Files,
+): Promise<Buffer[]> {
   const points = mounts.map((suffix) => Buffer.from(directory + suffix).toString('latin1'));
   const around = async (path: Buffer): Promise<Buffer[]> => {
     const text = path.toString('latin1');
     if (points.includes(text)) return [];
     if (!points.some((point) => isBelow(point, text))) return [path];
-    return (await Promise.all((await entriesOf(path)).map(around))).flat();
+    return (await Promise.all((await entriesOf(path, files)).map(around))).flat();
   };
   return around(Buffer.from(directory));
 }

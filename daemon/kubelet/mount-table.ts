@@ -115,9 +115,9 @@ export async function mountsBelow(directory: string, files?: Resolver): Promise<
 }
 
 /** For each directory, the mount points on and below it, as suffixes of its path. Reads the table once. */
-export async function mountSuffixes(directories: readonly string[]): Promise<string[][]> {
+export async function mountSuffixes(directories: readonly string[], files?: Resolver): Promise<string[][]> {
   const points = (await mountPoints()).map(({ path }) => path);
-  const reals = await Promise.all(directories.map((directory) => tablePath(directory).catch(() => directory)));
+  const reals = await Promise.all(directories.map((directory) => tablePath(directory, files).catch(() => directory)));
   return reals.map((real) =>
     real === undefined ? [] : points.filter((point) => isBelow(point, real)).map((point) => point.slice(real.length)),
   );

@@ -1,3 +1,4 @@
+import type { Files } from '../../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { pathsAroundMounts } from '../files.ts';
 import { mountSuffixes } from '../mount-table.ts';
@@ -5,7 +6,7 @@ import { mountSuffixes } from '../mount-table.ts';
 export type DiskUnit = 'bytes' | 'inodes';
 
 /** A disk that does not answer would hold up eviction for good. */
-const timeoutMs = 60_000;
+const defaultTimeoutMs = 60_000;
 
 interface DiskUsage {
   /** Of each path that exists. */
@@ -14,19 +15,39 @@ interface DiskUsage {
   readonly problem: string | undefined;
 }
 
+export interface WalkOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs?: number;
+  /** Isolated files, for paths on a disk that may hang. */
+  readonly files?: Files;
+  /** Gives way to pods, for the CPU and the disk. */
+  readonly isLowPriority?: boolean | undefined;
+  /** Counts the file system that is mounted on a path itself. */
+  readonly entersMount?: boolean;
+}
+
 /** Runs `du`. What is mounted on or below a path is not counted, and a file with several links is counted once. */
-export async function measureDirectories(paths: readonly string[], unit: DiskUnit): Promise<DiskUsage> {
+export async function measureDirectories(
+  paths: readonly string[],
+  unit: DiskUnit,
+  { signal, timeoutMs = defaultTimeoutMs, files, isLowPriority, entersMount }: WalkOptions = {},
+): Promise<DiskUsage> {
   if (paths.length === 0) return { sizes: new Map(), problem: undefined };
   // Even with -x, du asks each mount point for its device, and waits for a share that hangs.
-  const mounts = await mountSuffixes(paths);
-  const parts = await Promise.all(paths.map((path, index) => pathsAroundMounts(path, mounts[index] ?? [])));
+  const mounts = (await mountSuffixes(paths, files)).map((all) => all.filter((one) => one !== '' || !entersMount));
+  const parts = await Promise.all(paths.map((path, index) => pathsAroundMounts(path, mounts[index] ?? [], files)));
   const owners = new Map(paths.flatMap((path, index) => (parts[index] ?? []).map((part) => [part.toString(), path])));
   const input = Buffer.concat(parts.flat().flatMap((part) => [part, Buffer.of(0)]));
-  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes', '--files0-from=-'];
-  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs, input };
-  const { stdout, stderr } = await runProgram('du', args, options).catch((error: ProgramError) => {
+  // A long walk ends with balsad. A tethered program has no input, which only many paths or odd names need.
+  const isTethered = isLowPriority === true && paths.length === 1 && mounts[0]?.length === 0;
+  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes'];
+  args.push(...(isTethered ? ['--', ...paths] : ['--files0-from=-']));
+  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs, input, signal, isTethered };
+  const run = isLowPriority ? runProgram('nice', ['-n19', 'du', ...args], options) : runProgram('du', args, options);
+  const { stdout, stderr } = await run.catch((error: ProgramError) => {
+    signal?.throwIfAborted();
     // du also fails for files that vanish while it reads.
-    if (error.exitCode !== undefined && error.stderr !== '') return error;
+    if (error.exitCode === 1 && error.stderr !== '') return error;
     throw new Error(`cannot measure disk usage: du: ${error.reason}`);
   });
   const sizes = new Map<string, number>();
