@@ -1,5 +1,5 @@
 import t from 'tap';
-import { orderRemoval, waitForRemoval } from './volume.ts';
+import { orderRemoval, waitForRemoval } from './remove.ts';
 
 const row = { volume: 'pvc-1', node: 'n1', path: '/v/pvc-1_team_db', status: 'Released', claim: '', reclaimPolicy: '' };
 const volume = { metadata: { name: 'pvc-1', resourceVersion: '7' }, spec: { hostPath: { path: row.path } } };

@@ -1,0 +1,73 @@
+import {
+  directoryRemoved,
+  isMissing,
+  localPathObject,
+  parseDirectoryName,
+  usesDirectory,
+} from '../../daemon/apimachinery/local-path.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import {
+  type ApplyResponse,
+  type ControlClient,
+  PatchRequest_Type,
+} from '../../proto/generated/balsa/control/v1/control.ts';
+import { list, patch } from '../objects/objects.ts';
+import { type OutputFlags, tell } from '../output/output.ts';
+
+import { listVolumes, notFound, type VolumeRow, volumeRows } from './volume-rows.ts';
+import { waitForNode } from './wait-for-node.ts';
+
+/** Gives the directory a Released volume with the policy Delete: the controller and the node do the rest. */
+export async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: readonly PersistentVolume[]) {
+  const { volume: name, path } = row;
+  const claims = await list<PersistentVolumeClaim>(client, { resource: 'persistentvolumeclaims', allNamespaces: true });
+  const claim = claims.find(({ spec }) => spec.volumeName === name)?.metadata;
+  if (claim !== undefined)
+    throw new Error(`${name} belongs to the claim ${claim.namespace}/${claim.name}: delete that first`);
+  const other = volumes.find((volume) => volume.metadata.name !== name && usesDirectory(volume, path));
+  if (other !== undefined)
+    throw new Error(`the PersistentVolume ${other.metadata.name} uses the directory of ${name}: delete that first`);
+  const existing = volumes.find(({ metadata }) => metadata.name === name);
+  if (existing !== undefined) {
+    if (!['Released', 'Failed'].includes(isMissing(existing) ? (existing.status?.phase ?? '') : row.status))
+      throw new Error(`${name} is ${row.status}: only a Released volume can be removed`);
+    const metadata = { resourceVersion: existing.metadata.resourceVersion };
+    const change = { metadata, spec: { persistentVolumeReclaimPolicy: 'Delete' } };
+    const target = { resource: 'persistentvolumes', name, namespace: '' };
+    await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+    return;
+  }
+  const volume = localPathObject(row, {
+    capacity: { storage: '1' },
+    accessModes: ['ReadWriteOnce'],
+    persistentVolumeReclaimPolicy: 'Delete',
+    claimRef: { ...parseDirectoryName(path)?.claim },
+  });
+  const request = { documents: JSON.stringify(volume), namespace: '', dryRun: false, force: false };
+  for await (const { error } of client.apply(request) as unknown as AsyncIterable<ApplyResponse>)
+    if (error !== '') throw new Error(error);
+}
+
+const isRemoved = (volume: PersistentVolume): boolean => volume.status?.reason === directoryRemoved;
+
+export const waitForRemoval = (client: ControlClient, row: VolumeRow, seconds: number): Promise<void> =>
+  waitForNode(client, row, seconds, 'removed', isRemoved);
+
+/** `balsactl volume remove`. */
+export async function remove(
+  client: ControlClient,
+  name: string,
+  seconds: number,
+  flags: OutputFlags & { node?: string },
+): Promise<void> {
+  const volumes = await listVolumes(client);
+  const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name);
+  const [row, second] = rows.filter(({ node }) => node === (flags.node ?? node));
+  if (row === undefined) return notFound(name);
+  if (second !== undefined) throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);
+  if (['Orphaned', 'Split'].includes(row.status) && volumes.some(({ metadata }) => metadata.name === name))
+    throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
+  await orderRemoval(client, row, volumes);
+  await waitForRemoval(client, row, seconds);
+  tell(flags, `volume ${name} removed from ${row.node}`, { volume: name, node: row.node, path: row.path });
+}

@@ -1,0 +1,28 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type LocalPath, makeOrderOf } from '../../daemon/apimachinery/local-path.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { list } from '../objects/objects.ts';
+
+const pollIntervalMs = 500;
+
+/** Polls a volume until `isDone`, or until it is gone. `what`: such as "removed". */
+export async function waitForNode(
+  client: ControlClient,
+  { volume: name, node }: LocalPath,
+  seconds: number,
+  what: string,
+  isDone: (volume: PersistentVolume) => boolean,
+): Promise<void> {
+  const deadline = performance.now() + seconds * 1000;
+  for (;;) {
+    const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${name}` };
+    const [volume] = await list<PersistentVolume>(client, request);
+    if (volume === undefined || isDone(volume)) return;
+    if (performance.now() >= deadline) {
+      const why = (makeOrderOf(volume) === 0 && volume.status?.message) || 'is it running?';
+      throw new Error(`${node} has not ${what} ${name} yet, and the request stays pending: ${why}`);
+    }
+    await sleep(pollIntervalMs);
+  }
+}
