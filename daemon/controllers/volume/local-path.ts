@@ -1,13 +1,27 @@
 import { join } from 'node:path';
 import { localPathObject, type VolumeType } from '../../apimachinery/local-path.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import { enforceSizeParameter } from '../../apimachinery/local-path-size.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
+import { runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 
 /** What a claim asks for that an empty directory is not; undefined if nothing. */
 export function unsupportedByLocalPath({ spec }: PersistentVolumeClaim): string | undefined {
   if (spec.volumeMode === 'Block') return 'volumeMode: Block';
   return (['dataSource', 'dataSourceRef', 'selector', 'volumeAttributesClassName'] as const).find((name) => spec[name]);
+}
+
+/** Why the class's `enforceSize` cannot be honoured on the node; undefined if it can. */
+export function whySizeIsRefused({ parameters }: StorageClass, node: Node | undefined): string | undefined {
+  const value = parameters?.[enforceSizeParameter] ?? 'false';
+  if (value === 'false') return undefined;
+  if (value !== 'true')
+    return `the parameter ${enforceSizeParameter} of the class must be "true" or "false", not ${JSON.stringify(value)}`;
+  // Both came with the same release.
+  return node === undefined || runsVolumeJobs(node)
+    ? undefined
+    : `the balsad of node ${node.metadata.name} is too old to enforce a size: upgrade it`;
 }
 
 /** By the annotations that Rancher's local-path provisioner reads; undefined if they name no type. */

@@ -6,12 +6,13 @@ import {
   localPathRootOf,
   makeOrderAnnotation,
 } from '../../apimachinery/local-path.ts';
+import { enforceSizeAnnotation, enforceSizeParameter } from '../../apimachinery/local-path-size.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, noProvisioner, storageProvisioner } from '../../apimachinery/volume-match.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { localPathVolume, unsupportedByLocalPath, volumeTypeOf } from './local-path.ts';
+import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
 
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(
@@ -69,6 +70,9 @@ async function provisionLocalPath(
       'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
+  const refusal = whySizeIsRefused(storageClass, node);
+  if (refusal !== undefined)
+    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
   const root = node && localPathRootOf(node);
   const type = node === undefined || root !== undefined ? wanted : 'hostPath';
   const volume = localPathVolume(claim, storageClass, root ?? context.settings.localPathDirectory, type);
@@ -80,7 +84,8 @@ async function provisionLocalPath(
   const order = node?.metadata.annotations?.[identitiesAnnotation] && {
     [makeOrderAnnotation]: String(firstGeneration),
   };
-  const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...order } };
+  const size = storageClass.parameters?.[enforceSizeParameter] === 'true' && { [enforceSizeAnnotation]: 'true' };
+  const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };
   try {
     await context.client.create(persistentvolumes, { ...volume, metadata });
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
@@ -89,9 +94,11 @@ async function provisionLocalPath(
       const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
-    const ignored = Object.keys(storageClass.parameters ?? {}).filter((name) => name !== 'path');
+    const ignored = Object.keys(storageClass.parameters ?? {}).filter(
+      (name) => !['path', enforceSizeParameter].includes(name),
+    );
     if (ignored.length > 0) {
-      const text = `${localPathProvisioner} has only the parameter "path": ${ignored.join(', ')} of the class had no effect`;
+      const text = `${localPathProvisioner} has only the parameters "path" and "${enforceSizeParameter}": ${ignored.join(', ')} of the class had no effect`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
   } catch (error) {
