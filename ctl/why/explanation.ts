@@ -51,6 +51,7 @@ export const causeIds = [
     'InitWaits',
     'VolumeReleased',
     'VolumeMissing',
+    'VolumeOperation',
   ],
 ] as const;
 export type CauseId = (typeof causeIds)[number];

@@ -2,6 +2,7 @@ import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { isMissing, localPathOf } from '../../../daemon/apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { describeOperation, fillsNewVolume, holdOf } from '../../../daemon/apimachinery/volume-operation.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import type { Check } from '../walk.ts';
 
@@ -18,9 +19,24 @@ export const checkMissingVolume: Check<PersistentVolume> = (volume) =>
       }
     : undefined;
 
+/** A new volume's operation never fails for good, so what it waits for is a fault. */
+export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
+  const hold = holdOf(volume);
+  if (hold === undefined) return undefined;
+  const { waitingFor, target } = hold;
+  const isStuck = waitingFor !== undefined && (fillsNewVolume(hold) || hold.step === 'Undo');
+  return {
+    id: 'VolumeOperation',
+    severity: isStuck ? 'fault' : 'waiting',
+    summary: `the volume ${describeOperation(hold)}, and its pods start on node ${target.node} afterwards`,
+    evidence: waitingFor === undefined ? [] : [waitingFor],
+    ...(isStuck && { next: 'remove that cause, and the cluster goes on by itself', command: 'balsactl volume list' }),
+  };
+};
+
 export const checkBoundVolume: Check<PersistentVolumeClaim> = ({ spec: { volumeName } }, { facts, follow }) => {
   const volume = volumeName ? facts.get(persistentvolumes, undefined, volumeName, { optional: true }) : undefined;
-  return volume && isMissing(volume) ? follow(volume) : undefined;
+  return volume && (isMissing(volume) || holdOf(volume)) ? follow(volume) : undefined;
 };
 
 /** Also for a pod that has run before: its containers do not start again. */
@@ -33,4 +49,4 @@ export const checkPodVolumes: Check<Pod> = (pod, { facts, follow }) =>
         )
         .filter(({ status }) => status?.phase === 'Bound')
         .flatMap(follow)
-        .filter(({ id }) => id === 'VolumeMissing');
+        .filter(({ id }) => id === 'VolumeMissing' || id === 'VolumeOperation');

@@ -6,7 +6,7 @@ import { type Finding, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { patchCommand } from '../words.ts';
-import { checkMissingVolume } from './missing-volume.ts';
+import { checkHeldVolume, checkMissingVolume } from './missing-volume.ts';
 
 type Claim = PersistentVolumeClaim;
 
@@ -95,4 +95,4 @@ const checkReleased: Check<PersistentVolume> = (volume) => {
   };
 };
 
-export const checkVolume = firstOf(checkMissingVolume, checkReleased);
+export const checkVolume = firstOf(checkHeldVolume, checkMissingVolume, checkReleased);

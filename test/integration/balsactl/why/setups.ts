@@ -1,4 +1,6 @@
+import { localPathOf } from '../../../../daemon/apimachinery/local-path.ts';
 import { nodes, persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
+import { changeVolume, withOperation } from '../../../../daemon/client/volume-operations.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
@@ -684,6 +686,20 @@ export const broken: Record<string, Setup> = {
     },
     causes: ['VolumeMissing'],
     says: /does not find the volume's data[\s\S]*pvc-1 does not exist/,
+  },
+  'volume-being-restored': {
+    ask: 'pod/db',
+    objects: [claim('data', { storageClassName: 'local-path' }), demoPod('db', { ...using('data'), ...unpullable })],
+    async next({ cluster, waitFor }) {
+      const { spec } = await waitFor('pvc/data', ({ status }) => status.phase === 'Bound');
+      await changeVolume(cluster.client, spec.volumeName, (volume) => {
+        const [source, target] = [localPathOf(volume), localPathOf(volume)];
+        const operation = { id: 'a', type: 'Restore', step: 'Fill', source, target, generation: 1, backup: 'abc' };
+        return withOperation(volume, operation);
+      });
+    },
+    causes: ['VolumeOperation'],
+    says: /the volume is being restored[\s\S]*no backup repository is set/,
   },
   'volume-too-small': {
     ask: 'pvc/data',
