@@ -5,9 +5,10 @@ import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts'
 import {
   deleteOrderAnnotation,
   generationAnnotation,
+  localPathOf,
   makeOrderAnnotation,
 } from '../../daemon/apimachinery/local-path.ts';
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ManagedFieldsEntry } from '../../daemon/apimachinery/types/meta-v1.ts';
 import {
   bindCompleted,
@@ -15,6 +16,7 @@ import {
   selectedNode,
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
+import { operationAnnotation, outcomesAnnotation } from '../../daemon/apimachinery/volume-operation.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';
@@ -78,6 +80,9 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   PersistentVolume: (_old, present) => [
     ...(present ? [['spec', 'claimRef']] : ['uid', 'resourceVersion'].map((field) => ['spec', 'claimRef', field])),
     ...annotations(boundByController, deleteOrderAnnotation, makeOrderAnnotation),
+    ...annotations(operationAnnotation, outcomesAnnotation),
+    // A move has changed them, and only a move can.
+    ...(present && localPathOf(present as PersistentVolume) ? below('spec', 'nodeAffinity', 'local', 'hostPath') : []),
     ...(present ? annotations(generationAnnotation) : []),
   ],
   PersistentVolumeClaim: (old, present) => [
