@@ -1,5 +1,5 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
-import { basename, isAbsolute } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './local-path.ts';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
 
@@ -108,6 +108,12 @@ export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volum
 /** The operation replaces the files of a volume where it is. */
 export const isInPlace = (operation: VolumeOperation): boolean =>
   operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
+
+export const stagingName = '.balsa-operations';
+
+/** Where the target gathers the new files. */
+export const stagingDirectoryOf = ({ id, target }: VolumeOperation): string =>
+  join(dirname(target.path), stagingName, `${target.volume}.${id}`);
 
 export const canBeCancelled = ({ step }: VolumeOperation): boolean => !['Commit', 'CleanUp'].includes(step);
 

@@ -1,6 +1,7 @@
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { parseDirectoryName } from '../apimachinery/local-path.ts';
+import { stagingName } from '../apimachinery/volume-operation.ts';
 import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
 import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
@@ -14,7 +15,8 @@ export interface VolumePlan {
   readonly kept: readonly string[];
 }
 
-const isVolume = (path: string): boolean => !path.split('/').includes(identitiesName);
+const isVolume = (path: string): boolean =>
+  !path.split('/').some((name) => name === identitiesName || name === stagingName);
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {

@@ -23,6 +23,8 @@ export interface Kubelets {
   /** Shows the administrator's certificate. */
   readonly agent: Agent;
   dialerFor(node: string, address: { host: string; port: number }): Dialer;
+  /** In place of the request, for nodes in this process. */
+  readonly poll?: (node: string, request: JobRequest) => Promise<JobReply>;
 }
 
 export async function kubeletOf(
@@ -66,7 +68,7 @@ export async function runJob(
 ): Promise<unknown> {
   for (;;) {
     const askedAt = performance.now();
-    const reply = await poll(kubelets, node, request, signal);
+    const reply = await (kubelets.poll?.(node, request) ?? poll(kubelets, node, request, signal));
     if (reply.state === 'Done') return reply.result;
     if (reply.state !== 'Running') throw new StepFailed(`on node ${node}: ${reply.error}`);
     const { doneBytes, totalBytes } = reply.progress ?? {};

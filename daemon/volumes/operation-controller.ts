@@ -8,8 +8,9 @@ import { type RunOptions, runStep, stepKeyOf, wait } from './operation-run.ts';
 
 /** A worker mostly waits for its node. */
 const workers = 1000;
+const recheckMs = 1000;
 
-export type OperationControllerOptions = Omit<RunOptions, 'nextChange'> & {
+export type OperationControllerOptions = Omit<RunOptions, 'followChanges'> & {
   readonly informers: SharedInformers;
   readonly logger: Logger;
 };
@@ -27,10 +28,11 @@ export class VolumeOperationController {
   readonly #steps = new Map<string, StepInFlight>();
   readonly #waiters = new Set<AbortController>();
   readonly #subscriptions: readonly (() => void)[];
+  #changes = 0;
   #isStopped = false;
 
   constructor({ informers, logger, ...options }: OperationControllerOptions) {
-    this.#options = { ...options, nextChange: (timeoutMs, signal) => this.#nextChange(timeoutMs, signal) };
+    this.#options = { ...options, followChanges: (signal) => this.#followChanges(signal) };
     this.#queue = createWorkQueue('volume_operations', { logger, clock: options.clock, maxDelayMs: 10_000 });
     const onVolume = (volume: PersistentVolume): void => this.#onVolume(volume);
     this.#subscriptions = [
@@ -78,15 +80,21 @@ export class VolumeOperationController {
     }
   }
 
-  async #nextChange(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    const changed = new AbortController();
-    this.#waiters.add(changed);
-    await wait(this.#options.clock, timeoutMs, AbortSignal.any([signal, changed.signal])).catch(() => {});
-    this.#waiters.delete(changed);
-    signal.throwIfAborted();
+  #followChanges(signal: AbortSignal): () => Promise<void> {
+    let seen = this.#changes;
+    return async () => {
+      const changed = new AbortController();
+      if (seen !== this.#changes) changed.abort();
+      this.#waiters.add(changed);
+      await wait(this.#options.clock, recheckMs, AbortSignal.any([signal, changed.signal])).catch(() => {});
+      this.#waiters.delete(changed);
+      seen = this.#changes;
+      signal.throwIfAborted();
+    };
   }
 
   #wake(): void {
+    this.#changes++;
     for (const waiter of this.#waiters) waiter.abort();
   }
 }

@@ -29,8 +29,8 @@ export interface RunOptions {
   readonly dataSteps: DataSteps;
   readonly events: Pick<EventRecorder, 'event'>;
   readonly clock: Clock;
-  /** Resolves when a pod or a volume has changed, or after `timeoutMs`. */
-  nextChange(timeoutMs: number, signal: AbortSignal): Promise<void>;
+  /** Returns the `nextChange` of a step. */
+  followChanges(signal: AbortSignal): StepContext['nextChange'];
 }
 
 /** How long a step may fail in ways that can pass. Where pods are down meanwhile, that is short. */
@@ -112,7 +112,7 @@ class StepRun {
   }
 
   #context(): StepContext {
-    const { client, kubelets, nextChange } = this.#options;
+    const { client, kubelets, followChanges } = this.#options;
     const [volume, operation, signal] = [this.#volume, this.#operation, this.#signal];
     const request = { volume: operation.target.volume, operation: operation.id };
     return {
@@ -129,7 +129,7 @@ class StepRun {
           { signal, onAnswer: (progress) => this.#report({ progress }) },
         ),
       report: (state) => this.#report(state),
-      nextChange: () => nextChange(1000, signal),
+      nextChange: followChanges(signal),
     };
   }
 

@@ -16,7 +16,7 @@ export interface StepContext {
   runJob(node: string, job: string, input?: unknown): Promise<unknown>;
   /** Shows how far the step is, or what it waits for. A step that calls this is alive, so its timeout starts again. */
   report(state: { readonly progress?: Progress | undefined; readonly waitingFor?: string }): Promise<void>;
-  /** Resolves when a pod or a volume has changed, or after a second. */
+  /** Resolves when a pod or a volume has changed since the last call, or after a second. */
   nextChange(): Promise<void>;
 }
 

@@ -1,6 +1,13 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
 import { persistentvolumes } from '../apimachinery/types/resources.ts';
-import { type OperationType, operationOf, outcomesOf, type Step, stepsOf } from '../apimachinery/volume-operation.ts';
+import {
+  type OperationType,
+  operationOf,
+  outcomesOf,
+  type Step,
+  stagingDirectoryOf,
+  stepsOf,
+} from '../apimachinery/volume-operation.ts';
 import { StepFailed } from './node-jobs.ts';
 import type { StepAction, StepContext } from './step-context.ts';
 import { evictStragglers, stopPods } from './stop-pods.ts';
@@ -39,16 +46,23 @@ async function cleanUp(context: StepContext): Promise<undefined> {
   await evictStragglers(context);
 }
 
-const onTarget =
-  (job: string): StepAction =>
-  async ({ runJob, operation }) =>
-    void (await runJob(operation.target.node, job));
+/** A move often leaves a failing machine. If the source is lost meanwhile, the unfinished copy is all that is left. */
+async function undo({ runJob, operation }: StepContext): Promise<undefined> {
+  const { type, source, target } = operation;
+  if (type === 'Move')
+    await runJob(source.node, 'check-source').catch((cause: Error) => {
+      const Failure = cause instanceof StepFailed ? StepFailed : Error;
+      const kept = `the unfinished copy is kept in ${stagingDirectoryOf(operation)} on node ${target.node}`;
+      throw new Failure(`${cause.message}; ${kept}`, { cause });
+    });
+  await runJob(target.node, 'undo');
+}
 
 export const commonSteps: Readonly<Partial<Record<Step, StepAction>>> = {
   Filled: waitForGroup,
   Stop: stopPods,
-  Install: onTarget('install'),
+  Install: async ({ runJob, operation }) => void (await runJob(operation.target.node, 'install')),
   Commit: waitForGroup,
   CleanUp: cleanUp,
-  Undo: onTarget('undo'),
+  Undo: undo,
 };

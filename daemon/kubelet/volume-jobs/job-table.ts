@@ -1,5 +1,5 @@
 import type { Job } from './job.ts';
-import { fenceSource, removeSource } from './source.ts';
+import { checkSource, fenceSource, removeSource } from './source.ts';
 import { finish, install, undo } from './staging.ts';
 
 /** What the leader can have a node do to a volume, by the name in the request. */
@@ -8,5 +8,6 @@ export const jobs: Readonly<Record<string, Job>> = {
   install: { steps: ['Install'], on: 'target', run: install },
   finish: { steps: ['CleanUp'], on: 'target', run: finish },
   'remove-source': { steps: ['CleanUp'], on: 'source', run: removeSource },
+  'check-source': { steps: ['Undo'], on: 'source', run: checkSource },
   undo: { steps: ['Undo'], on: 'target', run: undo },
 };

@@ -1,7 +1,7 @@
 // The jobs on the node that has a volume's old files.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { labels } from '../container/labels.ts';
 import { ifMissing } from '../files.ts';
@@ -9,7 +9,7 @@ import { isRuntimeError } from '../runtime.ts';
 import { removeDirectory } from '../volumes/local-path-backing.ts';
 import { removeRecord } from '../volumes/local-path-directories.ts';
 import { addFence, fenceOf, removeFence } from '../volumes/local-path-fence.ts';
-import { inspectVolume, removeIdentity } from '../volumes/local-path-identity.ts';
+import { inspectVolume, removeIdentity, whyMissing } from '../volumes/local-path-identity.ts';
 import { podsUsingDirectory } from '../volumes/local-path-users.ts';
 import type { JobContext } from './job.ts';
 
@@ -47,6 +47,12 @@ export async function fenceSource(context: JobContext): Promise<void> {
     if (performance.now() > deadline) throw new Error(`the pod ${user} still uses ${source.path}`);
     await sleep(pollIntervalMs, undefined, { signal });
   }
+}
+
+/** Rejects unless the volume is still here. */
+export async function checkSource({ volume, operation: { source }, signal }: JobContext): Promise<void> {
+  const problem = whyMissing(await inspectVolume(source, signal), generationOf(volume));
+  if (problem !== undefined) throw new Error(`${source.path} ${problem}`);
 }
 
 /** Removes the files of a volume that has moved. Only those that this operation has fenced, and so copied, go. */

@@ -1,7 +1,7 @@
 // New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
 import { dirname, join } from 'node:path';
 import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
-import { isInPlace, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { ifMissing } from '../files.ts';
@@ -24,12 +24,11 @@ import {
 } from '../volumes/local-path-identity.ts';
 import type { JobContext } from './job.ts';
 
-export const stagingName = '.balsa-operations';
 const syncTimeoutMs = 3_600_000;
 
 /** An operation's directory on the target. Which entries exist tells how far it has come. */
-export function stagingOf({ id, target }: VolumeOperation) {
-  const directory = join(dirname(target.path), stagingName, `${target.volume}.${id}`);
+export function stagingOf(operation: VolumeOperation) {
+  const directory = stagingDirectoryOf(operation);
   return {
     directory,
     /** The new files, until they are installed. */

@@ -1,0 +1,181 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { localPathObject, makeOrderAnnotation } from '../../apimachinery/local-path.ts';
+import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { committed, operationOf } from '../../apimachinery/volume-operation.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { changeVolume, finished, orderOperation, withOperation } from '../../client/volume-operations.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { LocalPathGuard } from '../volumes/local-path-guard.ts';
+import { checkSource, fenceSource, removeSource } from './source.ts';
+import { closeStaging, finish, install, openStaging, undo } from './staging.ts';
+
+const name = 'pvc-1';
+const newPod = { metadata: {}, spec: {} };
+const runningPod = { ...newPod, status: { phase: 'Running' } };
+
+/** Aborts a job before its nth call to the file system, as a kill would. */
+function cutAt(calls: number): AbortSignal {
+  const cut = new AbortController();
+  let left = calls;
+  cut.signal.throwIfAborted = () => {
+    if (left-- <= 0) cut.abort(new Error('cut'));
+    AbortSignal.prototype.throwIfAborted.call(cut.signal);
+  };
+  return cut.signal;
+}
+
+const wasCut = (job: Promise<unknown>): Promise<boolean> =>
+  job.then(
+    () => false,
+    (error) => error.message === 'cut' || Promise.reject(error),
+  );
+
+/** A volume on node `a` with the file `old`, and an operation that has staged the file `new`. */
+async function staged(t: Test, type: 'Move' | 'Restore') {
+  // The jobs sync their whole file system.
+  const root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'balsa-staging-'));
+  t.teardown(() => rmSync(root, { recursive: true }));
+  const client = new FakeClient();
+  const read = () => client.get(persistentvolumes, { name });
+  const [a, b] = ['a', 'b'].map((nodeName) => {
+    const dataDir = join(root, nodeName);
+    const options = { client, nodeName, dataDir, logger: createLogger('test', 'silent') };
+    const localPaths = new LocalPathGuard(options);
+    const kubelet = { ...options, localPaths, runtime: { listContainers: async () => [] } };
+    const local = { volume: name, node: nodeName, path: join(dataDir, 'local-path', `${name}_default_data`) };
+    return {
+      local,
+      options,
+      admit: async (pod: object = newPod) => localPaths.admit(await read(), pod),
+      text: () => readFileSync(join(local.path, 'table'), 'utf8'),
+      leftovers: () => readdirSync(join(dataDir, 'local-path/.balsa-operations')),
+      async run(job, signal = new AbortController().signal) {
+        const volume = await read();
+        const workers = { all: [], wakeAll() {} };
+        return job({
+          kubelet,
+          workers,
+          nodeName,
+          dataDir,
+          volume,
+          operation: operationOf(volume),
+          signal,
+          report() {},
+        });
+      },
+    };
+  });
+  const { metadata, spec } = localPathObject(a.local, {});
+  metadata.annotations[makeOrderAnnotation] = '1';
+  client.seed(persistentvolumes, { metadata: { ...metadata, uid: 'uid' }, spec, status: { phase: 'Bound' } });
+  await a.admit();
+  writeFileSync(join(a.local.path, 'table'), 'old');
+  const before = await read();
+  const target = type === 'Move' ? b : a;
+  await orderOperation(client, name, { type, orderedBy: 'test', target: target.local });
+  writeFileSync(join(await target.run(openStaging), 'table'), 'new');
+  await target.run(closeStaging);
+  const change = (how) => changeVolume(client, name, (volume) => how(volume, operationOf(volume)));
+  const goTo = (step: string) => change((volume, operation) => withOperation(volume, { ...operation, step }));
+  await goTo('Stop');
+  await a.run(fenceSource);
+  await goTo('Install');
+  const commit = () => change(committed).then(() => goTo('CleanUp'));
+  return { a, b, target, before, goTo, commit, end: () => change((volume, operation) => finished(volume, operation)) };
+}
+
+for (const type of ['Move', 'Restore'] as const) {
+  t.test(`${type}: an installation that is cut anywhere can be undone, with cuts, or completed`, async (t) => {
+    let cuts = 0;
+    for (let isCut = true; isCut; cuts++) {
+      const { a, b, target, goTo, commit, end } = await staged(t, type);
+      isCut = await wasCut(target.run(install, cutAt(cuts)));
+      await t.rejects(a.admit(runningPod), /being moved or restored/);
+      const isUndone = cuts % 2 === 0;
+      if (isUndone) {
+        await goTo('Undo');
+        await wasCut(target.run(undo, cutAt(cuts / 2)));
+        await target.run(undo);
+      } else {
+        await target.run(install);
+        await commit();
+        await target.run(finish);
+        if (type === 'Move') await a.run(removeSource);
+      }
+      await end();
+      const owner = isUndone ? a : target;
+      await owner.admit();
+      t.same([owner.text(), target.leftovers()], [isUndone ? 'old' : 'new', []], `cut ${cuts}`);
+      t.notOk(existsSync((owner === a ? b : a).local.path));
+    }
+    t.ok(cuts > 10);
+  });
+}
+
+t.test('a node that starts from its checkpoint keeps pods off a fenced volume', async (t) => {
+  const { a, before, goTo } = await staged(t, 'Move');
+  const offline = new LocalPathGuard({ ...a.options, offline: {} });
+  await t.rejects(offline.admit(before, runningPod), /no server has said/);
+  await t.rejects(new LocalPathGuard(a.options).admit(before, runningPod), /no server has said/, 'an earlier read too');
+  await goTo('Undo');
+  await a.admit();
+  await t.resolves(offline.admit(before, runningPod));
+});
+
+t.test('a source that was used after its fence is kept, and never used again', async (t) => {
+  const { a, b, goTo, commit } = await staged(t, 'Move');
+  await b.run(install);
+  await goTo('Undo');
+  await a.admit();
+  await commit();
+  await t.rejects(a.run(removeSource), /may have changed since it was copied/);
+  t.equal(a.text(), 'old');
+  await t.rejects(a.admit(runningPod), /is on node b/);
+});
+
+t.test('the old files outlive new ones that are lost after the commit', async (t) => {
+  const { a, commit } = await staged(t, 'Restore');
+  await a.run(install);
+  await commit();
+  rmSync(a.local.path, { recursive: true });
+  await t.rejects(a.run(finish), /the old files are kept/);
+  t.equal(a.leftovers().length, 1);
+});
+
+t.test('a restore that is undone does not make an empty directory the volume', async (t) => {
+  const { a, goTo, end } = await staged(t, 'Restore');
+  // Another inode, even where the file system would reuse the number.
+  mkdirSync(`${a.local.path}.other`);
+  rmSync(a.local.path, { recursive: true });
+  renameSync(`${a.local.path}.other`, a.local.path);
+  await a.run(install);
+  await goTo('Undo');
+  await a.run(undo);
+  await t.rejects(a.run(checkSource), /replaced by an empty directory/);
+  await end();
+  await t.rejects(a.admit(), /the volume is missing/);
+});
+
+t.test('nothing is staged over an earlier copy, or for an order that the disk has passed', async (t) => {
+  for (const [type, refusal] of [
+    ['Move', /holds an earlier copy/],
+    ['Restore', /is newer than this order/],
+  ] as const) {
+    const { target, goTo } = await staged(t, type);
+    await target.run(install);
+    await goTo('Fill');
+    await t.rejects(target.run(openStaging), refusal);
+  }
+});
