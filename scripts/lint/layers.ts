@@ -14,7 +14,7 @@ interface Violation {
 type Layers = Readonly<Record<string, readonly string[] | 'anything'>>;
 
 /** What a component may import: it reaches the cluster through the API, as any client does. */
-const belowComponents = ['client', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
+const belowComponents = ['client', 'restic', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
 
 const daemonLayers: Layers = {
   'main.ts': 'anything',
@@ -41,6 +41,7 @@ const daemonLayers: Layers = {
   store: ['raft', 'transport', 'lib'],
   raft: ['transport', 'lib'],
 
+  restic: ['config', 'transport', 'lib'],
   client: ['apimachinery', 'lib'],
   config: ['apimachinery', 'lib'],
 
@@ -52,7 +53,7 @@ const daemonLayers: Layers = {
 
 const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
 /** What any client of a cluster may use. */
-const clientSide = inDaemon('client', 'config', 'transport', 'apimachinery', 'lib');
+const clientSide = inDaemon('client', 'restic', 'config', 'transport', 'apimachinery', 'lib');
 const belowFeatures = ['objects', 'cluster', 'client', 'installation', 'output', 'command-line', ...clientSide];
 
 const ctlLayers: Layers = {

@@ -9,6 +9,8 @@ export interface Command {
   readonly cwd?: string;
   /** The names of the environment variables that it inherits, besides the common ones. */
   readonly variables?: RegExp;
+  /** Set besides those. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 const commonVariables = /^(PATH|LD_LIBRARY_PATH|TZ)$/;
@@ -21,7 +23,8 @@ export function spawnChild(command: Command, stdio: StdioOptions): ChildProcess 
   const inherited = Object.entries(process.env).filter(
     ([name]) => (commonVariables.test(name) || variables?.test(name)) && !withheldVariables.test(name),
   );
-  return spawn(program, args, { argv0, cwd, stdio, detached: true, env: Object.fromEntries(inherited) });
+  const env = { ...Object.fromEntries(inherited), ...command.env };
+  return spawn(program, args, { argv0, cwd, stdio, detached: true, env });
 }
 
 /** The subshell waits for the end of standard input, and then kills the process group. */

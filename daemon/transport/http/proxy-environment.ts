@@ -40,6 +40,13 @@ export function bypassProxyFor(entries: () => readonly string[]): { stop(): void
   return { stop: () => void clusterHosts.delete(entries) };
 }
 
+/** The proxy variables for a Go program, with the hosts that this process reaches directly. */
+export function proxyVariablesForChild(): Record<string, string> {
+  const { NO_PROXY = '', ...proxies } = proxyVariables(process.env);
+  if (Object.keys(proxies).length === 0) return {};
+  return { ...proxies, NO_PROXY: [NO_PROXY, ...[...clusterHosts].flatMap((list) => list())].join(',') };
+}
+
 /** Returns the proxy for `origin`, or undefined for a direct connection. Throws if that proxy cannot be used. */
 export function proxyFor(origin: Origin, env: NodeJS.ProcessEnv = process.env): HttpProxy | undefined {
   const name = `${origin.protocol.toUpperCase()}_PROXY`;

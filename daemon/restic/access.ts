@@ -1,0 +1,89 @@
+// The environment and the flags with which restic opens a repository. No flag holds a secret.
+import { randomUUID } from 'node:crypto';
+import { type FileHandle, open, readFile, realpath, unlink } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import type { Repository } from '../config/backup-config.ts';
+import { isInstalled, programDirectories } from '../lib/program-path.ts';
+import { proxyVariablesForChild } from '../transport/http/proxy-environment.ts';
+import { ResticError } from './errors.ts';
+
+export interface Access {
+  readonly env: Readonly<Record<string, string>>;
+  readonly flags: readonly string[];
+}
+
+/** Returns a path at which this process's children can read `content`. */
+type MemoryFile = (content: string) => Promise<string>;
+
+const sshOptions = [
+  'BatchMode=yes',
+  'StrictHostKeyChecking=yes',
+  'UpdateHostKeys=no',
+  'ConnectTimeout=20',
+  'ServerAliveInterval=15',
+  'ServerAliveCountMax=8',
+];
+
+/** As restic reads `sftp://user@host:port/path` and `sftp:user@host:path`. */
+function sshDestination(location: string): string[] {
+  const url = /^sftp:\/\/(?:([^/:]*)(?::[^/]*)?@)?(?:\[([^\]]+)\]|([^/:]+))(?::(\d+))?\//.exec(location);
+  const [, user, ipv6, host = ipv6, port] = url ?? /^sftp:(?:([^:]*)@)?()([^:@/]+):/.exec(location) ?? [];
+  const name = url && user ? user.replaceAll('%40', '@') : user;
+  if (!host || /[\s"',\\]/.test(`${name}${host}`))
+    throw new ResticError('Failed', 'an SFTP repository is sftp:user@host:/path or sftp://user@host:port//path');
+  return [...(name ? ['-l', name] : []), ...(port ? ['-p', port] : []), '-s', '--', host, 'sftp'];
+}
+
+async function sshFlags({ location, sshKey, knownHosts }: Repository, file: MemoryFile): Promise<string[]> {
+  if (!location.startsWith('sftp:')) return [];
+  if (!isInstalled('ssh'))
+    throw new ResticError('NotInstalled', 'ssh is not installed, and an SFTP repository needs it: install OpenSSH');
+  const options = [...sshOptions];
+  // ssh refuses a key without the last newline.
+  if (sshKey) options.push(`IdentityFile=${await file(`${sshKey.trim()}\n`)}`, 'IdentitiesOnly=yes');
+  if (knownHosts) options.push(`UserKnownHostsFile=${await file(`${knownHosts}\n`)}`, 'GlobalKnownHostsFile=/dev/null');
+  const command = ['ssh', ...options.map((option) => `-o${option}`), ...sshDestination(location)];
+  return ['--option', `sftp.command=${command.join(' ')}`];
+}
+
+/** Go finds the host's bundle by itself, and reads SSL_CERT_DIR besides. `--cacert` replaces both. */
+async function trustVariables(file: MemoryFile): Promise<Record<string, string>> {
+  const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS } = process.env;
+  const bundles = [SSL_CERT_FILE, NODE_EXTRA_CA_CERTS].flatMap((path) => path || []);
+  // Node and Go both ignore a bundle that they cannot read.
+  const texts = await Promise.all(bundles.map((path) => readFile(path, 'utf8').catch(() => '')));
+  return {
+    ...(SSL_CERT_DIR && { SSL_CERT_DIR }),
+    ...(texts.some(Boolean) && { SSL_CERT_FILE: await file(texts.join('\n')) }),
+  };
+}
+
+/** Keys and certificates are files without a name, in memory, so not even a SIGKILL leaves one behind. */
+export async function withAccess<T>(repository: Repository, use: (access: Access) => Promise<T>): Promise<T> {
+  const handles: FileHandle[] = [];
+  const file: MemoryFile = async (content) => {
+    const path = `/dev/shm/balsa-${randomUUID()}`;
+    const handle = await open(path, 'wx', 0o600);
+    handles.push(handle);
+    await unlink(path);
+    await handle.writeFile(content);
+    return `${await realpath('/proc/self')}/fd/${handle.fd}`;
+  };
+  try {
+    const { location, password, caCert } = repository;
+    const env = {
+      PATH: programDirectories().join(':'),
+      HOME: homedir(),
+      RESTIC_PROGRESS_FPS: '2',
+      ...proxyVariablesForChild(),
+      ...(await trustVariables(file)),
+      ...repository.env,
+      RESTIC_REPOSITORY: location,
+      RESTIC_PASSWORD: password,
+    };
+    const flags = [...(caCert ? ['--cacert', await file(caCert)] : []), ...(await sshFlags(repository, file))];
+    return await use({ env, flags });
+  } finally {
+    await Promise.all(handles.map((handle) => handle.close()));
+  }
+}

@@ -1,0 +1,92 @@
+// Balsa's backups are restic snapshots with tags of the form `name=value`.
+import type { Repository } from '../config/backup-config.ts';
+import { type ResticOptions, runRestic } from './run-restic.ts';
+
+/** Each fact's tag. Backups outlive releases, so a name never changes. */
+const tagNames = {
+  /** `volume`, or `cluster` for a snapshot of the store. */
+  kind: 'balsa',
+  /** The UID of the namespace kube-system, which a restore of the cluster keeps. */
+  cluster: 'cluster',
+  /** Changes with each restore of the cluster. */
+  incarnation: 'incarnation',
+  namespace: 'namespace',
+  namespaceUid: 'namespace-uid',
+  claim: 'claim',
+  claimUid: 'claim-uid',
+  volume: 'volume',
+  node: 'node',
+  /** `Instant`, `Hooks`, `Stopped` or `Live`. */
+  consistency: 'consistency',
+  /** `schedule` or `user`. */
+  orderedBy: 'ordered-by',
+  /** The ID of the volume's operation. */
+  operation: 'operation',
+  /** The volume's capacity, as a quantity. */
+  size: 'size',
+  storageClass: 'class',
+  /** Joined by `+`. */
+  accessModes: 'modes',
+  /** What the files took on the disk. */
+  usedBytes: 'used-bytes',
+} as const;
+
+export type BackupFacts = { readonly [fact in keyof typeof tagNames]?: string | undefined } & {
+  readonly kind?: 'volume' | 'cluster';
+};
+
+export interface Backup extends BackupFacts {
+  /** The snapshot's whole ID. */
+  readonly id: string;
+  /** When restic began, by its node's clock. */
+  readonly time: Date;
+  /** Of the files in the snapshot. */
+  readonly path: string;
+}
+
+/** `VolumeOperation.orderedBy` of a scheduled backup. */
+export const scheduleUser = 'system:balsa-backup-schedule';
+
+export const shortId = ({ id }: Pick<Backup, 'id'>): string => id.slice(0, 8);
+
+const tagEntries = Object.entries(tagNames) as [keyof BackupFacts, string][];
+
+/** restic splits tags at commas, so it must find none in a value. */
+const tagsOf = (facts: BackupFacts): string[] =>
+  tagEntries.flatMap(([fact, name]) => {
+    const value = facts[fact];
+    return value === undefined ? [] : [`${name}=${value.replace(/[,"\s]/g, encodeURIComponent)}`];
+  });
+
+/** For `backup`, the flag that records the facts; for other commands, the one that selects the snapshots that have them all. */
+export const tagFlags = (facts: BackupFacts): string[] =>
+  tagsOf(facts).length === 0 ? [] : ['--tag', tagsOf(facts).join(',')];
+
+interface Snapshot {
+  readonly id: string;
+  readonly time: string;
+  readonly paths?: readonly string[];
+  readonly tags?: readonly string[];
+}
+
+function backupOf({ id, time, paths = [], tags = [] }: Snapshot): Backup {
+  const facts = tagEntries.flatMap(([fact, name]) => {
+    const tag = tags.find((tag) => tag.startsWith(`${name}=`));
+    return tag === undefined ? [] : [[fact, tag.slice(name.length + 1)]];
+  });
+  return { ...Object.fromEntries(facts), id, time: new Date(time), path: paths[0] ?? '' };
+}
+
+/** Balsa's backups that have all the facts of `filter`, newest first. Takes no lock. */
+export async function listBackups(
+  repository: Repository,
+  filter: BackupFacts = {},
+  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
+): Promise<Backup[]> {
+  const output = await runRestic(repository, ['snapshots', '--json', '--no-lock', ...tagFlags(filter)], options);
+  const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
+  return snapshots
+    .map(backupOf)
+    .filter(({ kind }) => kind === 'volume' || kind === 'cluster')
+    .sort((a, b) => b.time.getTime() - a.time.getTime());
+}

@@ -1,0 +1,41 @@
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+
+/** restic keeps the repository's index and directory listings there, and fetches again what is missing. */
+const maxCacheBytes = 1 << 30;
+
+export const cacheDirectoryOf = (dataDir: string): string => join(dataDir, 'restic-cache');
+
+let users = 0;
+let trimmed: Promise<unknown> = Promise.resolve();
+
+async function bytesBelow(directory: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(directory, { recursive: true })) bytes += (await stat(join(directory, name))).size;
+  return bytes;
+}
+
+/** Empties a cache that cannot be measured, too. */
+export async function trimCache(directory: string, maxBytes = maxCacheBytes): Promise<void> {
+  if ((await bytesBelow(directory).catch(() => Infinity)) > maxBytes)
+    await rm(directory, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** `use` gets no directory if none can be made, as on a full disk. The last user trims the cache. */
+export async function withCache<T>(
+  dataDir: string | undefined,
+  use: (directory: string | undefined) => Promise<T>,
+): Promise<T> {
+  if (dataDir === undefined) return use(undefined);
+  const directory = cacheDirectoryOf(dataDir);
+  users++;
+  try {
+    await trimmed;
+    const [made] = await Promise.allSettled([mkdir(directory, { recursive: true, mode: 0o700 })]);
+    return await use(made.status === 'fulfilled' ? directory : undefined);
+  } finally {
+    // A failure must not hide restic's result, and the next run trims again.
+    if (--users === 0) trimmed = Promise.allSettled([trimCache(directory)]);
+    await trimmed;
+  }
+}

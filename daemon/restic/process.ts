@@ -1,0 +1,62 @@
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { spawnTethered } from '../lib/supervisor/spawn-child.ts';
+import type { Exit } from './errors.ts';
+
+const keptStderrLines = 20;
+const maxStderrLineLength = 8192;
+/** After SIGINT, restic removes its lock. */
+const interruptTimeoutMs = 3000;
+const killTimeoutMs = 2000;
+
+export interface ProcessOptions {
+  readonly env: Readonly<Record<string, string>>;
+  readonly cwd?: string | undefined;
+  readonly signal: AbortSignal;
+  /** An exception ends the process, and is the result. */
+  onLine(line: string, stream: 'stdout' | 'stderr'): void;
+}
+
+/** Runs a command that ends with this process, and keeps only the end of its standard error. */
+export async function runProcess([program = '', ...args]: readonly string[], options: ProcessOptions): Promise<Exit> {
+  const { env, cwd = '/', onLine } = options;
+  const refusal = new AbortController();
+  const signal = AbortSignal.any([options.signal, refusal.signal]);
+  signal.throwIfAborted();
+  const child = spawnTethered({ program, args, cwd, env });
+  await once(child, 'spawn');
+  const stderr: string[] = [];
+  for (const stream of ['stdout', 'stderr'] as const)
+    createInterface({ input: child[stream]!, crlfDelay: Infinity }).on('line', (line) => {
+      if (
+        stream === 'stderr' &&
+        !line.startsWith('\t') &&
+        stderr.push(line.slice(0, maxStderrLineLength)) > keptStderrLines
+      )
+        stderr.shift();
+      try {
+        onLine(line, stream);
+      } catch (error) {
+        refusal.abort(error);
+      }
+    });
+  // The tether then kills what the program has left behind, such as ssh.
+  child.on('exit', () => child.stdin?.destroy());
+  const closed = new Promise((resolve) => child.once('close', resolve));
+  const closesWithin = (ms: number): Promise<unknown> => Promise.race([closed, sleep(ms, undefined, { ref: false })]);
+  try {
+    signal.throwIfAborted();
+    await once(child, 'close', { signal });
+  } catch (error) {
+    child.kill('SIGINT');
+    await closesWithin(interruptTimeoutMs);
+    child.stdin?.destroy();
+    await closesWithin(killTimeoutMs);
+    for (const pipe of child.stdio) pipe?.destroy();
+    child.unref();
+    throw signal.aborted ? signal.reason : error;
+  }
+  refusal.signal.throwIfAborted();
+  return { exitCode: child.exitCode, signal: child.signalCode, stderr };
+}

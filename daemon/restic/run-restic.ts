@@ -1,0 +1,118 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Repository } from '../config/backup-config.ts';
+import { backoffMs } from '../lib/backoff.ts';
+import { type Access, withAccess } from './access.ts';
+import { withCache } from './cache.ts';
+import { errorOf, isResticError, ResticError } from './errors.ts';
+import { runProcess } from './process.ts';
+import { defaultProbeTimes, type Probe, type ProbeTimes, watchRepository } from './reachability.ts';
+import { findRestic } from './versions.ts';
+
+export interface ResticOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** restic's cache is below it. Without it there is none. */
+  readonly dataDir?: string | undefined;
+  /** Gets each line, and standard output is not kept. An exception ends restic, and is the result. */
+  onLine?(line: string, stream: 'stdout' | 'stderr'): void;
+  /** Returns the command line that runs the program, as in a mount namespace. */
+  wrap?(program: string, args: readonly string[]): readonly string[];
+  readonly cwd?: string;
+  /** The path of a file that restic reads as its standard input. */
+  readonly stdin?: string;
+  /** The path of a file that gets standard output, with mode 0600 if it is new. */
+  readonly stdout?: string;
+  /** For CPU and disk. */
+  readonly isLowPriority?: boolean;
+  /** How long to wait for a lock that is not stale. Default: not at all. */
+  readonly lockTimeoutMs?: number;
+  /** Called before each wait for a lock. */
+  onLocked?(): void;
+  readonly probeTimes?: ProbeTimes;
+}
+
+/** restic takes the lock of a process on another host for stale after 30 minutes. */
+export const staleLockMs = 31 * 60_000;
+const lockRetryLimits = { initialMs: 1000, maxMs: 30_000 };
+const maxOutputLength = 64 << 20;
+
+/** The idle class of I/O would starve on a busy disk, while the lock ages. */
+const lowPriority = ['nice', '-n', '19', 'ionice', '-t', '-c', '2', '-n', '7'];
+/** restic would inherit balsad's protection from the OOM killer. */
+const prelude =
+  'echo 1000 >/proc/self/oom_score_adj; exec <"$1"; [ -z "$2" ] || { umask 077; exec >"$2"; }; shift 2; exec "$@"';
+
+interface Session extends Access {
+  readonly repository: Repository;
+  readonly program: string;
+}
+
+async function runOnce(session: Session, args: readonly string[], options: ResticOptions): Promise<string> {
+  const { repository, program, env, flags } = session;
+  const { onLine, wrap, cwd, stdin = '/dev/null', stdout = '', probeTimes = defaultProbeTimes } = options;
+  const [name = ''] = args;
+  const ending = new AbortController();
+  const signal = AbortSignal.any([ending.signal, ...(options.signal ? [options.signal] : [])]);
+  const probe: Probe = (signal, onStderr) =>
+    runProcess([program, ...flags, '--no-lock', 'cat', 'config'], {
+      env,
+      signal,
+      onLine: (line, stream) => void (stream === 'stderr' && onStderr(line)),
+    });
+  // Until `init` has ended, there is no repository.
+  const isMaking = (error: unknown): boolean => name === 'init' && isResticError(error, 'NoRepository');
+  const watching = watchRepository(repository, probe, probeTimes, signal).catch(
+    (error: unknown) => isMaking(error) || ending.abort(error),
+  );
+  let output = '';
+  const collect = (line: string, stream: string): void => {
+    if (stream === 'stdout') output += `${line}\n`;
+    if (output.length > maxOutputLength) throw new ResticError('Failed', `restic ${name} wrote too much`);
+  };
+  const words = [...flags, ...args];
+  const command = [...(options.isLowPriority ? lowPriority : []), ...(wrap?.(program, words) ?? [program, ...words])];
+  try {
+    const shell = ['/bin/sh', '-c', prelude, 'sh', stdin, stdout];
+    const exit = await runProcess([...shell, ...command], { env, cwd, signal, onLine: onLine ?? collect });
+    if (exit.exitCode !== 0) throw errorOf(name, exit, repository);
+    return output;
+  } finally {
+    ending.abort();
+    await watching;
+  }
+}
+
+/** `unlock` removes only stale locks: those of a process that has ended on this host, and old ones. */
+async function runPastLocks(session: Session, args: readonly string[], options: ResticOptions): Promise<string> {
+  const { signal, lockTimeoutMs = 0 } = options;
+  const deadline = performance.now() + lockTimeoutMs;
+  for (let waits = -1; ; waits++) {
+    try {
+      return await runOnce(session, args, options);
+    } catch (error) {
+      if (!isResticError(error, 'Locked') || (waits >= 0 && performance.now() >= deadline)) throw error;
+    }
+    if (waits >= 0) {
+      options.onLocked?.();
+      await sleep(backoffMs(waits, lockRetryLimits), undefined, { signal });
+    }
+    await runOnce(session, ['unlock'], { signal });
+  }
+}
+
+/**
+ * Runs a command of restic, which is the first of `args`, and returns its standard output. Rejects with a `ResticError` or the
+ * signal's reason. A repository that does not answer fails it within about half a minute, or five minutes if it has answered before.
+ */
+export async function runRestic(
+  repository: Repository,
+  args: readonly string[],
+  options: ResticOptions = {},
+): Promise<string> {
+  const { program } = await findRestic(options.signal);
+  return withAccess(repository, ({ env, flags }) =>
+    withCache(options.dataDir, (cache) => {
+      const cacheFlags = cache === undefined ? ['--no-cache'] : ['--cache-dir', cache];
+      return runPastLocks({ repository, program, env, flags: [...cacheFlags, ...flags] }, args, options);
+    }),
+  );
+}
