@@ -52,6 +52,7 @@ export interface VolumeOperation {
   readonly waitingFor?: string | undefined;
   /** The cause of the step `Undo`. */
   readonly error?: string;
+  readonly isCancelled?: boolean;
 }
 
 export interface Outcome {
@@ -59,6 +60,7 @@ export interface Outcome {
   readonly type: OperationType;
   readonly finishedAt: string;
   readonly error?: string | undefined;
+  readonly isCancelled?: boolean | undefined;
   /** What else the user should know, such as the backup's ID or files that were left behind. */
   readonly message?: string | undefined;
 }

@@ -41,8 +41,19 @@ export const failed = (operation: VolumeOperation, error: string): VolumeOperati
   waitingFor: undefined,
 });
 
-export function finished(volume: PersistentVolume, { id, type, error }: VolumeOperation, message?: string) {
-  const outcome: Outcome = { id, type, finishedAt: formatTime(), error, message: message?.slice(0, maxMessageLength) };
+export function finished(
+  volume: PersistentVolume,
+  { id, type, error, isCancelled }: VolumeOperation,
+  message?: string,
+) {
+  const outcome: Outcome = {
+    id,
+    type,
+    finishedAt: formatTime(),
+    error,
+    isCancelled,
+    message: message?.slice(0, maxMessageLength),
+  };
   const outcomes = JSON.stringify([outcome, ...outcomesOf(volume)].slice(0, keptOutcomes));
   const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
   return {

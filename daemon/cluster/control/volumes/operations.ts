@@ -56,7 +56,7 @@ async function cancelOperation(client: ApiClient, caller: Identity, request: Vol
     if (fillsNewVolume(operation)) throw apiError('BadRequest', 'the claim is new, and has no other files: delete it');
     if (!canBeCancelled(operation))
       throw apiError('BadRequest', 'it is too late to cancel: the new files are in place');
-    return withOperation(volume, failed(operation, `cancelled by ${caller.name}`));
+    return withOperation(volume, { ...failed(operation, `cancelled by ${caller.name}`), isCancelled: true });
   });
   return getOperation(client, caller, { ...request, id });
 }

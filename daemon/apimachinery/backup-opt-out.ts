@@ -1,0 +1,18 @@
+import { controllerOf } from './owner-reference.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
+
+/** Label or annotation of a claim: `false` or `true`. */
+const backupKey = 'balsa.io/backup';
+const veleroExcludeKey = 'velero.io/exclude-from-backup';
+
+const marked = ({ metadata }: PersistentVolume | PersistentVolumeClaim, key: string): string | undefined =>
+  (metadata.annotations?.[key] ?? metadata.labels?.[key])?.toLowerCase();
+
+/** Whether the schedule and `balsactl volume backup --all` leave a claim out. A generic ephemeral volume ends with its pod, so it has to opt in. */
+export function optsOutOfBackups(claim: PersistentVolumeClaim, volume: PersistentVolume): boolean {
+  const choice = marked(claim, backupKey);
+  if (choice === 'true' || choice === 'false') return choice === 'false';
+  return (
+    [claim, volume].some((each) => marked(each, veleroExcludeKey) === 'true') || controllerOf(claim)?.kind === 'Pod'
+  );
+}

@@ -1,0 +1,68 @@
+// The cluster's snapshots in the restic repository of --backup-config. Each is a restic snapshot of one file, /cluster.snapshot.
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Repository } from '../../config/backup-config.ts';
+import { Mutex } from '../../lib/mutex.ts';
+import { type Backup, type BackupFacts, listBackups, tagFlags } from '../../restic/backups.ts';
+import { parseMessage } from '../../restic/errors.ts';
+import { type ResticOptions, runRestic } from '../../restic/run-restic.ts';
+import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
+import { type ClusterLabel, parseLabel } from './label.ts';
+import { writeSnapshot } from './snapshot-directory.ts';
+
+const fileName = 'cluster.snapshot';
+const oneAtATime = new Mutex();
+
+export interface SaveOptions extends Pick<ResticOptions, 'signal' | 'lockTimeoutMs'> {
+  readonly dataDir: string;
+  readonly facts: Pick<BackupFacts, 'cluster' | 'incarnation' | 'node' | 'orderedBy'>;
+  readonly take: () => Promise<{ readonly bytes: AsyncIterable<Buffer> }>;
+}
+
+/** Returns the ID of the restic snapshot. restic reads a verified file: from a pipe, it would store a stream that broke off as complete. */
+export function saveClusterSnapshot(repository: Repository, { facts, take, ...options }: SaveOptions): Promise<string> {
+  return oneAtATime.run(async () => {
+    const { dataDir, signal } = options;
+    const directory = join(dataDir, 'snapshot-upload');
+    const remove = (): Promise<void> => rm(directory, { recursive: true, force: true });
+    signal?.throwIfAborted();
+    await remove();
+    await mkdir(directory, { mode: 0o700 });
+    try {
+      const path = join(directory, fileName);
+      await writeSnapshot({ path, draft: `${path}.part` }, (await take()).bytes, signal);
+      const args = ['backup', '--json', '--quiet', '--force', ...tagFlags({ ...facts, kind: 'cluster' }), fileName];
+      const output = await runRestic(repository, args, { ...options, cwd: directory, isLowPriority: true });
+      const id = output
+        .split('\n')
+        .map(parseMessage<{ snapshot_id: string }>)
+        .find((line) => line?.snapshot_id)?.snapshot_id;
+      if (id === undefined) throw new Error('restic backup has named no snapshot');
+      return id;
+    } finally {
+      await remove();
+    }
+  });
+}
+
+/** Newest first, of every cluster that uses the repository: `cluster` and `incarnation` tell them apart. */
+export const listClusterSnapshots = (
+  repository: Repository,
+  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
+): Promise<Backup[]> => listBackups(repository, { kind: 'cluster' }, options);
+
+/** Writes a snapshot to the new file `path`, with mode 0600, and verifies it. Returns its label. A failure leaves no file. */
+export async function fetchClusterSnapshot(
+  repository: Repository,
+  { id }: Pick<Backup, 'id'>,
+  path: string,
+  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
+): Promise<ClusterLabel | undefined> {
+  try {
+    await runRestic(repository, ['dump', '--no-lock', id, `/${fileName}`], { ...options, stdout: path });
+    return parseLabel(await snapshotLabel(path));
+  } catch (error) {
+    await rm(path, { force: true });
+    throw error;
+  }
+}
