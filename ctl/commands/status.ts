@@ -14,6 +14,7 @@ import { missingVolumes, printMissingVolumes } from '../objects/missing-volumes.
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { jsonOption, toJson } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
+import { openDecisions, printDecisions } from '../volumes/decisions.ts';
 
 /** Compares the servers that answer. One of a release without plug-ins runs none. */
 export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>
@@ -145,6 +146,7 @@ export function addStatus(program: Command): void {
         const components = ofEveryServer(reply, answers, (answer) => answer.components);
         const differences = differingPlugins(reply, answers);
         const missing = reply.apiError === '' ? await missingVolumes(client) : [];
+        const decisions = reply.apiError === '' ? await openDecisions(client) : [];
         process.stdout.write(
           flags.output === 'json'
             ? toJson({
@@ -153,9 +155,12 @@ export function addStatus(program: Command): void {
                 components,
                 pluginDifferences: differences,
                 missingVolumes: missing,
+                volumeDecisions: decisions,
                 stores: [...stores.values()],
               })
-            : print(reply, stores, failingChecks, components, differences, Date.now()) + printMissingVolumes(missing),
+            : print(reply, stores, failingChecks, components, differences, Date.now()) +
+                printMissingVolumes(missing) +
+                printDecisions(decisions),
         );
         if (reply.store?.leaderId === 0n && !reply.store.isExternal && reply.members.length > 1)
           process.stderr.write(`hint: ${noQuorumHint}\n`);
@@ -164,6 +169,7 @@ export function addStatus(program: Command): void {
           components.every(({ state }) => state !== 'failed' && state !== 'unhealthy') &&
           differences.length === 0 &&
           missing.length === 0 &&
+          !decisions.some(({ isFault }) => isFault) &&
           reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&
           reply.members.every(({ id }) => stores.has(id)) &&

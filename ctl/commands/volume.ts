@@ -26,15 +26,16 @@ export function addVolume(program: Command): void {
   volume
     .command('accept <name>')
     .description('give up the data of a Missing volume, and go on with an empty directory or the one at its path')
+    .option('--node <name>', "go on with that node's Diverged or Superseded copy instead; nothing is deleted")
     .option('--timeout <time>', 'how long to wait for the node', '1m')
     .addOption(jsonOption())
-    .action((name: string, flags: OutputFlags & { timeout: string }) => {
+    .action((name: string, flags: OutputFlags & { node?: string; timeout: string }) => {
       const seconds = flagSeconds('--timeout', flags.timeout);
       return withServer(program, (client) => accept(client, name, seconds, flags));
     });
   volume
     .command('remove <name>')
-    .description('permanently delete the data of an Orphaned or Released volume')
+    .description('permanently delete the data of an Orphaned or Released volume, or a Superseded or Diverged copy')
     .option('--node <name>', 'which node, when several have a directory of that volume')
     .option('--timeout <time>', 'how long to wait for the node', '1m')
     .addOption(jsonOption())

@@ -1,16 +1,38 @@
 import { acceptOrderFor, isMissing, localPathOf, makeOrderAnnotation } from '../../daemon/apimachinery/local-path.ts';
+import { describeOperation, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
-import { listVolumes, notFound } from './volume-rows.ts';
+import { adoptCopy } from './second-copies.ts';
+import { isSecondCopy, listVolumes, notFound, volumeRows } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
 
-/** Orders the node to take what is at a missing volume's path, or else an empty directory, as the volume. */
-export async function accept(client: ControlClient, name: string, seconds: number, flags: OutputFlags): Promise<void> {
-  const volume = (await listVolumes(client)).find(({ metadata }) => metadata.name === name);
+/** Orders the node to take what is at a missing volume's path, or else an empty directory, as the volume. `--node` takes that node's copy instead. */
+export async function accept(
+  client: ControlClient,
+  name: string,
+  seconds: number,
+  flags: OutputFlags & { node?: string },
+): Promise<void> {
+  const volumes = await listVolumes(client);
+  const volume = volumes.find(({ metadata }) => metadata.name === name);
   const local = volume && localPathOf(volume);
   if (volume === undefined || local === undefined) return notFound(name);
+  if (flags.node !== undefined && flags.node !== local.node) {
+    const copies = (await volumeRows(client, volumes)).filter(isSecondCopy);
+    const copy = copies.find((row) => row.volume === name && row.node === flags.node);
+    if (copy === undefined) throw new Error(`${flags.node} reports no copy of ${name}: see balsactl volume list`);
+    await adoptCopy(client, volume, copy, seconds);
+    return tell(flags, `volume ${name} is now the copy on ${copy.node}`, {
+      volume: name,
+      node: copy.node,
+      path: copy.path,
+    });
+  }
+  const operation = operationOf(volume);
+  if (operation !== undefined && operation.type !== 'Backup')
+    throw new Error(`${name} ${describeOperation(operation)}: wait, or balsactl volume cancel`);
   if (!isMissing(volume)) throw new Error(`${local.node} does not report ${name} as missing: nothing was changed`);
   const annotations = { [makeOrderAnnotation]: String(acceptOrderFor(volume)) };
   const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };

@@ -14,7 +14,8 @@ import {
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
-import { listVolumes, notFound, type VolumeRow, volumeRows } from './volume-rows.ts';
+import { discardCopy } from './second-copies.ts';
+import { isSecondCopy, listVolumes, notFound, type VolumeRow, volumeRows } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
 
 /** Gives the directory a Released volume with the policy Delete: the controller and the node do the rest. */
@@ -65,9 +66,13 @@ export async function remove(
   const [row, second] = rows.filter(({ node }) => node === (flags.node ?? node));
   if (row === undefined) return notFound(name);
   if (second !== undefined) throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);
-  if (['Orphaned', 'Split'].includes(row.status) && volumes.some(({ metadata }) => metadata.name === name))
+  const volume = volumes.find(({ metadata }) => metadata.name === name);
+  if (['Orphaned', 'Split', 'Incoming'].includes(row.status) && volume !== undefined)
     throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
-  await orderRemoval(client, row, volumes);
-  await waitForRemoval(client, row, seconds);
+  if (volume !== undefined && isSecondCopy(row)) await discardCopy(client, volume, row, seconds);
+  else {
+    await orderRemoval(client, row, volumes);
+    await waitForRemoval(client, row, seconds);
+  }
   tell(flags, `volume ${name} removed from ${row.node}`, { volume: name, node: row.node, path: row.path });
 }

@@ -1,7 +1,8 @@
 import {
+  generationOf,
   isMissing,
-  type LocalPath,
   localPathOf,
+  type Orphan,
   orphansAnnotation,
   orphansOf,
   parseDirectoryName,
@@ -9,21 +10,24 @@ import {
 } from '../../daemon/apimachinery/local-path.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
+import { operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';
 
-export interface VolumeRow extends LocalPath {
-  /** The phase of its PersistentVolume, or `Missing`; `Orphaned` when it has none, and `Split` when that is on another node. */
+export interface VolumeRow extends Orphan {
+  /** The phase of its PersistentVolume, or `Missing`; for another directory, see `statusOfOrphan`. */
   readonly status: string;
   readonly claim: string;
   readonly reclaimPolicy: string;
+  /** The cluster has no Node of that name, and no operation is taking the volume elsewhere. */
+  readonly isNodeGone?: true;
 }
 
 export const listVolumes = (client: ControlClient): Promise<readonly PersistentVolume[]> =>
   list<PersistentVolume>(client, { resource: 'persistentvolumes' });
 
-function reportedOrphans(node: Node): LocalPath[] {
+function reportedOrphans(node: Node): Orphan[] {
   try {
     return orphansOf(node);
   } catch (error) {
@@ -32,16 +36,31 @@ function reportedOrphans(node: Node): LocalPath[] {
   }
 }
 
+/** Of a directory that is not its PersistentVolume's. */
+function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVolume | undefined): string {
+  const local = volume && localPathOf(volume);
+  if (volume === undefined || local === undefined) return 'Orphaned';
+  if (generation === undefined || local.node === node) return local.path === path ? 'Split' : 'Orphaned';
+  const isIncoming = operationOf(volume)?.target.node === node;
+  return isIncoming ? 'Incoming' : generation < generationOf(volume) ? 'Superseded' : 'Diverged';
+}
+
+/** The directory has held the volume, which is now on another node. */
+export const isSecondCopy = ({ status }: VolumeRow): boolean => ['Superseded', 'Diverged'].includes(status);
+
 export async function volumeRows(client: ControlClient, volumes: readonly PersistentVolume[]): Promise<VolumeRow[]> {
+  const nodes = await list<Node>(client, { resource: 'nodes' });
   const owned = volumes.flatMap((volume) => {
     const local = localPathOf(volume);
     if (local === undefined) return [];
     const { claimRef, persistentVolumeReclaimPolicy: reclaimPolicy = '' } = volume.spec;
     const claim = claimRef === undefined ? '' : `${claimRef.namespace}/${claimRef.name}`;
     const status = isMissing(volume) ? 'Missing' : (volume.status?.phase ?? 'Pending');
-    return [{ ...local, status, claim, reclaimPolicy }];
+    const { node } = operationOf(volume)?.target ?? local;
+    const gone = nodes.some(({ metadata }) => metadata.name === node) ? {} : { isNodeGone: true as const };
+    return [{ ...local, ...gone, status, claim, reclaimPolicy }];
   });
-  const orphans = (await list<Node>(client, { resource: 'nodes' }))
+  const orphans = nodes
     .flatMap((node) =>
       reportedOrphans(node).filter(
         ({ path }) => !volumes.some((volume) => usesDirectory(volume, path) && nodeMatchesVolume(node, volume)),
@@ -49,7 +68,10 @@ export async function volumeRows(client: ControlClient, volumes: readonly Persis
     )
     .map((local) => {
       const claim = parseDirectoryName(local.path)?.claim;
-      const status = owned.some(({ path }) => path === local.path) ? 'Split' : 'Orphaned';
+      const status = statusOfOrphan(
+        local,
+        volumes.find(({ metadata }) => metadata.name === local.volume),
+      );
       return { ...local, status, claim: `${claim?.namespace}/${claim?.name}`, reclaimPolicy: '' };
     });
   return [...owned, ...orphans];

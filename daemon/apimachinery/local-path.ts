@@ -24,6 +24,8 @@ export const identitiesAnnotation = 'balsa.io/local-path-identities';
 export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
 export const orphansAnnotation = 'balsa.io/orphaned-volumes';
+/** Annotation of a Node: a JSON map from those of them that have an identity to its generation. */
+export const orphanGenerationsAnnotation = 'balsa.io/orphaned-volume-generations';
 
 /** Annotation of a Node: where its volumes go unless their class names a `path`. */
 export const localPathRootAnnotation = 'balsa.io/local-path-root';
@@ -134,12 +136,19 @@ export function missingMessage({ volume, node, path }: LocalPath, problem: strin
   return `the volume is missing on node ${node}: ${path} ${problem}. ${remedy}`;
 }
 
-/** The directories that a node reports as orphaned. Throws when the annotation is not a JSON list. */
-export function orphansOf({ metadata }: Node): LocalPath[] {
+export interface Orphan extends LocalPath {
+  /** Of its identity, if it has one. */
+  readonly generation?: number;
+}
+
+/** The directories that a node reports as orphaned. Throws when an annotation is not the JSON that it should be. */
+export function orphansOf({ metadata }: Node): Orphan[] {
   const paths: unknown = JSON.parse(metadata.annotations?.[orphansAnnotation] ?? '[]');
   if (!Array.isArray(paths)) throw new Error('not a list');
+  const generations = JSON.parse(metadata.annotations?.[orphanGenerationsAnnotation] ?? '{}');
   return paths.map(String).flatMap((path) => {
     const volume = parseDirectoryName(path)?.volume;
-    return volume === undefined ? [] : [{ volume, node: metadata.name ?? '', path }];
+    const identity = Number.isSafeInteger(generations[path]) && { generation: generations[path] };
+    return volume === undefined ? [] : [{ volume, node: metadata.name ?? '', path, ...identity }];
   });
 }

@@ -16,6 +16,10 @@ export const stepsOf = {
   Restore: ['Fill', 'Stop', 'Install', 'Commit', 'CleanUp'],
   Clone: ['Fill', 'Install', 'Commit', 'CleanUp'],
   Move: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
+  /** A copy on another node, the target, becomes the volume. */
+  Adopt: ['Stop', 'Install', 'Commit', 'CleanUp'],
+  /** A copy on another node, the source, is deleted. */
+  Discard: ['Discard'],
 } as const;
 
 export type OperationType = keyof typeof stepsOf;
@@ -46,6 +50,10 @@ export interface VolumeOperation {
   readonly group?: readonly string[];
   /** Pods that no controller would create again may be deleted. */
   readonly force?: boolean;
+  /** The volume's files were lost. The operation replaces none, and fails if they turn up. */
+  readonly isRecovery?: boolean;
+  /** The operation is a snapshot's. If it has installed its files, pods may have used them, so `Undo` leaves them. */
+  readonly keepsInstalled?: boolean;
   readonly orderedBy: string;
   readonly progress?: Progress | undefined;
   /** Why the step does not advance. */
@@ -124,6 +132,8 @@ export const participles: Readonly<Record<OperationType, string>> = {
   Restore: 'restored',
   Clone: 'cloned',
   Move: 'moved',
+  Adopt: 'switched to another copy',
+  Discard: 'rid of a copy',
 };
 
 /** Such as "is being moved". */

@@ -78,16 +78,24 @@ export async function changeVolume(
   }
 }
 
-export type Order = Pick<VolumeOperation, 'type' | 'orderedBy' | 'backup' | 'group' | 'force'> & {
+export type Order = Pick<VolumeOperation, 'type' | 'orderedBy' | 'backup' | 'group' | 'force' | 'isRecovery'> & {
   readonly id?: string;
+  /** Default: the volume's next. */
+  readonly generation?: number;
+  /** Default: where the volume is. */
+  readonly source?: LocalPath;
   /** Default: where the volume is. */
   readonly target?: LocalPath;
 };
 
-const isSame = (operation: VolumeOperation, { type, backup, target = operation.source }: Order): boolean =>
+const isSame = (
+  operation: VolumeOperation,
+  { type, backup, source = operation.source, target = source }: Order,
+): boolean =>
   operation.type === type &&
   operation.step !== 'Undo' &&
   operation.backup === backup &&
+  operation.source.node === source.node &&
   operation.target.node === target.node;
 
 /** Rejects unless the node exists and its release takes part in operations. */
@@ -96,22 +104,26 @@ export async function requireVolumeJobs(client: ApiClient, name: string): Promis
     throw apiError('BadRequest', `the balsad of node ${name} is too old for this: upgrade it`);
 }
 
+/** The operation for an order: the one in flight if that is the same. Throws if another is, or the volume is not a bound local-path one. */
+export function operationFor(volume: PersistentVolume, order: Order): VolumeOperation {
+  const { name, uid: volumeUid = '' } = volume.metadata;
+  const source = localPathOf(volume);
+  if (source === undefined) throw apiError('BadRequest', `${name} is not a local-path volume`);
+  if (volume.status?.phase !== 'Bound') throw apiError('BadRequest', `the volume ${name} is not bound to a claim`);
+  const inFlight = operationOf(volume);
+  if (inFlight !== undefined && isSame(inFlight, order)) return inFlight;
+  if (inFlight !== undefined)
+    throw apiError('Conflict', `the volume ${name} ${describeOperation(inFlight)}: wait, or balsactl volume cancel`);
+  const { id = newOperationId(), target = source, generation = acceptOrderFor(volume), ...rest } = order;
+  return { id, source, ...rest, step: stepsOf[order.type][0], volumeUid, target, generation };
+}
+
 /** Puts an operation on a bound local-path volume. If the same is in flight, returns that; rejects if another is. */
 export async function orderOperation(client: ApiClient, name: string, order: Order): Promise<VolumeOperation> {
   let ordered: VolumeOperation | undefined;
   await changeVolume(client, name, (volume) => {
-    const source = localPathOf(volume);
-    if (source === undefined) throw apiError('BadRequest', `${name} is not a local-path volume`);
-    if (volume.status?.phase !== 'Bound') throw apiError('BadRequest', `the volume ${name} is not bound to a claim`);
-    ordered = operationOf(volume);
-    if (ordered !== undefined && isSame(ordered, order)) return undefined;
-    if (ordered !== undefined)
-      throw apiError('Conflict', `the volume ${name} ${describeOperation(ordered)}: wait, or balsactl volume cancel`);
-    const { id = newOperationId(), target = source, ...rest } = order;
-    const [step] = stepsOf[order.type];
-    const volumeUid = volume.metadata.uid ?? '';
-    ordered = { id, ...rest, step, volumeUid, source, target, generation: acceptOrderFor(volume) };
-    return withOperation(volume, ordered);
+    ordered = operationFor(volume, order);
+    return operationOf(volume) === undefined ? withOperation(volume, ordered) : undefined;
   });
   return ordered!;
 }

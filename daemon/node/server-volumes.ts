@@ -2,6 +2,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import { systemClock } from '../lib/clock.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { VolumeOperationController } from '../volumes/operation-controller.ts';
+import { secondCopySteps } from '../volumes/second-copies.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
@@ -19,7 +20,7 @@ export function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer },
-    dataSteps: {},
+    dataSteps: { ...secondCopySteps },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

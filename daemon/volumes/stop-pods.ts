@@ -29,9 +29,9 @@ async function evict(client: ApiClient, { metadata }: Pod, atOnce: boolean): Pro
   }
 }
 
-/** Only the order to restore a volume elsewhere says that its node is gone for good. */
+/** Only the order to restore or adopt a volume elsewhere says that its node is gone for good. */
 async function isSourceGivenUp({ client, operation: { type, source, target } }: StepContext): Promise<boolean> {
-  if (type !== 'Restore' || source.node === target.node) return false;
+  if (!['Restore', 'Adopt'].includes(type) || source.node === target.node) return false;
   const node = await unlessNotFound(client.get(nodes, { name: source.node }));
   return !isConditionTrue(node?.status?.conditions, 'Ready');
 }
@@ -40,17 +40,22 @@ async function isSourceGivenUp({ client, operation: { type, source, target } }: 
 export async function stopPods(context: StepContext): Promise<undefined> {
   const { client, operation, runJob, report, nextChange } = context;
   if (fillsNewVolume(operation)) return;
-  const isGivenUp = await isSourceGivenUp(context);
+  const { source, target, isRecovery } = operation;
+  let isGivenUp = await isSourceGivenUp(context);
+  if (isRecovery && !isGivenUp) await runJob(source.node, 'confirm-loss');
+  // No pod runs on a missing volume, so those that wait for it may stay.
+  if (isRecovery && source.node === target.node) return void (await runJob(source.node, 'fence'));
   for (let users = await usersOf(context); users.length > 0; users = await usersOf(context)) {
     for (const pod of users) {
-      const problem = operation.force ? undefined : whyPodStays(pod);
+      const problem = operation.force || isGivenUp ? undefined : whyPodStays(pod);
       if (problem !== undefined) throw new StepFailed(problem);
     }
     for (const pod of users) await evict(client, pod, isGivenUp);
     await report({ waitingFor: `pod ${users[0]?.metadata.name} to stop` });
     await nextChange();
+    isGivenUp = await isSourceGivenUp(context);
   }
-  if (!isGivenUp) await runJob(operation.source.node, 'fence');
+  if (!isGivenUp) await runJob(source.node, 'fence');
 }
 
 /** Evicts the pods that were bound to the old node just before the hold. They never started there, and never would. */

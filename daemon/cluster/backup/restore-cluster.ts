@@ -7,7 +7,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { fenceKey } from '../../store/fence-key.ts';
 import { restoreStore } from '../../store/snapshot/restore.ts';
-import type { DeleteRangeRequest } from '../../store/store.ts';
+import type { DeleteRangeRequest, PutRequest } from '../../store/store.ts';
 import { claimKey } from '../external-etcd/cluster-claim.ts';
 import { serverKeys } from '../external-etcd/server-registry.ts';
 import { markerName } from '../external-etcd/store-choice.ts';
@@ -22,8 +22,10 @@ import { storedFilesDirectory } from '../settings/server-settings.ts';
 import { writeStateFile } from '../state-file.ts';
 import { formerServerRecords } from './former-servers.ts';
 import { type ClusterLabel, sharedKeys } from './label.ts';
+import { withoutRememberedOrder } from './remembered-operations.ts';
 import { replaceState } from './replace-state.ts';
 import { retiredKeyHints } from './retired-keys.ts';
+import { putVolume, readSnapshotObjects } from './snapshot-objects.ts';
 import { requireStoreClosed } from './store-holder.ts';
 
 /**
@@ -44,6 +46,8 @@ export interface RestoreClusterOptions {
   readonly clusterToken?: string;
   /** Move aside the cluster state that the data directory holds, instead of refusing. */
   readonly replace?: boolean;
+  /** The new store's first writes. */
+  readonly changes?: readonly PutRequest[];
 }
 
 export interface RestoredCluster {
@@ -79,6 +83,8 @@ export async function draftStore(draft: string, options: RestoreClusterOptions):
   const gone = serversLeftOut(options);
   // Several members must begin with the same log, whatever each one's disk held.
   const formerIds = [label?.clusterId ?? [], servers.length === 1 ? (replacedClusterId(config) ?? []) : []].flat();
+  const { volumes } = await readSnapshotObjects(snapshot);
+  const voided = volumes.map(withoutRememberedOrder).filter((volume, index) => volume !== volumes[index]);
   const { revision } = await restoreStore({
     snapshot,
     dataDir: join(draft, 'store'),
@@ -87,7 +93,11 @@ export async function draftStore(draft: string, options: RestoreClusterOptions):
     ...(clusterToken === undefined ? {} : { clusterToken }),
     skipRevisions: revisionsToSkip(clusterToken),
     without: [...gone.flatMap(recordsOf), ...ofEtcd],
-    with: formerIds.length === 0 && label === undefined ? [] : formerServerRecords(gone, formerIds),
+    with: [
+      ...(formerIds.length === 0 && label === undefined ? [] : formerServerRecords(gone, formerIds)),
+      ...voided.map(putVolume),
+      ...(options.changes ?? []),
+    ],
   });
   return revision;
 }

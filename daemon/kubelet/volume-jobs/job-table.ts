@@ -1,4 +1,5 @@
 import type { Job } from './job.ts';
+import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
 import { finish, install, undo } from './staging.ts';
 
@@ -10,4 +11,8 @@ export const jobs: Readonly<Record<string, Job>> = {
   'remove-source': { steps: ['CleanUp'], on: 'source', run: removeSource },
   'check-source': { steps: ['Undo'], on: 'source', run: checkSource },
   undo: { steps: ['Undo'], on: 'target', run: undo },
+  'confirm-loss': { steps: ['Stop'], on: 'source', run: confirmLoss },
+  'adopt-copy': { steps: ['Install'], on: 'target', run: adoptCopy },
+  identify: { steps: ['Discard'], on: 'target', run: identifyVolume },
+  'discard-copy': { steps: ['Discard'], on: 'source', run: discardCopy },
 };

@@ -18,7 +18,7 @@ const pollIntervalMs = 50;
 const stopTimeoutMs = 120_000;
 
 /** The runtime is asked too: a kubelet that has just started does not know the volumes of a pod that the API has lost. */
-async function userOf({
+export async function userOf({
   kubelet: { runtime },
   workers,
   operation: { source },

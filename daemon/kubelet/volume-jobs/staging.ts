@@ -50,6 +50,8 @@ async function renameIfThere(context: JobContext, from: string, to: string): Pro
   if (await exists(context, from)) await filesOf(context).renameDurably(from, to);
 }
 
+const replacesFiles = (operation: VolumeOperation): boolean => isInPlace(operation) && !operation.isRecovery;
+
 /** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
 export async function openStaging(context: JobContext): Promise<string> {
   const { operation, volume, dataDir, signal } = context;
@@ -57,7 +59,7 @@ export async function openStaging(context: JobContext): Promise<string> {
   const { directory, incoming, filled } = stagingOf(operation);
   const unmounted = await whyNotMounted(dataDir, operation.target);
   if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
-  if (!isInPlace(operation) && (await exists(context, path)))
+  if (!replacesFiles(operation) && (await exists(context, path)))
     throw new Error(`${path} holds an earlier copy of the volume: delete it, or move it away`);
   if (isInPlace(operation) && (await inspectVolume(operation.target, signal)).generation >= operation.generation)
     throw new Error(`${path} is newer than this order`);
@@ -91,7 +93,7 @@ export function install(context: JobContext): Promise<void> {
     if (!(await exists(context, filled))) throw new Error(`the new files are not in ${incoming}: is the disk mounted?`);
     if (await exists(context, incoming)) {
       if (await exists(context, target.path)) {
-        if (!isInPlace(operation) || (await fenceOf(dataDir, target.volume)) !== id)
+        if (!replacesFiles(operation) || (await fenceOf(dataDir, target.volume)) !== id)
           throw new Error(`${target.path} is kept: it may be in use`);
         await renameDirectory(target.path, replaced, signal);
       }
@@ -131,6 +133,7 @@ export async function undo(context: JobContext): Promise<void> {
   const { kubelet, operation, dataDir, signal } = context;
   const { target } = operation;
   const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
+  if (operation.keepsInstalled && (await inspectVolume(target, signal)).generation >= operation.generation) return;
   await kubelet.localPaths.exclusive(target.volume, async () => {
     if (!(await exists(context, filled))) return;
     if (!(await exists(context, incoming))) {

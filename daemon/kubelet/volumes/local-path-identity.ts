@@ -71,7 +71,7 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
 }
 
 /** What is at a volume's path now. Rejects if the file system does not answer. */
-export const inspectVolume = ({ path }: LocalPath, signal?: AbortSignal): Promise<VolumeOnDisk> =>
+export const inspectVolume = ({ path }: Pick<LocalPath, 'path'>, signal?: AbortSignal): Promise<VolumeOnDisk> =>
   inspect(path, signal).catch((error: NodeJS.ErrnoException) => {
     if (typeof error.code !== 'string' || signal?.aborted) throw error;
     return { generation: 0, isCurrent: false, problem: `cannot be read (${error.code})` };

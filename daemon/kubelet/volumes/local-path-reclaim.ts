@@ -10,6 +10,7 @@ import {
   localPathOf,
   missingMessage,
   orderedVolumesAnnotation,
+  orphanGenerationsAnnotation,
   orphansAnnotation,
   parseDirectoryName,
   volumeMissing,
@@ -17,7 +18,7 @@ import {
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
@@ -25,11 +26,12 @@ import { removeDirectory } from './local-path-backing.ts';
 import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import { removeFence } from './local-path-fence.ts';
 import { isAbsent, isNew } from './local-path-guard.ts';
-import { removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { inspectVolume, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
 import { findVolume } from './local-path-moved.ts';
 
 /** Keeps the annotation well below the API's limit; the log names them all. */
 const maxReportedOrphans = 500;
+const maxReportedGenerations = 200;
 
 export interface LocalPathOptions {
   readonly client: ApiClient;
@@ -151,9 +153,18 @@ export class LocalPathVolumes {
       if (!this.#orphans.includes(path))
         logger.warn({ path }, 'a volume directory has no PersistentVolume and is kept: see balsactl volume list');
     this.#orphans = orphans;
-    const value = orphans.length === 0 ? null : JSON.stringify(orphans.slice(0, maxReportedOrphans));
-    if (((await this.#nodeAnnotation(orphansAnnotation)) ?? null) === value) return;
-    const patch = { metadata: { annotations: { [orphansAnnotation]: value } } };
-    await client.patch(nodes, { name: nodeName }, patch, { type: 'merge' });
+    const reported = orphans.slice(0, maxReportedOrphans);
+    const generations: [string, number][] = [];
+    for (const path of reported.slice(0, maxReportedGenerations)) {
+      const found = await inspectVolume({ path }, this.#options.signal).catch(ifHung(undefined));
+      if (found?.generation) generations.push([path, found.generation]);
+    }
+    const annotations = {
+      [orphansAnnotation]: reported.length === 0 ? null : JSON.stringify(reported),
+      [orphanGenerationsAnnotation]: generations.length === 0 ? null : JSON.stringify(Object.fromEntries(generations)),
+    };
+    const { metadata } = await client.get(nodes, { name: nodeName });
+    if (Object.entries(annotations).every(([key, value]) => (metadata.annotations?.[key] ?? null) === value)) return;
+    await client.patch(nodes, { name: nodeName }, { metadata: { annotations } }, { type: 'merge' });
   }
 }

@@ -91,7 +91,10 @@ async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Buffer>
 export const hasSnapshotSize = (size: number): boolean => size % block === checksumBytes;
 
 /** Reads a snapshot file after its checksum has been found right. Throws SnapshotFileError, which names the file. */
-async function withSnapshotFile<T>(path: string, read: (reader: BoltReader, size: number) => Promise<T>): Promise<T> {
+export async function withSnapshotFile<T>(
+  path: string,
+  read: (reader: BoltReader, size: number) => Promise<T>,
+): Promise<T> {
   const file = await open(path, 'r');
   try {
     const { size } = await file.stat();

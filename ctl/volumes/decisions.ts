@@ -1,0 +1,42 @@
+// Volumes that wait for an administrator's decision, each with the commands that make it.
+import { status } from '@grpc/grpc-js';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';
+
+export interface Decision {
+  readonly volume: string;
+  readonly claim: string;
+  readonly message: string;
+  /** Pods may work on older files than the cluster has. */
+  readonly isFault: boolean;
+}
+
+function messageFor({ volume, node, status, isNodeGone }: VolumeRow): string | undefined {
+  if (status === 'Diverged')
+    return `node ${node} has a copy that may be newer, from a move or restore that the cluster does not remember. Use it: balsactl volume accept ${volume} --node ${node}. Or delete it: balsactl volume remove ${volume} --node ${node}`;
+  return isNodeGone && ['Bound', 'Missing'].includes(status)
+    ? `its node ${node} is not in the cluster. Restore its backup: balsactl volume restore --from-node ${node} --to <node>`
+    : undefined;
+}
+
+export const decisionsOf = (rows: readonly VolumeRow[]): Decision[] =>
+  rows.flatMap((row) => {
+    const message = messageFor(row);
+    return message === undefined
+      ? []
+      : { volume: row.volume, claim: row.claim, message, isFault: row.status === 'Diverged' };
+  });
+
+/** None for a user who may not list volumes and nodes. */
+export async function openDecisions(client: ControlClient): Promise<Decision[]> {
+  try {
+    const volumes = await listVolumes(client);
+    return volumes.length === 0 ? [] : decisionsOf(await volumeRows(client, volumes));
+  } catch (error) {
+    if ((error as { code?: status }).code === status.PERMISSION_DENIED) return [];
+    throw error;
+  }
+}
+
+export const printDecisions = (decisions: readonly Decision[]): string =>
+  decisions.map(({ claim, message }) => `\nThe volume of ${claim}: ${message}\n`).join('');

@@ -1,0 +1,41 @@
+// `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
+import { acceptOrderFor, localPathOf } from '../../daemon/apimachinery/local-path.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { operationAnnotation, operationOf, outcomesOf } from '../../daemon/apimachinery/volume-operation.ts';
+import { type Order, operationFor } from '../../daemon/client/volume-operations.ts';
+import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { patch } from '../objects/objects.ts';
+import type { VolumeRow } from './volume-rows.ts';
+import { waitForNode } from './wait-for-node.ts';
+
+async function carryOut(
+  client: ControlClient,
+  volume: PersistentVolume,
+  copy: VolumeRow,
+  order: Omit<Order, 'orderedBy'>,
+  seconds: number,
+): Promise<void> {
+  const operation = operationFor(volume, { ...order, orderedBy: 'balsactl' });
+  const annotations = { [operationAnnotation]: JSON.stringify(operation) };
+  const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
+  const target = { resource: 'persistentvolumes', name: copy.volume, namespace: '' };
+  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+  await waitForNode(client, copy, seconds, order.type === 'Adopt' ? 'accepted' : 'removed', (now) => {
+    const { error } = outcomesOf(now).find(({ id }) => id === operation.id) ?? {};
+    if (error !== undefined) throw new Error(error);
+    return operationOf(now)?.id !== operation.id;
+  });
+}
+
+const placeOf = ({ volume, node, path }: VolumeRow) => ({ volume, node, path });
+
+/** Makes the copy the volume. The directory that was the volume is kept. */
+export function adoptCopy(client: ControlClient, volume: PersistentVolume, copy: VolumeRow, seconds: number) {
+  const generation = Math.max(acceptOrderFor(volume), (copy.generation ?? 0) + 1);
+  return carryOut(client, volume, copy, { type: 'Adopt', target: placeOf(copy), generation }, seconds);
+}
+
+export function discardCopy(client: ControlClient, volume: PersistentVolume, copy: VolumeRow, seconds: number) {
+  const order = { type: 'Discard', source: placeOf(copy), target: localPathOf(volume)! } as const;
+  return carryOut(client, volume, copy, order, seconds);
+}

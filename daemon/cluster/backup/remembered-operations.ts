@@ -1,0 +1,22 @@
+// A snapshot's volume operations may have been finished or cancelled since, and pods may have written newer files.
+import { generationAnnotation } from '../../apimachinery/local-path.ts';
+import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { fillsNewVolume, operationAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
+import { failed, withOperation } from '../../client/volume-operations.ts';
+
+/** These remove only what the disks still mark as the operation's. */
+const safeSteps = ['BackUp', 'Commit', 'CleanUp', 'Undo'];
+
+/** Returns the volume with its operation made void, or the same object if it needs no change. Every restored server gets the same result. */
+export function withoutRememberedOrder(volume: PersistentVolume): PersistentVolume {
+  const operation = operationOf(volume);
+  if (operation === undefined || safeSteps.includes(operation.step)) return volume;
+  if (!fillsNewVolume(operation)) {
+    const undone = failed(operation, 'the cluster was restored or reset meanwhile: order it again');
+    return withOperation(volume, { ...undone, keepsInstalled: true });
+  }
+  // With that generation the node takes the files if they were installed, and else reports the volume as missing.
+  const { [operationAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
+  const annotations = { ...others, [generationAnnotation]: String(operation.generation) };
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
+}
