@@ -16,6 +16,7 @@ import { NodePlots } from '../overview/nodes.tsx';
 import { Badge, Failure, Mark, ObjectLink, Panel, usePages } from '../parts.tsx';
 import { cellClass, Table } from '../table.tsx';
 import { PodPlots, type Usage, UsageCells, useUsage } from '../usage.tsx';
+import { isVolumeKind, VolumePanel } from '../volume-usage.tsx';
 
 const maxRelated = 30;
 const maxValueLength = 300;
@@ -192,6 +193,7 @@ export function Summary({ cluster, target, object, pods, diagnosis }: SummaryPro
           </Panel>
         )}
         {object.limits !== undefined && <PodPanels target={target} object={object} limits={object.limits} />}
+        {isVolumeKind(target.kind) && <VolumePanel id={id} />}
         {leadsToPods && tables}
         {target.kind !== 'Pod' && pods.length > 0 && <Pods of={target} pods={pods} />}
         <PairPanel title="Data" pairs={object.data} className="pairs data" />

@@ -5,6 +5,7 @@ import { measures } from '../overview/plot.tsx';
 import { Mark, ObjectLink } from '../parts.tsx';
 import { objectLink } from '../route.ts';
 import { type Usage, usageText } from '../usage.tsx';
+import { figureText, usedSpace, type VolumeUsage } from '../volume-usage.tsx';
 import { sortKeyOf } from './cell-order.ts';
 
 type ListRow = ListView['rows'][number];
@@ -18,8 +19,8 @@ export interface Column {
 
 const namespaceOf = ({ id }: ListRow): string => targetOf(id).namespace;
 
-/** The server's columns, of which the first links to the object, with the namespace before them and pods' usage after. */
-export function columnsOf(list: ListView, cluster: Cluster, wide: boolean, usage: Usage | undefined): Column[] {
+/** The server's columns, of which the first links to the object, with the namespace before them and the `measured` ones after. */
+export function columnsOf(list: ListView, cluster: Cluster, wide: boolean, measured: readonly Column[]): Column[] {
   const linked = ({ id, cells: [text] }: ListRow): ComponentChildren => {
     const health = cluster.items.get(id)?.health;
     return (
@@ -41,18 +42,27 @@ export function columnsOf(list: ListView, cluster: Cluster, wide: boolean, usage
       ? []
       : [{ ...column, show: index === 0 ? linked : text, sortKey: (row) => sortKeyOf(text(row)) }];
   });
-  const measured = (['cpu', 'memory'] as const).map(
-    (measure): Column => ({
-      name: measures[measure].label,
-      show: ({ id }) => usageText(usage?.pods[id], measure),
-      sortKey: ({ id }) => usage?.pods[id]?.[measure] ?? -1,
-    }),
-  );
   return [
     ...(list.namespaced && list.namespace === ''
       ? [{ name: 'Namespace', show: namespaceOf, sortKey: namespaceOf }]
       : []),
     ...served,
-    ...(usage === undefined ? [] : measured),
+    ...measured,
   ];
 }
+
+export const podColumns = ({ pods }: Usage): Column[] =>
+  (['cpu', 'memory'] as const).map((measure) => ({
+    name: measures[measure].label,
+    show: ({ id }) => usageText(pods[id], measure),
+    sortKey: ({ id }) => pods[id]?.[measure] ?? -1,
+  }));
+
+export const volumeColumns = ({ volumes }: VolumeUsage): Column[] => [
+  {
+    name: usedSpace.label,
+    description: 'What the files of a local-path volume take on the disk',
+    show: ({ id }) => figureText(usedSpace, volumes[id]),
+    sortKey: ({ id }) => volumes[id]?.usedBytes ?? -1,
+  },
+];

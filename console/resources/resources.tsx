@@ -7,9 +7,10 @@ import { useStream } from '../hooks.ts';
 import { Check, Empty, Failure, NamespaceSelect, Search, usePages } from '../parts.tsx';
 import { type ListFilter, objectLink, replaceRoute, resourcesLink } from '../route.ts';
 import { cellClass } from '../table.tsx';
-import { type Usage, useUsage } from '../usage.tsx';
+import { useUsage } from '../usage.tsx';
+import { isVolumeKind, useVolumeUsage } from '../volume-usage.tsx';
 import { compareKeys } from './cell-order.ts';
-import { type Column, columnsOf } from './columns.tsx';
+import { type Column, columnsOf, podColumns, volumeColumns } from './columns.tsx';
 import { KindList } from './kind-list.tsx';
 
 const rowsPerPage = 100;
@@ -100,7 +101,13 @@ interface ListProps {
   readonly filter: ListFilter;
 }
 
-function List({ cluster, filter, usage }: ListProps & { usage?: Usage }): JSX.Element {
+/** Columns that the server's table lacks, and why they may be empty. */
+interface Measured {
+  readonly measured?: readonly Column[];
+  readonly note?: string | undefined;
+}
+
+function List({ cluster, filter, measured = [], note }: ListProps & Measured): JSX.Element {
   const { kind, namespace, search } = filter;
   const { value, error = value?.error } = useStream('list', { kind, namespace });
   const [wide, setWide] = useState(false);
@@ -138,21 +145,34 @@ function List({ cluster, filter, usage }: ListProps & { usage?: Usage }): JSX.El
           {rows.length === 0 ? (
             <NoRows list={list} filter={filter} />
           ) : (
-            <SortedTable key={search} kind={kind} rows={rows} columns={columnsOf(list, cluster, wide, usage)} />
+            <SortedTable key={search} kind={kind} rows={rows} columns={columnsOf(list, cluster, wide, measured)} />
           )}
-          {usage?.error !== undefined && <footer class="muted">{usage.error}</footer>}
+          {note !== undefined && <footer class="muted">{note}</footer>}
         </section>
       )}
     </div>
   );
 }
 
-const PodList = (props: ListProps): JSX.Element => <List {...props} usage={useUsage(props.filter.namespace)} />;
+function PodList(props: ListProps): JSX.Element {
+  const usage = useUsage(props.filter.namespace);
+  return <List {...props} measured={podColumns(usage)} note={usage.error} />;
+}
+
+function VolumeList(props: ListProps): JSX.Element {
+  const usage = useVolumeUsage();
+  return <List {...props} measured={volumeColumns(usage)} note={usage.error} />;
+}
+
+const listFor = (kind: string) => (kind === 'Pod' ? PodList : isVolumeKind(kind) ? VolumeList : List);
 
 /** The objects of any kind, in the columns that kubectl shows. */
-export const Resources = (props: ListProps): JSX.Element => (
-  <div class="page fills resources">
-    {props.filter.kind === 'Pod' ? <PodList {...props} /> : <List key={props.filter.kind} {...props} />}
-    <KindList filter={props.filter} />
-  </div>
-);
+export function Resources(props: ListProps): JSX.Element {
+  const OfKind = listFor(props.filter.kind);
+  return (
+    <div class="page fills resources">
+      <OfKind key={props.filter.kind} {...props} />
+      <KindList filter={props.filter} />
+    </div>
+  );
+}

@@ -18,13 +18,18 @@ import { pause } from './timing.ts';
 type Scope = ClusterViewOptions['scope'];
 
 const listIntervalMs = 2000;
-const usageIntervalMs = 5000;
+export const usageIntervalMs = 5000;
 /** A read is followed by a pause this many times as long, so that a large list takes a bounded share of the server. */
 const backoffFactor = 5;
 const maxBackoffMs = 20_000;
 const maxCellLength = 500;
 
-function poll(socket: WebSocket, intervalMs: number, closed: AbortSignal, read: () => Promise<object>): Promise<void> {
+export function poll(
+  socket: WebSocket,
+  intervalMs: number,
+  closed: AbortSignal,
+  read: () => Promise<object>,
+): Promise<void> {
   let sent = '';
   return repeat(intervalMs, closed, async () => {
     const started = performance.now();

@@ -180,6 +180,13 @@ export interface PodUsage extends Amount {
   readonly containers: readonly (Amount & { readonly name: string })[];
 }
 
+/** Of a local-path volume. A field is absent while it is not known. */
+export interface VolumeFigures {
+  readonly usedBytes?: number;
+  readonly availableBytes?: number;
+  readonly inodesUsed?: number;
+}
+
 export interface Edit {
   /** The YAML that the editor was opened with, and what the user has made of it. */
   readonly base: string;
@@ -245,6 +252,8 @@ export interface Streams {
     query: { namespace: string; name: string };
     message: { time: number; pods: Readonly<Record<string, PodUsage>>; error?: string };
   };
+  /** By the IDs of volumes and their claims. An empty ID stands for all. */
+  volumes: { query: { id: string }; message: { volumes: Readonly<Record<string, VolumeFigures>>; error?: string } };
   events: { query: Target; message: { events: readonly EventView[]; error?: string } };
   logs: {
     query: Target & { container: string; previous: boolean; timestamps: boolean; search: string };

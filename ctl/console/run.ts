@@ -16,6 +16,7 @@ import { streamLogs } from './logs.ts';
 import { streamEvents, streamObject } from './object-streams.ts';
 import { readAssets } from './page.ts';
 import { streamTerminal } from './terminal.ts';
+import { streamVolumes } from './volume-stream.ts';
 
 export interface ConsoleOptions {
   readonly port: number;
@@ -88,6 +89,7 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
         events: streamEvents(client),
         list: streamList(client, scope),
         usage: streamUsage(client, scope),
+        volumes: streamVolumes(client),
         logs: streamLogs(client),
         terminal: streamTerminal(client),
       },

@@ -1,16 +1,55 @@
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { formatColumns } from '../output/columns.ts';
+import { readUsages } from '../cluster/volume-usage.ts';
+import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, toJson } from '../output/output.ts';
 
+import { escapeControls } from '../output/terminal.ts';
 import { decisionsOf, printDecisions } from './decisions.ts';
+
 import { listVolumes, volumeRows } from './volume-rows.ts';
+
+const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 'used', 'inodes', 'operation'];
+const unknown = '<unknown>';
+
+/** What the PersistentVolume says. An Orphaned or Split directory has none. */
+function factsOf(volume: PersistentVolume | undefined) {
+  const operation = volume && operationOf(volume);
+  return {
+    size: volume?.spec.capacity?.['storage'],
+    operation: operation && {
+      type: operation.type,
+      step: operation.step,
+      node: operation.target.node,
+      ...operation.progress,
+      waitingFor: operation.waitingFor,
+    },
+  };
+}
 
 /** `balsactl volume list`. */
 export async function printVolumes(client: ControlClient, flags: OutputFlags): Promise<void> {
-  const rows = await volumeRows(client, await listVolumes(client));
+  const volumes = await listVolumes(client);
+  const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
+  const directories = await volumeRows(client, volumes);
+  const usages = await readUsages(client, directories);
+  for (const problem of usages.problems) process.stderr.write(`Warning: ${escapeControls(problem)}\n`);
+  const rows = directories.map((row) => ({
+    ...row,
+    ...factsOf(['Orphaned', 'Split'].includes(row.status) ? undefined : byName.get(row.volume)),
+    // What is at the path of a missing volume is not the volume.
+    ...(row.status !== 'Missing' && usages.of(row)),
+  }));
   if (flags.output === 'json') return void process.stdout.write(toJson(rows));
   if (rows.length === 0) return void process.stderr.write('No volumes found\n');
-  const cells = rows.map((row) => [row.volume, row.status, row.claim, row.reclaimPolicy, row.node, row.path]);
-  process.stdout.write(formatColumns(['name', 'status', 'claim', 'reclaim', 'node', 'path'], cells));
+  const cells = rows.map(({ size, usedBytes, inodesUsed, operation, ...row }) => [
+    ...[row.volume, row.status, row.claim, row.reclaimPolicy, row.node, row.path],
+    String(size ?? '<none>'),
+    usedBytes === undefined ? unknown : formatBytes(usedBytes).replace(' ', ''),
+    String(inodesUsed ?? unknown),
+    operation === undefined ? '<none>' : `${operation.type}:${operation.step}`,
+  ]);
+  process.stdout.write(formatColumns(headings, cells));
   process.stderr.write(printDecisions(decisionsOf(rows)));
 }

@@ -1,3 +1,4 @@
+import { status as grpcStatus, type ServiceError } from '@grpc/grpc-js';
 import {
   generationOf,
   isMissing,
@@ -26,6 +27,13 @@ export interface VolumeRow extends Orphan {
 
 export const listVolumes = (client: ControlClient): Promise<readonly PersistentVolume[]> =>
   list<PersistentVolume>(client, { resource: 'persistentvolumes' });
+
+const listNodes = (client: ControlClient): Promise<readonly Node[]> =>
+  list<Node>(client, { resource: 'nodes' }).catch((error: ServiceError) => {
+    if (error.code !== grpcStatus.PERMISSION_DENIED) throw error;
+    process.stderr.write('Warning: Orphaned and Split directories are left out: you may not list nodes\n');
+    return [];
+  });
 
 function reportedOrphans(node: Node): Orphan[] {
   try {

@@ -25,6 +25,7 @@ import type { RuntimeFeatures } from './runtime-features.ts';
 import type { Simulation } from './simulation.ts';
 import type { StatusManager } from './status/status-manager.ts';
 import type { LocalPathGuard } from './volumes/local-path-guard.ts';
+import type { LocalPathUsage } from './volumes/local-path-usage.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
 
 /** What the work on pods has at hand: the parts of one kubelet, and the facts of its node. */
@@ -46,6 +47,7 @@ export interface KubeletContext {
   readonly cdiProblem: () => Promise<string | undefined>;
   readonly volumes: VolumeManager;
   readonly localPaths: LocalPathGuard;
+  readonly localPathUsage: LocalPathUsage;
   readonly images: ImageManager;
   readonly importedImages: ImportedImages;
   readonly probes: ProbeManager;

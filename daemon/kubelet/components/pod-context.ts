@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../../client/informer.ts';
@@ -33,6 +33,7 @@ import { isStatic } from '../static-pods/manifest.ts';
 import { StatusManager } from '../status/status-manager.ts';
 import { createImageVolumes } from '../volumes/image-volume.ts';
 import { LocalPathGuard } from '../volumes/local-path-guard.ts';
+import { LocalPathUsage } from '../volumes/local-path-usage.ts';
 import type { OwnNode } from '../volumes/mount-checks.ts';
 import { createObjectSources } from '../volumes/object-sources.ts';
 import type { VolumePlugin } from '../volumes/plugin.ts';
@@ -168,6 +169,7 @@ export function createPodParts(
       localPaths,
     ),
     localPaths,
+    localPathUsage: new LocalPathUsage({ dataDir: resolve(options.dataDir), logger }),
     images: imageManager,
     importedImages,
     probes,
@@ -206,5 +208,6 @@ export function createPodParts(
   onStop(() => context.status.stop());
   onStop(() => workers.stop());
   onStop(() => probes.stop());
+  onStop(() => context.localPathUsage.stop());
   return { context, workers, health, storage, draDrivers, resources, informers, podInformer };
 }

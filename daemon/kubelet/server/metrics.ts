@@ -5,6 +5,7 @@ import type { KubeletContext } from '../context.ts';
 import { countersOf } from './counters.ts';
 import { nodeUsage } from './node-usage.ts';
 import { podSummaries, UsageRates } from './stats.ts';
+import { volumeStats } from './volume-stats.ts';
 
 /** Of the whole daemon: the kubelet is no process of its own. */
 const processMetrics = [
@@ -44,7 +45,7 @@ export async function kubeletMetrics(context: KubeletContext, nodeName: string):
     const state = ContainerState[key as keyof typeof names];
     running.set({ container_state: label }, containers.filter((container) => container.state === state).length);
   }
-  await addVolumeMetrics(context, registry);
+  await addVolumeMetrics(context, nodeName, registry);
   const known = processMetrics.filter((name) => metrics.getSingleMetric(name) !== undefined);
   const ofProcess = await Promise.all(known.map((name) => metrics.getSingleMetricAsString(name)));
   return [own, await registry.metrics(), await nodeMetrics.metrics(), ...ofProcess].join('\n');
@@ -60,8 +61,9 @@ const volumeMetrics = [
   ['inodes_used', 'Inodes of the volume that are taken', 'inodesUsed'],
 ] as const;
 
-async function addVolumeMetrics(context: KubeletContext, registry: Registry): Promise<void> {
-  const volumes = await context.volumes.usage();
+async function addVolumeMetrics(context: KubeletContext, nodeName: string, registry: Registry): Promise<void> {
+  const { ofPods, unused } = await volumeStats(context, nodeName);
+  const volumes = [...ofPods, ...unused];
   for (const [name, help, field] of volumeMetrics) {
     const labelNames = ['namespace', 'persistentvolumeclaim'];
     const gauge = new Gauge({

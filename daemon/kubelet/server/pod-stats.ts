@@ -31,11 +31,12 @@ const total = (sizes: readonly (Partial<DirectorySize> | undefined)[]): Director
 export async function withStorageAndNetwork(
   context: KubeletContext,
   pods: readonly PodSummary[],
+  volumes: readonly VolumeUsage[],
   directories: DirectorySizes,
 ): Promise<object[]> {
   const logsOf = ({ podRef }: PodSummary, container: string): string =>
     join(podLogDirectory(context.paths, { metadata: podRef, spec: { containers: [] } }), container);
-  const [volumes, disk] = await Promise.all([context.volumes.usage(), fileSystemUsage(context.paths.root)]);
+  const disk = await fileSystemUsage(context.paths.root);
   const logDirectories = pods.flatMap((pod) => pod.containers.map(({ name }) => logsOf(pod, name)));
   const logPaths = new Map(
     await Promise.all(logDirectories.map(async (path) => [path, await withLinkedLogs(path)] as const)),

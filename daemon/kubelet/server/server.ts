@@ -29,6 +29,7 @@ import { findPod, loggedContainer } from './pod-lookup.ts';
 import { statsSummary, UsageRates } from './stats.ts';
 import { serveStream } from './streaming.ts';
 import { sendSystemLog } from './system-logs.ts';
+import { directoryStats } from './volume-stats.ts';
 
 const RUNNING = 1;
 const SYSTEM_LOGS = '/var/log';
@@ -140,6 +141,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
       await sendSystemLog(SYSTEM_LOGS, url, response);
     },
     stats: async (url, _, response) => {
+      if (url.pathname === '/stats/volumes') return sendJson(response, await directoryStats(context));
       const isBrief = url.searchParams.get('only_cpu_and_memory') === 'true';
       sendJson(response, await statsSummary(context, nodeName, rates, isBrief ? undefined : directories));
     },

@@ -7,6 +7,7 @@ import type { ContainerStats } from '../runtime.ts';
 import type { DirectorySize, DirectorySizes } from './directory-sizes.ts';
 import { nodeUsage } from './node-usage.ts';
 import { withStorageAndNetwork } from './pod-stats.ts';
+import { volumeStats } from './volume-stats.ts';
 
 interface CpuStats {
   readonly time: string;
@@ -156,11 +157,12 @@ export async function statsSummary(
   rates: UsageRates,
   directories: DirectorySizes | undefined,
 ): Promise<object> {
-  const [usage, pods, disk, images] = await Promise.all([
+  const [usage, pods, disk, images, volumes] = await Promise.all([
     context.simulation?.usage() ?? nodeUsage(),
     podSummaries(context, rates),
     statfs(context.paths.root),
     context.runtime.imageFsInfo(),
+    directories && volumeStats(context, nodeName),
   ]);
   const time = formatTime();
   const nanos = BigInt(Math.round(usage.cpuSeconds * 1e9));
@@ -188,10 +190,11 @@ export async function statsSummary(
       rlimit: { time, maxpid: usage.maxProcesses, curproc: usage.processes },
       fs: { ...fs, inodes: disk.files, inodesFree: disk.ffree, inodesUsed: disk.files - disk.ffree },
       runtime: { imageFs: { ...fs, usedBytes: Number(images[0]?.usedBytes?.value ?? 0n) } },
+      unusedVolumes: volumes?.unused.map(({ claim, ...figures }) => ({ ...figures, pvcRef: claim })),
     },
     pods:
       directories === undefined
         ? pods.map((pod) => ({ ...pod, containers: pod.containers.map(({ id: _, layer: __, ...rest }) => rest) }))
-        : await withStorageAndNetwork(context, pods, directories),
+        : await withStorageAndNetwork(context, pods, volumes?.ofPods ?? [], directories),
   };
 }

@@ -132,11 +132,10 @@ async function setUp(request: VolumeRequest, canMount: boolean): Promise<Mounted
     await checkHostPath(source, 'BlockDevice');
     return { path: source, readOnly, block: true };
   }
-  const relabel =
-    hostPath === undefined
-      ? !mountOptionsOf(persistent).includes('ro')
-      : (persistent && localPathOf(persistent)) !== undefined;
-  return { path: await setUpFileSystem(request, source, canMount), source, readOnly, relabel, measure: 'file-system' };
+  const isLocalPath = (persistent && localPathOf(persistent)) !== undefined;
+  const relabel = hostPath === undefined ? !mountOptionsOf(persistent).includes('ro') : isLocalPath;
+  const measure = isLocalPath ? 'local-path' : 'file-system';
+  return { path: await setUpFileSystem(request, source, canMount), source, readOnly, relabel, measure };
 }
 
 /** A `hostPath` volume that is used in place has its type checked only before the pod's first start, as upstream. */

@@ -68,8 +68,8 @@ export interface MountedVolume {
   readonly mountOptions?: readonly string[];
   /** The kernel cannot idmap it. */
   readonly isOverlay?: boolean;
-  /** How to tell how full it is: by a file system of its own, or as a directory on the node's disk or in memory. */
-  readonly measure?: 'file-system' | 'node-disk' | 'node-memory';
+  /** How to tell how full it is: by a file system of its own, as the local-path volume at `source`, or as a directory on the node's disk or in memory. */
+  readonly measure?: 'file-system' | 'local-path' | 'node-disk' | 'node-memory';
   /** Rejects if the volume has gone since it was set up. The runtime would make an empty directory in its place. */
   readonly verify?: (() => Promise<void>) | undefined;
   /** The runtime mounts this image instead of `path`. */
@@ -84,6 +84,8 @@ export interface VolumeUsage {
   readonly claim: { readonly namespace: string; readonly name: string } | undefined;
   /** In place of `usedBytes` and `inodesUsed`, for a volume that shares a file system of the node. */
   readonly directory?: { readonly path: string; readonly isOnDisk: boolean };
+  /** In place of all figures, which `LocalPathUsage` has under this path. */
+  readonly localPath?: string;
   readonly capacityBytes?: number;
   readonly availableBytes?: number;
   readonly usedBytes?: number;

@@ -6,7 +6,7 @@ import type { MountedVolume, VolumeUsage } from './plugin.ts';
 /** Well below the 10 s that Prometheus waits for a whole scrape. */
 export const statsTimeoutMs = 4000;
 
-export type FileSystemUsage = Required<Omit<VolumeUsage, 'podUid' | 'volume' | 'claim' | 'directory'>>;
+export type FileSystemUsage = Required<Omit<VolumeUsage, 'podUid' | 'volume' | 'claim' | 'directory' | 'localPath'>>;
 
 /** How full the file system is that holds `path`. */
 export async function fileSystemUsage(
@@ -25,7 +25,8 @@ export async function fileSystemUsage(
 }
 
 /** The figures that are cheap to get. What a directory holds is left to those who ask for it. */
-export async function measureVolume({ path, measure }: MountedVolume): Promise<Partial<VolumeUsage>> {
+export async function measureVolume({ path, source = path, measure }: MountedVolume): Promise<Partial<VolumeUsage>> {
+  if (measure === 'local-path') return { localPath: source };
   if (measure === 'file-system') return fileSystemUsage(path, isolatedFiles(path, { timeoutMs: statsTimeoutMs }));
   // A container may have mounted a share on its emptyDir.
   const {

@@ -1,0 +1,45 @@
+import { isMissing, localPathOf } from '../../daemon/apimachinery/local-path.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { readUsages } from '../cluster/volume-usage.ts';
+import { list } from '../objects/objects.ts';
+import { failureText, isForbidden } from './failure.ts';
+import type { StreamHandler } from './http-server.ts';
+import { poll, usageIntervalMs } from './list-streams.ts';
+import { textIn } from './parameters.ts';
+import { idOf, type Streams } from './protocol.ts';
+
+type Message = Streams['volumes']['message'];
+
+/** Of the volume and its claim. A Released volume names a claim that is gone, and perhaps made again. */
+function idsOf({ metadata, spec, status }: PersistentVolume): string[] {
+  const { namespace = '', name = '' } = spec.claimRef ?? {};
+  const claim = status?.phase === 'Bound' ? [idOf({ kind: 'PersistentVolumeClaim', namespace, name })] : [];
+  return [idOf({ kind: 'PersistentVolume', namespace: '', name: metadata.name ?? '' }), ...claim];
+}
+
+async function read(client: ControlClient, only: string): Promise<Message> {
+  const wanted = (await list<PersistentVolume>(client, { resource: 'persistentvolumes' })).flatMap((volume) => {
+    const [local, ids] = [localPathOf(volume), idsOf(volume)];
+    return local && (only === '' || ids.includes(only)) ? [{ ...local, ids, isThere: !isMissing(volume) }] : [];
+  });
+  const { of, problems } = await readUsages(client, wanted);
+  const volumes = wanted.flatMap((volume) => volume.ids.map((id) => [id, volume.isThere ? of(volume) : {}]));
+  return {
+    volumes: Object.fromEntries(volumes),
+    ...(problems.length > 0 && { error: problems.slice(0, 3).join('; ') }),
+  };
+}
+
+/** What local-path volumes use. It is a stream of its own, so that a node that hangs holds up no list. */
+export const streamVolumes =
+  (client: ControlClient): StreamHandler =>
+  (socket, parameters, closed) =>
+    poll(socket, usageIntervalMs, closed, () =>
+      read(client, textIn(parameters, 'id')).catch(
+        (error: unknown): Message => ({
+          volumes: {},
+          error: isForbidden(error) ? 'You may not read the usage of volumes.' : `No usage: ${failureText(error)}`,
+        }),
+      ),
+    );
