@@ -1,19 +1,28 @@
-import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
+import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, toJson } from '../output/output.ts';
 
 import { escapeControls } from '../output/terminal.ts';
 import { decisionsOf, printDecisions } from './decisions.ts';
 
-import { listVolumes, volumeRows } from './volume-rows.ts';
+import { listVolumes, rowsOf } from './volume-rows.ts';
 
 const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 'used', 'inodes', 'operation'];
 const unknown = '<unknown>';
 
-/** What the PersistentVolume says. An Orphaned or Split directory has none. */
+const listNodes = (client: ControlClient): Promise<readonly Node[] | undefined> =>
+  list<Node>(client, { resource: 'nodes' }).catch((error: ServiceError) => {
+    if (error.code !== status.PERMISSION_DENIED) throw error;
+    process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
+    return undefined;
+  });
+
+/** What the PersistentVolume says. A leftover directory has none, and no reclaim policy. */
 function factsOf(volume: PersistentVolume | undefined) {
   const operation = volume && operationOf(volume);
   return {
@@ -32,12 +41,12 @@ function factsOf(volume: PersistentVolume | undefined) {
 export async function printVolumes(client: ControlClient, flags: OutputFlags): Promise<void> {
   const volumes = await listVolumes(client);
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  const directories = await volumeRows(client, volumes);
+  const directories = rowsOf(volumes, await listNodes(client));
   const usages = await readUsages(client, directories);
   for (const problem of usages.problems) process.stderr.write(`Warning: ${escapeControls(problem)}\n`);
   const rows = directories.map((row) => ({
     ...row,
-    ...factsOf(['Orphaned', 'Split'].includes(row.status) ? undefined : byName.get(row.volume)),
+    ...factsOf(row.reclaimPolicy === '' ? undefined : byName.get(row.volume)),
     // What is at the path of a missing volume is not the volume.
     ...(row.status !== 'Missing' && usages.of(row)),
   }));

@@ -1,4 +1,3 @@
-import { status as grpcStatus, type ServiceError } from '@grpc/grpc-js';
 import {
   generationOf,
   isMissing,
@@ -28,13 +27,6 @@ export interface VolumeRow extends Orphan {
 export const listVolumes = (client: ControlClient): Promise<readonly PersistentVolume[]> =>
   list<PersistentVolume>(client, { resource: 'persistentvolumes' });
 
-const listNodes = (client: ControlClient): Promise<readonly Node[]> =>
-  list<Node>(client, { resource: 'nodes' }).catch((error: ServiceError) => {
-    if (error.code !== grpcStatus.PERMISSION_DENIED) throw error;
-    process.stderr.write('Warning: Orphaned and Split directories are left out: you may not list nodes\n');
-    return [];
-  });
-
 function reportedOrphans(node: Node): Orphan[] {
   try {
     return orphansOf(node);
@@ -56,8 +48,11 @@ function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVo
 /** The directory has held the volume, which is now on another node. */
 export const isSecondCopy = ({ status }: VolumeRow): boolean => ['Superseded', 'Diverged'].includes(status);
 
-export async function volumeRows(client: ControlClient, volumes: readonly PersistentVolume[]): Promise<VolumeRow[]> {
-  const nodes = await list<Node>(client, { resource: 'nodes' });
+export const volumeRows = async (client: ControlClient, volumes: readonly PersistentVolume[]): Promise<VolumeRow[]> =>
+  rowsOf(volumes, await list<Node>(client, { resource: 'nodes' }));
+
+/** Without `nodes`, only the directories of PersistentVolumes. */
+export function rowsOf(volumes: readonly PersistentVolume[], nodes: readonly Node[] | undefined): VolumeRow[] {
   const owned = volumes.flatMap((volume) => {
     const local = localPathOf(volume);
     if (local === undefined) return [];
@@ -65,10 +60,10 @@ export async function volumeRows(client: ControlClient, volumes: readonly Persis
     const claim = claimRef === undefined ? '' : `${claimRef.namespace}/${claimRef.name}`;
     const status = isMissing(volume) ? 'Missing' : (volume.status?.phase ?? 'Pending');
     const { node } = operationOf(volume)?.target ?? local;
-    const gone = nodes.some(({ metadata }) => metadata.name === node) ? {} : { isNodeGone: true as const };
+    const gone = nodes?.every(({ metadata }) => metadata.name !== node) && { isNodeGone: true as const };
     return [{ ...local, ...gone, status, claim, reclaimPolicy }];
   });
-  const orphans = nodes
+  const orphans = (nodes ?? [])
     .flatMap((node) =>
       reportedOrphans(node).filter(
         ({ path }) => !volumes.some((volume) => usesDirectory(volume, path) && nodeMatchesVolume(node, volume)),

@@ -1,3 +1,4 @@
+import { classPathsOf, diskOf } from '../apimachinery/local-path-room.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
@@ -109,6 +110,10 @@ export class Housekeeping {
       dataDir,
       isSimulated,
       signal,
+      onNode(node) {
+        // The first claim of a new class waits for this.
+        if (classPathsOf(node).some((path) => diskOf(node, path) === undefined)) refreshNode();
+      },
       userOf: (directory) => podsUsingDirectory(workers, directory)[0]?.metadata.name,
     });
     const chores: readonly Chore[] = [

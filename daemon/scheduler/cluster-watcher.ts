@@ -1,5 +1,6 @@
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
+import { roomAnnotation } from '../apimachinery/local-path-room.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../apimachinery/types/resource-v1.ts';
@@ -85,6 +86,8 @@ function nodeHandler({ cache, nominated, queue }: ClusterWatcherOptions) {
         retryNominated(node, 'NodeUpdate');
       } else if (!equalJson(node.metadata.annotations, old.metadata.annotations)) {
         queue.handle({ kind: 'PluginChange' });
+        if (node.metadata.annotations?.[roomAnnotation] !== old.metadata.annotations?.[roomAnnotation])
+          queue.handle({ kind: 'VolumeChange' });
       }
     },
     onDelete(node: Node): void {

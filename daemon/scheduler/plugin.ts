@@ -35,6 +35,8 @@ export interface NodeFilter {
   filter(node: NodeInfo): Rejection | undefined;
   /** When set, only these nodes can be right: all others are passed over. */
   readonly only?: ReadonlySet<string>;
+  /** A preference that no score outweighs: of the feasible nodes, only those of the highest rank are scored. 1 is the highest. */
+  rank?(node: NodeInfo): number;
   /** A copy that can be told of pods that come to or leave a node in a what-if; absent: such pods change nothing for it but the node. */
   fork?(): NodeFilter;
   podAdded?(pod: PodInfo, node: NodeInfo): void;

@@ -147,13 +147,17 @@ export class PodPlacer {
     const nodes = only === undefined ? all : [...only].flatMap((name) => cycle.cache.node(name) ?? []);
     const enough = enoughNodes(nodes.length);
     const feasible: NodeInfo[] = [];
+    const ranking = filters.find(({ filter }) => filter.rank !== undefined)?.filter;
+    let bestRank = 0;
     const start = only === undefined && nodes.length > 0 ? this.#next % nodes.length : 0;
     let looked = 0;
-    for (; looked < nodes.length && feasible.length < enough; looked++) {
+    for (; looked < nodes.length && (feasible.length < enough || bestRank < 1); looked++) {
       const node = nodes[(start + looked) % nodes.length]!;
       const verdict = this.judge(cycle, filters, node);
       if (verdict === undefined) {
-        feasible.push(node);
+        const rank = ranking?.rank?.(node) ?? 1;
+        if (rank > bestRank) [bestRank, feasible.length] = [rank, 0];
+        if (rank === bestRank) feasible.push(node);
       } else {
         rejections.set(node, verdict.rejection);
         rejecting.add(verdict.plugin);

@@ -15,6 +15,7 @@ import { defaultPlugins } from '../../../daemon/scheduler/plugins.ts';
 import { type AffinityTerm, podInfoOf, type Resources } from '../../../daemon/scheduler/pod-info.ts';
 import { SchedulerCache } from '../../../daemon/scheduler/scheduler-cache.ts';
 import type { SchedulerListers } from '../../../daemon/scheduler/scheduler-listers.ts';
+import { lacksFirmRoom, NewLocalVolumes } from '../../../daemon/scheduler/volumes/local-path-room.ts';
 import type { Facts } from '../facts.ts';
 import { some } from '../words.ts';
 
@@ -28,6 +29,9 @@ export interface Refusal {
   readonly node: string;
   readonly objections: readonly Objection[];
 }
+
+export const volumeRoomAdvice =
+  'free space on a node, or create the claim again with a smaller request or with a class that does not enforce sizes';
 
 const byteUnits = [
   ['Ti', 2 ** 40],
@@ -59,6 +63,18 @@ function shortage(name: string, { pod }: Cycle, { allocatable, requested }: Node
     text: `not enough ${name}: the pod requests ${text(of(pod.requests))}, and ${text(free)} of ${text(of(allocatable))} is free`,
     next: `lower the pod's ${name} request, or make room on a node${isAtLimit ? '; a limit without a request is also the request' : ''}`,
   };
+}
+
+function volumeRoomShortage(cycle: Cycle, node: NodeInfo): Objection[] {
+  const { pod, listers } = cycle;
+  const claims = pod.claims
+    .flatMap((name) => listers.claims.lister.get(`${pod.namespace}/${name}`) ?? [])
+    .filter(({ spec }) => !spec.volumeName);
+  const disks = NewLocalVolumes.of(cycle, claims)?.demandsOn(node, claims) ?? [];
+  return disks.filter(lacksFirmRoom).map(({ disk, claims, firmBytes, firmRoomBytes }) => ({
+    text: `not enough free storage in ${some(disk.directories)}: claim ${some(claims.map(({ metadata }) => metadata.name ?? ''))} needs ${bytes(firmBytes)}, and there is room for ${bytes(Math.floor(firmRoomBytes))}`,
+    next: volumeRoomAdvice,
+  }));
 }
 
 const termsText = (terms: readonly NodeSelectorTerm[] = []): string =>
@@ -152,6 +168,15 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
       text: `no volume can be bound or provisioned there for claim ${some(pod.claims)}`,
       next: "create a PersistentVolume of the claim's class, size and access modes",
     }),
+  ],
+  [/free storage for a volume of enforced size/, volumeRoomShortage],
+  [
+    /cannot enforce the size/,
+    () => ({ text: 'its release cannot enforce the size of a volume', next: 'upgrade the node' }),
+  ],
+  [
+    /measure their free storage/,
+    (_cycle, _node, text) => ({ text, next: 'wait a few seconds: the StorageClass is new' }),
   ],
   [
     /topology spread/,

@@ -3,7 +3,7 @@ import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { patchCommand, since, some } from '../words.ts';
-import { type Refusal, refusalsOf } from './node-refusals.ts';
+import { type Refusal, refusalsOf, volumeRoomAdvice } from './node-refusals.ts';
 import { changeTemplate } from './pod-owner.ts';
 import { checkSurge } from './predecessor.ts';
 
@@ -48,6 +48,7 @@ function refusalLines(refusals: readonly Refusal[]): string[] {
 /** By the scheduler's summary, where the reasons of each node are not known. */
 const summaryAdvice: Advice = [
   [/no nodes available/, 'join a node with the agent role'],
+  [/volume of enforced size/, volumeRoomAdvice],
   [/Insufficient/, "lower the pod's request for the insufficient resource, or add a node"],
   [/affinity|selector/, "correct the pod's nodeSelector or affinity, or label a node"],
   [/taint/, 'add a toleration to the pod, or remove the taint'],

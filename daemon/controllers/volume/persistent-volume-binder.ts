@@ -31,6 +31,7 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { bindClaim, setClaimPhase, setVolumePhase, unbindVolume } from './binding-writes.ts';
+import { tellClassPaths } from './local-path-classes.ts';
 import { LocalPathReclaimer } from './local-path-reclaimer.ts';
 import { provision } from './provision.ts';
 import { claimKeys } from './volume-protection.ts';
@@ -42,6 +43,7 @@ const recheckMs = 15_000;
 /** Binds claims and volumes to each other, one to one, and has volumes made for claims whose class says how. */
 export function startPersistentVolumeBinder(context: ControllerContext): void {
   new PersistentVolumeBinder(context);
+  tellClassPaths(context);
 }
 
 class PersistentVolumeBinder {

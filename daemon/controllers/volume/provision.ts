@@ -1,16 +1,19 @@
+import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import {
+  directoryOf,
   firstGeneration,
   identitiesAnnotation,
   localPathProvisioner,
   localPathRootOf,
   makeOrderAnnotation,
 } from '../../apimachinery/local-path.ts';
-import { enforceSizeAnnotation, enforceSizeParameter } from '../../apimachinery/local-path-size.ts';
+import { freeBytesOf } from '../../apimachinery/local-path-room.ts';
+import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../apimachinery/local-path-size.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import { classOf, noProvisioner, storageProvisioner } from '../../apimachinery/volume-match.ts';
+import { classOf, noProvisioner, selectedNode, storageProvisioner } from '../../apimachinery/volume-match.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
 
@@ -49,6 +52,15 @@ export async function provision(
   context.event(persistentvolumeclaims, claim, 'Normal', 'ExternalProvisioning', message);
 }
 
+/** As upstream's provisioners do, asks for another node by removing the one that was selected. */
+async function reschedule(context: ControllerContext, claim: PersistentVolumeClaim, message: string): Promise<void> {
+  context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+  const { [selectedNode]: _, ...annotations } = claim.metadata.annotations ?? {};
+  // The claim may just have been handed to this provisioner. That write brings it here again.
+  if (annotations[storageProvisioner] !== localPathProvisioner) return;
+  await context.client.update(persistentvolumeclaims, { ...claim, metadata: { ...claim.metadata, annotations } });
+}
+
 async function provisionLocalPath(
   context: ControllerContext,
   claim: PersistentVolumeClaim,
@@ -80,6 +92,11 @@ async function provisionLocalPath(
     const message = 'configuration error, no node was specified: the class must wait for the first consumer';
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
+  }
+  if (node !== undefined && storageClass.parameters?.[enforceSizeParameter] === 'true') {
+    const directory = dirname(directoryOf(volume) ?? '');
+    if ((freeBytesOf(node, directory) ?? Number.POSITIVE_INFINITY) < sizeOf(volume))
+      return reschedule(context, claim, `node ${node.metadata.name} has too little room in ${directory}`);
   }
   const order = node?.metadata.annotations?.[identitiesAnnotation] && {
     [makeOrderAnnotation]: String(firstGeneration),

@@ -2,9 +2,11 @@ import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kubernetesVersion } from '../../lib/version.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
+import { findFileSystems } from '../node/file-systems.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
 import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
+import { VolumeRoom } from '../node/volume-room.ts';
 import type { Image } from '../runtime.ts';
 import { noFeatures } from '../runtime-features.ts';
 import { defaultVolumesDirectory } from '../volumes/local-path-directories.ts';
@@ -13,6 +15,7 @@ import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
 export interface NodeParts {
   readonly registration: NodeRegistration;
+  readonly room: VolumeRoom | undefined;
   readonly lease: NodeLease;
   /** What the Node says of the kubelet's HTTPS server. */
   readonly port: number;
@@ -40,11 +43,20 @@ export function createNodeParts(
     sleep: (ms, signal) => delay(ms, undefined, { signal }),
     logger,
   });
+  const isOnDisk = options.simulation === undefined && options.offline === undefined;
+  const { thresholds } = context.settings.eviction;
+  const askRuntime = findFileSystems(context);
+  // A runtime that hangs must not hold up the report that says so.
+  const fileSystems = async () => (health.runtimeAnswers ? askRuntime() : { node: context.paths.root });
+  const room = isOnDisk
+    ? new VolumeRoom({ dataDir: resolve(options.dataDir), thresholds, fileSystems, logger })
+    : undefined;
   const registration = new NodeRegistration({
     client,
     nodeName,
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
+    room,
     annotations: options.nodeAnnotations ?? {},
     settingOverrides: options.settingOverrides,
     cloud: options.cloud ?? {},
@@ -83,5 +95,5 @@ export function createNodeParts(
     },
   });
   const lease = new NodeLease(client, nodeName, () => registration.node?.metadata.uid, logger);
-  return { registration, lease, port };
+  return { registration, room, lease, port };
 }

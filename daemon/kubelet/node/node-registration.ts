@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { identitiesAnnotation, localPathRootAnnotation } from '../../apimachinery/local-path.ts';
+import { roomAnnotation } from '../../apimachinery/local-path-room.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
@@ -23,6 +24,7 @@ import { DuplicateMachineError, type DuplicateMachineGuard } from './duplicate-m
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
 import type { PodRanges } from './pod-ranges.ts';
+import type { VolumeRoom } from './volume-room.ts';
 
 const CHECK_MS = 10_000;
 /** Until the node is ready and whenever something changed about it, changes are reported this soon. */
@@ -41,6 +43,8 @@ export interface RegistrationOptions {
   readonly settingOverrides?: (() => string | undefined) | undefined;
   readonly taints: readonly Taint[];
   readonly localPathRoot: string;
+  /** Absent on a node that has no disk of its own. */
+  readonly room?: VolumeRoom | undefined;
   readonly cloud: CloudOptions;
   readonly facts: () => Promise<NodeFacts>;
   readonly podRanges: PodRanges;
@@ -222,13 +226,17 @@ export class NodeRegistration {
   }
 
   /** The patch that brings the Node's annotations up to date; undefined if they are. */
-  #annotationsPatch(node: Node): object | undefined {
-    const ofCloud = cloudAnnotationsPatch(this.#options.cloud, node);
+  async #annotationsPatch(node: Node): Promise<object | undefined> {
     const overrides = this.#options.settingOverrides?.();
-    if (node.metadata.annotations?.[settingOverridesAnnotation] === overrides) return ofCloud;
-    return {
-      metadata: { annotations: { ...ofCloud?.metadata.annotations, [settingOverridesAnnotation]: overrides ?? null } },
+    const room = await this.#options.room?.annotationFor(node);
+    const annotations = {
+      ...cloudAnnotationsPatch(this.#options.cloud, node)?.metadata.annotations,
+      ...(node.metadata.annotations?.[settingOverridesAnnotation] !== overrides && {
+        [settingOverridesAnnotation]: overrides ?? null,
+      }),
+      ...(room !== undefined && { [roomAnnotation]: room }),
     };
+    return Object.keys(annotations).length === 0 ? undefined : { metadata: { annotations } };
   }
 
   async #report(): Promise<void> {
@@ -242,7 +250,7 @@ export class NodeRegistration {
       const old = node.status ?? {};
       const addresses = cloudAddresses(cloud, node) ?? facts.addresses;
       // In one write with the heartbeat, by which a duplicate machine is recognized.
-      const annotations = this.#annotationsPatch(node);
+      const annotations = await this.#annotationsPatch(node);
       const next = nodeStatus({ ...facts, addresses, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
       if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;

@@ -64,16 +64,17 @@ export async function makeWritable({ path }: LocalPath): Promise<void> {
 export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
   rm(join(recordsDirectory(dataDir), volume), { force: true });
 
+/** Whether the default place is a mount or a link, and so may hang. Does not touch it. */
+export async function isDefaultElsewhere(dataDir: string): Promise<boolean> {
+  const parent = defaultVolumesDirectory(dataDir);
+  return (await isMountPoint(parent)) || (await readlink(parent).catch(() => undefined)) !== undefined;
+}
+
 /** The paths of all that is in the default place. Unless that is a mount or a link, a node without volumes starts no process for it. */
 export async function defaultEntries(dataDir: string): Promise<string[]> {
   const parent = defaultVolumesDirectory(dataDir);
   if (!(await namesIn(dataDir)).includes(basename(parent))) return [];
-  const isElsewhere =
-    (await isMountPoint(parent)) ||
-    (await readlink(parent).then(
-      () => true,
-      () => false,
-    ));
+  const isElsewhere = await isDefaultElsewhere(dataDir);
   return (await entriesOf(Buffer.from(parent), isElsewhere ? isolatedFiles(parent) : undefined)).map(String);
 }
 

@@ -15,7 +15,7 @@ import {
   parseDirectoryName,
   volumeMissing,
 } from '../../apimachinery/local-path.ts';
-import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
@@ -41,6 +41,8 @@ export interface LocalPathOptions {
   readonly signal?: AbortSignal;
   /** A simulated node makes no directories, so what is at a volume's path is not its to remove. */
   readonly isSimulated?: boolean;
+  /** Called with the Node whenever it has been read. */
+  readonly onNode?: (node: Node) => void;
   /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
   readonly userOf: (directory: string) => string | undefined;
 }
@@ -67,8 +69,10 @@ export class LocalPathVolumes {
   }
 
   async #nodeAnnotation(key: string): Promise<string | undefined> {
-    const { client, nodeName } = this.#options;
-    return (await client.get(nodes, { name: nodeName })).metadata.annotations?.[key];
+    const { client, nodeName, onNode } = this.#options;
+    const node = await client.get(nodes, { name: nodeName });
+    onNode?.(node);
+    return node.metadata.annotations?.[key];
   }
 
   #ordered(volume: PersistentVolume): LocalPath | undefined {

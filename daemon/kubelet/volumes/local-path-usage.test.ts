@@ -17,7 +17,9 @@ function setUp(t, names, measure?) {
     now: () => clock.ms,
     ...(measure && { measure }),
   });
-  t.teardown(() => usage.stop());
+  // The waits for a walk do not keep a process running.
+  const keepAlive = setTimeout(() => {}, 600_000);
+  t.teardown(() => clearTimeout(keepAlive));
   return { usage, paths, clock };
 }
 

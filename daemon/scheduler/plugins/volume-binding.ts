@@ -25,6 +25,7 @@ import {
 } from '../plugin.ts';
 import type { ClaimBinding } from '../volumes/assumed-bindings.ts';
 import { reserveBindings } from '../volumes/bind-volumes.ts';
+import { NewLocalVolumes } from '../volumes/local-path-room.ts';
 
 const nodeConflict = rejection("node(s) didn't match PersistentVolume's node affinity", true);
 const bindConflict = rejection("node(s) didn't find available persistent volumes to bind", true);
@@ -169,18 +170,30 @@ function whyNotReachable({ listers }: Cycle, { bound }: Claims, node: NodeInfo):
   return undefined;
 }
 
+/** The claims that get a new volume. */
+const provisioned = (bindings: readonly ClaimBinding[] | Rejection): PersistentVolumeClaim[] =>
+  'reasons' in bindings ? [] : bindings.flatMap(({ claim, volume }) => (volume === undefined ? claim : []));
+
 function volumeFilter(cycle: Cycle): NodeFilter | Rejection | undefined {
   if (cycle.pod.claims.length === 0) return undefined;
   const claims = claimsOf(cycle);
   if ('reasons' in claims) return claims;
-  return {
-    filter(node) {
-      const unreachable = whyNotReachable(cycle, claims, node);
-      const bindings = bindingsOn(cycle, claims, node);
-      if (!('reasons' in bindings)) return unreachable;
-      return unreachable ? { ...bindings, reasons: [...unreachable.reasons, ...bindings.reasons] } : bindings;
-    },
-  };
+  const local = NewLocalVolumes.of(
+    cycle,
+    claims.delayed.map(({ claim }) => claim),
+  );
+  return (
+    local?.whyTooEarly() ?? {
+      filter(node) {
+        const unreachable = whyNotReachable(cycle, claims, node);
+        const bindings = bindingsOn(cycle, claims, node);
+        if ('reasons' in bindings)
+          return unreachable ? { ...bindings, reasons: [...unreachable.reasons, ...bindings.reasons] } : bindings;
+        return unreachable ?? local?.whyNotEnforced(node, provisioned(bindings));
+      },
+      ...(local && { rank: (node: NodeInfo) => local.rank(node, provisioned(bindingsOn(cycle, claims, node))) }),
+    }
+  );
 }
 
 function reserveVolumes(cycle: Cycle, node: NodeInfo): Reservation | undefined {

@@ -1,0 +1,38 @@
+import { dirname } from 'node:path';
+import { type ProgramError, runProgram } from '../../lib/run-program.ts';
+
+const timeoutMs = 10_000;
+
+export interface FreeSpace {
+  /** The same for all directories that share their free space. */
+  readonly disk: string;
+  readonly capacityBytes: number;
+  readonly availableBytes: number;
+}
+
+const withParents = (path: string): string[] =>
+  path === dirname(path) ? [path] : [path, ...withParents(dirname(path))];
+
+/**
+ * Of the file system on which a directory is, or would be made. `df` can be abandoned on a disk that hangs, leaves no process behind
+ * as isolated files do, and names the one device of bind mounts and btrfs subvolumes.
+ */
+export async function freeSpaceAt(directory: string): Promise<FreeSpace> {
+  const args = ['--block-size=1', '--output=size,avail,itotal,iavail,source,target', '--', ...withParents(directory)];
+  const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs };
+  const { stdout } = await runProgram('df', args, options).catch((error: ProgramError) => {
+    const lines = error.stderr.trimEnd().split('\n');
+    if (error.exitCode === 1 && lines.every((line) => line.endsWith('No such file or directory'))) return error;
+    throw error;
+  });
+  const [, size, available, inodes, inodesFree, source, target] =
+    /^ *(\d+) +(-?\d+) +(\S+) +(\S+) +(\S+) +(.*)$/m.exec(stdout) ?? [];
+  if (source === undefined) throw new Error(`df does not say how much is free in ${directory}`);
+  const isOutOfInodes = Number(inodes) > 0 && Number(inodesFree) === 0;
+  return {
+    // Every tmpfs has the same source.
+    disk: source.includes('/') ? source : `${source} ${target}`,
+    capacityBytes: Number(size),
+    availableBytes: isOutOfInodes ? 0 : Number(available),
+  };
+}
