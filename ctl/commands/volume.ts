@@ -6,6 +6,7 @@ import { accept } from '../volumes/accept.ts';
 import { cancel } from '../volumes/cancel.ts';
 import { withVolumes } from '../volumes/follow.ts';
 import { printVolumes } from '../volumes/list.ts';
+import { type MoveFlags, move } from '../volumes/move.ts';
 import { remove } from '../volumes/remove.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
@@ -17,6 +18,14 @@ export function addVolume(program: Command): void {
     .description('list them, including those whose PersistentVolume is gone (Orphaned) or on another node (Split)')
     .addOption(jsonOption())
     .action((flags: OutputFlags) => withServer(program, (client) => printVolumes(client, flags)));
+  volume
+    .command('move <claim...>')
+    .description('move the files of claims to another node; their pods stop only for the last changes')
+    .requiredOption('--to <node>', 'the node to move to')
+    .option('--force', 'also delete pods that no controller would create again')
+    .addOption(new NamespaceOption())
+    .addOption(jsonOption())
+    .action((claims: string[], flags: MoveFlags) => withVolumes(program, (client) => move(client, claims, flags)));
   volume
     .command('cancel <claim>')
     .description('stop and undo the backup, restore or move of a claim')

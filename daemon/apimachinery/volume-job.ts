@@ -2,6 +2,8 @@
 import type { Progress } from './volume-operation.ts';
 
 export const volumeJobsPath = '/volume-jobs';
+/** With this in its header `Upgrade`, the request's connection becomes the job's stream. */
+export const jobStreamProtocol = 'balsa-volume-stream';
 
 /** Starts a job, or asks after the one that runs. The order itself is on the PersistentVolume, which the node reads. */
 export interface JobRequest {

@@ -1,6 +1,7 @@
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { systemClock } from '../lib/clock.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
+import { moveSteps } from '../volumes/copy/move-steps.ts';
 import { VolumeOperationController } from '../volumes/operation-controller.ts';
 import { secondCopySteps } from '../volumes/second-copies.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
@@ -20,7 +21,7 @@ export function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer },
-    dataSteps: { ...secondCopySteps },
+    dataSteps: { ...moveSteps, ...secondCopySteps },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

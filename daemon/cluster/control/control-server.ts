@@ -75,7 +75,7 @@ import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
 import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
-import { volumeHandlers } from './volumes/operations.ts';
+import { volumeHandlers } from './volumes/handlers.ts';
 import { volumesOn } from './volumes/stranded.ts';
 
 export interface ControlServerOptions {

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { volumeJobsPath } from '../../apimachinery/volume-job.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
@@ -214,8 +215,10 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   const upgrade = async (request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> => {
     socket.on('error', () => socket.destroy());
     try {
-      await access.check(request);
+      const caller = await access.check(request);
       const url = urlOf(request);
+      if (url.pathname === volumeJobsPath && options.volumeJobs !== undefined)
+        return await options.volumeJobs.upgrade(request, socket, caller);
       if (!/^\/(exec|attach|portForward)\//.test(url.pathname)) throw new HttpError(404, '404 page not found');
       await serveStream(context, workers, url, request, head);
     } catch (error) {

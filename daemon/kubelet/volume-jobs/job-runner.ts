@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { JobReply, JobRequest } from '../../apimachinery/volume-job.ts';
@@ -47,6 +48,14 @@ export class JobRunner {
     return running.reply;
   }
 
+  /** Starts the job again with a stream, which `accept` returns once the order has been checked. */
+  async startWithStream(request: JobRequest, accept: () => Duplex): Promise<void> {
+    const job = own(this.#table, request.job);
+    if (job === undefined) throw new Error(`its balsad has no job "${request.job}": upgrade it`);
+    const slot = `${request.volume}/${job.on}`;
+    await this.#starts.run(slot, () => this.#start(slot, job, request, accept));
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     const all = [...this.#running];
@@ -60,10 +69,10 @@ export class JobRunner {
     if (this.#running.get(slot) === running) this.#running.delete(slot);
   }
 
-  async #start(slot: string, job: Job, request: JobRequest): Promise<RunningJob> {
+  async #start(slot: string, job: Job, request: JobRequest, accept?: () => Duplex): Promise<RunningJob> {
     const id = `${request.operation}/${request.job}`;
     const previous = this.#running.get(slot);
-    if (previous?.id === id) return previous;
+    if (previous?.id === id && accept === undefined) return previous;
     const { kubelet, nodeName } = this.#host;
     const volume = await kubelet.client.get(persistentvolumes, { name: request.volume });
     const operation = operationOf(volume);
@@ -83,6 +92,8 @@ export class JobRunner {
       reply: { state: 'Running' },
     };
     const { signal } = running.ending;
+    const stream = accept?.();
+    signal.addEventListener('abort', () => stream?.destroy());
     running.ended = (async () => {
       try {
         await previous?.ended;
@@ -92,6 +103,7 @@ export class JobRunner {
           volume,
           operation,
           input: request.input,
+          stream,
           signal,
           report(progress) {
             if (running.reply.state === 'Running') running.reply = { state: 'Running', progress };
@@ -103,6 +115,7 @@ export class JobRunner {
           kubelet.logger.warn({ err, volume: request.volume, job: request.job }, 'a volume job failed');
         running.reply = { state: 'Failed', error: errorMessage(err) };
       }
+      stream?.unpipe().resume().end();
     })();
     this.#running.set(slot, running);
     return running;

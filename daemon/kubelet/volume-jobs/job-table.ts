@@ -1,3 +1,5 @@
+import { surveySource, surveyTarget } from './copy/checks.ts';
+import { receive, send } from './copy/copy-jobs.ts';
 import type { Job } from './job.ts';
 import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
@@ -5,6 +7,10 @@ import { finish, install, undo } from './staging.ts';
 
 /** What the leader can have a node do to a volume, by the name in the request. */
 export const jobs: Readonly<Record<string, Job>> = {
+  'survey-source': { steps: ['Fill', 'Sync'], on: 'source', run: surveySource },
+  'survey-target': { steps: ['Fill'], on: 'target', run: surveyTarget },
+  send: { steps: ['Fill', 'Sync'], on: 'source', run: send },
+  receive: { steps: ['Fill', 'Sync'], on: 'target', run: receive },
   fence: { steps: ['Stop'], on: 'source', run: fenceSource },
   install: { steps: ['Install'], on: 'target', run: install },
   finish: { steps: ['CleanUp'], on: 'target', run: finish },

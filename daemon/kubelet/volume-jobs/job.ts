@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import type { Progress, Step, VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import type { KubeletContext } from '../context.ts';
@@ -17,6 +18,8 @@ export interface JobContext extends JobHost {
   readonly operation: VolumeOperation;
   /** As in the request. */
   readonly input: unknown;
+  /** Set if the leader has started the job with an upgraded connection. It is closed when the job ends. */
+  readonly stream?: Duplex | undefined;
   /** Aborted when another job of the volume begins, the leader no longer asks, or the kubelet stops. */
   readonly signal: AbortSignal;
   report(progress: Progress): void;

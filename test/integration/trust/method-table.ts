@@ -101,6 +101,7 @@ export const methodRows: readonly MethodRow[] = [
 
   { method: 'Volumes/GetOperation', admits: writers, request: claim },
   { method: 'Volumes/CancelOperation', admits: writers, request: claim },
+  { method: 'Volumes/Move', admits: writers, request: { claims: [claim], ...node } },
 
   { method: 'Upgrades/Step', admits: administrator, request: node },
 

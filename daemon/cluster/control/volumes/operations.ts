@@ -1,7 +1,6 @@
 import {
   VolumeOperation as OperationReply,
   type VolumeOperationRequest,
-  type VolumesServer,
 } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../../apimachinery/api-error.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
@@ -15,7 +14,6 @@ import {
 } from '../../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { changeVolume, failed, withOperation } from '../../../client/volume-operations.ts';
-import type { CallAdapters } from '../call-adapters.ts';
 import { type ClaimName, localClaim, requireAllowed } from './claims.ts';
 
 const bytes = (count = 0): bigint => BigInt(Math.max(0, Math.round(count)));
@@ -34,7 +32,7 @@ function inFlight(volume: PersistentVolume, { id }: VolumeOperationRequest): Vol
 const noOperation = ({ claim }: ClaimName) =>
   apiError('NotFound', `the claim ${claim} has no such backup, restore or move in flight`);
 
-async function getOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
+export async function getOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
   const { volume } = await localClaim(client, caller, 'get', request);
   const operation = inFlight(volume, request);
   if (operation !== undefined) return replyFor(request, operation);
@@ -44,7 +42,7 @@ async function getOperation(client: ApiClient, caller: Identity, request: Volume
   return OperationReply.create({ ...request, type, error, message });
 }
 
-async function cancelOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
+export async function cancelOperation(client: ApiClient, caller: Identity, request: VolumeOperationRequest) {
   const { volume: read, local } = await localClaim(client, caller, 'update', request);
   const { id, type } = inFlight(read, request) ?? {};
   if (id === undefined) throw noOperation(request);
@@ -60,9 +58,3 @@ async function cancelOperation(client: ApiClient, caller: Identity, request: Vol
   });
   return getOperation(client, caller, { ...request, id });
 }
-
-/** `client` acts as the administrator. */
-export const volumeHandlers = (client: () => ApiClient, { unary }: CallAdapters): VolumesServer => ({
-  getOperation: unary(({ identity }, request) => getOperation(client(), identity, request)),
-  cancelOperation: unary(({ identity }, request) => cancelOperation(client(), identity, request)),
-});

@@ -1,0 +1,32 @@
+import type { MoveResponse, VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
+import { type OutputFlags, tell } from '../output/output.ts';
+import { follow } from './follow.ts';
+
+export interface MoveFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly to: string;
+  readonly force?: boolean;
+}
+
+/** `balsactl volume move`. */
+export async function move(client: VolumesClient, names: readonly string[], flags: MoveFlags): Promise<void> {
+  const { namespace = 'default', to: node, force = false } = flags;
+  const request = { claims: names.map((claim) => ({ namespace, claim })), node, force, dryRun: false };
+  const { operations } = await call<MoveResponse>((done) => client.move(request, done));
+  for (const { claim } of operations)
+    if (!names.includes(claim)) process.stderr.write(`${namespace}/${claim} moves too: a pod uses both\n`);
+  const results: VolumeOperation[] = [];
+  for (const operation of operations) results.push(await follow(client, operation));
+  const moved = results.filter(({ error }) => error === '');
+  const lines = moved.map(({ id, claim, message }) =>
+    id === ''
+      ? `${namespace}/${claim}: ${message}`
+      : `${namespace}/${claim} moved to ${node}${message && `; ${message}`}`,
+  );
+  const failures = results
+    .filter(({ error }) => error !== '')
+    .map(({ claim, error, message }) => `${namespace}/${claim} was not moved: ${error}${message && `; ${message}`}`);
+  if (moved.length > 0) tell(flags, lines.join('\n'), { namespace, claims: moved.map(({ claim }) => claim), node });
+  if (failures.length > 0) throw new Error(failures.join('\n'));
+}

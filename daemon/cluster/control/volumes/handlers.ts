@@ -1,0 +1,14 @@
+import type { VolumesServer } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import type { CallAdapters } from '../call-adapters.ts';
+import { orderMoves } from './move.ts';
+import { cancelOperation, getOperation } from './operations.ts';
+
+/** `client` acts as the administrator. */
+export const volumeHandlers = (client: () => ApiClient, { unary }: CallAdapters): VolumesServer => ({
+  getOperation: unary(({ identity }, request) => getOperation(client(), identity, request)),
+  cancelOperation: unary(({ identity }, request) => cancelOperation(client(), identity, request)),
+  move: unary(async ({ identity }, { claims, node, force, dryRun }) => ({
+    operations: await orderMoves(client(), identity, claims, node, { force, dryRun }),
+  })),
+});

@@ -1,0 +1,46 @@
+// What two nodes check before a volume is copied between them.
+import { dirname } from 'node:path';
+import type { CopySize, CopySource } from '../../../apimachinery/volume-copy.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { isInstalled } from '../../../lib/program-path.ts';
+import { measureLocalPath } from '../../volumes/local-path-measure.ts';
+import type { JobContext } from '../job.ts';
+import { openStaging } from '../staging.ts';
+import { withVolumeView } from '../view/volume-view.ts';
+
+/** By statfs(2). These change a file's ctime at the first write to a clean page of a shared mapping; tmpfs and shares need not. */
+const trackingTypes = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, f2fs: 0xf2f52010 };
+
+function requireRsync(): void {
+  if (!isInstalled('rsync')) throw new Error('rsync is not installed: install the package rsync');
+}
+
+export async function surveySource(context: JobContext): Promise<CopySource> {
+  const { operation, input, signal } = context;
+  const { path } = operation.source;
+  requireRsync();
+  const measures = (input as { measures?: boolean } | undefined)?.measures === true;
+  const size = measures
+    ? (await withVolumeView(context, { steady: false }, () => measureLocalPath(path, { signal }))).value
+    : undefined;
+  const files = isolatedFiles(path, { signal });
+  const isTrackingType = Object.values(trackingTypes).includes((await files.statfs(path)).type >>> 0);
+  // ext4 with small inodes counts whole seconds.
+  const tracksChanges = isTrackingType && (await files.stat(path)).ctimeMs % 1000 !== 0;
+  return { tracksChanges, ...(size && { size }) };
+}
+
+const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+
+export async function surveyTarget(context: JobContext): Promise<void> {
+  const { operation, input, signal } = context;
+  const { usedBytes } = input as CopySize;
+  requireRsync();
+  const staged = await measureLocalPath(await openStaging(context), { signal });
+  const directory = dirname(operation.target.path);
+  const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(directory);
+  if (usedBytes - staged.usedBytes > bavail * bsize)
+    throw new Error(
+      `${directory} has room for ${mebibytes(bavail * bsize)}, and the volume needs ${mebibytes(usedBytes)}`,
+    );
+}

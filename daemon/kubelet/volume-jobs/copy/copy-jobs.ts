@@ -1,0 +1,56 @@
+// The jobs `send` and `receive`, which the leader joins by a stream.
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import type { CopyPass, PassResult } from '../../../apimachinery/volume-copy.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { fenceOf } from '../../volumes/local-path-fence.ts';
+import type { JobContext } from '../job.ts';
+import { closeStaging, openStaging, stagingOf } from '../staging.ts';
+import { withVolumeView } from '../view/volume-view.ts';
+import { Interrupted } from './copy-program.ts';
+import { receivePass } from './receiver.ts';
+import { sendPass } from './sender.ts';
+
+/** A node that has restarted is asked after a job that it does not run. */
+async function overStream({ stream }: JobContext, work: (stream: Duplex) => Promise<PassResult>): Promise<PassResult> {
+  if (stream === undefined) return { interruption: 'the node has restarted' };
+  try {
+    return await work(stream);
+  } catch (error) {
+    if (error instanceof Interrupted || error === stream.errored || isPrematureClose(error))
+      return { interruption: errorMessage(error) };
+    throw error;
+  }
+}
+
+const isPrematureClose = (error: unknown): boolean =>
+  (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_STREAM_PREMATURE_CLOSE';
+
+export const send = (context: JobContext): Promise<PassResult> =>
+  overStream(context, async (stream) => {
+    const { operation, dataDir, signal } = context;
+    const pass = context.input as CopyPass;
+    if (pass.kind === 'Last' && (await fenceOf(dataDir, operation.source.volume)) !== operation.id)
+      throw new Error('the volume has lost its fence, so a pod may be writing to it');
+    await withVolumeView(context, { steady: operation.type === 'Clone' }, ({ path, wrap }) =>
+      sendPass({ stream, path, wrap, signal }, pass),
+    );
+    return {};
+  });
+
+export const receive = (context: JobContext): Promise<PassResult> =>
+  overStream(context, async (stream) => {
+    const { operation, signal, report } = context;
+    const pass = context.input as CopyPass;
+    const { totalBytes = 0 } = pass;
+    const path = await openStaging(context);
+    const lists = join(stagingOf(operation).directory, 'lists');
+    let receivedBytes = 0;
+    const onData = (bytes: number): void => {
+      receivedBytes += bytes;
+      report({ doneBytes: Math.min(receivedBytes, totalBytes || receivedBytes), totalBytes });
+    };
+    const result = await receivePass({ stream, path, lists, signal, onData }, pass);
+    if (pass.closes && !result.differs) await closeStaging(context);
+    return result;
+  });

@@ -1,0 +1,18 @@
+import { whyNodeTakesNoVolume } from '../../apimachinery/move-target.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
+import { StepFailed } from '../node-jobs.ts';
+import type { StepContext } from '../step-context.ts';
+import type { DataSteps } from '../steps.ts';
+import { copyVolume } from './copy-volume.ts';
+
+/** The copy may have taken hours, so the target is looked at again before any pod stops. */
+async function fill(context: StepContext): Promise<undefined> {
+  await copyVolume(context, { isFinal: false });
+  const problem = whyNodeTakesNoVolume(await context.client.get(nodes, { name: context.operation.target.node }));
+  if (problem !== undefined) throw new StepFailed(problem);
+}
+
+export const moveSteps: DataSteps = {
+  'Move/Fill': fill,
+  'Move/Sync': (context) => copyVolume(context, { isFinal: true }),
+};
