@@ -22,6 +22,7 @@ export interface FileStatus {
   readonly size: number;
   readonly dev: number;
   readonly ino: number;
+  readonly ctimeMs: number;
   /** 0 on a file system that does not keep it. */
   readonly birthtimeMs: number;
 }

@@ -122,7 +122,10 @@ file = open('mapped', 'r+b'); pages = mmap.mmap(file.fileno(), 0)
 for line in sys.stdin: pages[0:2] = line.encode(); print(flush=True)`;
   const writer = spawn('python3', ['-c', program], { cwd: source });
   t.teardown(() => void writer.kill());
-  const write = (text: string) => (writer.stdin.write(`${text}\n`), once(writer.stdout, 'data'));
+  const write = (text: string) => {
+    writer.stdin.write(`${text}\n`);
+    return once(writer.stdout, 'data');
+  };
   await write('a');
   await pass('Live');
   await write('b');
