@@ -49,6 +49,7 @@ const wantedModules = [
   ...['overlay', 'tun', 'vxlan', 'nft_fib_inet', 'nft_hash', 'nft_limit', 'nft_redir', 'nft_socket'],
   ...['wireguard', 'nft_compat', 'xt_comment', 'xt_conntrack', 'xt_mark', 'xt_tcpudp'],
   ...['xt_MASQUERADE', 'xt_addrtype', 'xt_multiport', 'xt_nat', 'nft_counter', 'br_netfilter'],
+  ...['loop', 'xfs', 'ext4', 'quota_v2'],
 ];
 
 const run = (program, args, options = {}) => execFileSync(program, args, { encoding: 'utf8', ...options });

@@ -240,6 +240,7 @@ export const checks: readonly Check[] = [
   programCheck('iptables', 'iptables', 'warning', '--proxy-mode iptables'),
   programCheck('conntrack', 'conntrack', 'warning', 'inspecting connections'),
   programCheck('haproxy', 'haproxy', 'warning', 'Ingress'),
+  programCheck('mkfs.xfs', 'xfsprogs', 'warning', 'a StorageClass with enforceSize'),
 ];
 
 /** Only balsad's own containerd needs these. */

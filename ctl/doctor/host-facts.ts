@@ -93,6 +93,7 @@ export const programNames = [
   'iptables',
   'conntrack',
   'haproxy',
+  'mkfs.xfs',
 ];
 export const pluginNames = cniPluginNames;
 /** Options whose ports an agent leaves alone. */

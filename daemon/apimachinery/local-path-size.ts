@@ -1,6 +1,7 @@
 // The size of a local-path volume, as the controllers and the kubelet agree on it; docs/internals/storage.md has the protocol.
 import { tryParseQuantity } from './quantity.ts';
 import type { PersistentVolume } from './types/core-v1.ts';
+import { operationOf } from './volume-operation.ts';
 
 /** Parameter of a StorageClass: "true" or "false". */
 export const enforceSizeParameter = 'enforceSize';
@@ -8,13 +9,16 @@ export const enforceSizeParameter = 'enforceSize';
 export const enforceSizeAnnotation = 'balsa.io/enforce-size';
 /** Annotation of a volume: the controller's order to grow it to that quantity. */
 export const growOrderAnnotation = 'balsa.io/grow-to';
-/** Annotation of a volume: the order that its node has carried out, until the capacity says so. */
+/** Annotation of a volume: the order that its node has carried out last. */
 export const grownAnnotation = 'balsa.io/grown-to';
 /** `status.reason` of a volume that its node cannot give its size. */
 export const sizeNotApplied = 'SizeNotApplied';
 
 export const enforcesSize = ({ metadata }: PersistentVolume): boolean =>
   metadata.annotations?.[enforceSizeAnnotation] === 'true';
+
+/** A move or restore makes its new directory with the size that the volume had at its start. */
+export const mayGrow = (volume: PersistentVolume): boolean => (operationOf(volume)?.type ?? 'Backup') === 'Backup';
 
 /** 0 for what is no quantity. */
 export const bytesOf = (text: string | undefined): number => Number(tryParseQuantity(text ?? '0')?.value() ?? 0);

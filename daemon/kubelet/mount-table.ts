@@ -12,6 +12,7 @@ interface MountPoint {
   readonly path: string;
   /** Those of the mount itself, not of its file system. */
   readonly options: string;
+  readonly fileSystemOptions: string;
   /** What is mounted below it here is seen in other mount namespaces, and the other way round. */
   readonly shared: boolean;
   /** Of an overlay mount: where what is written to it goes. */
@@ -47,6 +48,7 @@ async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]>
       root: decode(fields[3] ?? ''),
       path: decode(fields[4] ?? ''),
       options: fields[5] ?? '',
+      fileSystemOptions: fields.at(-1) ?? '',
       shared,
       upperDirectory: upper && decode(upper),
       hasLabels,
@@ -83,6 +85,10 @@ export const mountPointOf = async (real: string): Promise<string> =>
     (best, { path }) => (isBelow(real, path) && path.length > best.length ? path : best),
     '/',
   );
+
+/** The options of the file system at a mount point, such as `prjquota`. */
+export const fileSystemOptionsOf = async (point: string): Promise<string[]> =>
+  (await mountPoints()).findLast(({ path }) => path === point)?.fileSystemOptions.split(',') ?? [];
 
 /** The options of what a process has mounted at `path`; undefined if that is nothing, or the process has ended. */
 export async function mountOptionsSeenBy(pid: number, path: string): Promise<string[] | undefined> {

@@ -6,6 +6,7 @@ import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
 import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
 import { identitiesName, identityFile } from '../kubelet/volumes/local-path-identity.ts';
+import { imagesName } from '../kubelet/volumes/local-path-image.ts';
 import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 
 /** What `--clean` does with the volumes of this host, by their real paths. */
@@ -16,7 +17,7 @@ export interface VolumePlan {
 }
 
 const isVolume = (path: string): boolean =>
-  !path.split('/').some((name) => name === identitiesName || name === stagingName);
+  !path.split('/').some((name) => [identitiesName, stagingName, imagesName].includes(name));
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
@@ -32,7 +33,7 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
         basename(path),
       ),
     );
-  const mounts = (await mountsBelow(root)).filter((mount) => mount !== root);
+  const mounts = (await mountsBelow(root)).filter((mount) => mount !== root && !mount.split('/').includes(imagesName));
   const stays = (path: string): boolean =>
     keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
   const kept = [...paths].filter(stays);

@@ -18,6 +18,7 @@ import { removePodLogs } from '../kubelet/pod-logs.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
+import { unmountImages } from '../kubelet/volumes/local-path-image.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
 import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
@@ -168,6 +169,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   // First: without its daemon, Multus would not take the pods' host ports away.
   await withdrawFromCniAddOns(config);
   await removePods(config, logger);
+  await unmountImages(root);
   await removeDataPlane(config, logger);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   if (hasMarker(dataDir)) logger.info('the data in the external etcd stays as it is');

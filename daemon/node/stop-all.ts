@@ -8,6 +8,7 @@ import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '..
 import { unmountBelow, unshareMounts } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
+import { unmountImages } from '../kubelet/volumes/local-path-image.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeDataPlane } from './clean.ts';
 import { withRuntime } from './resume-runtime.ts';
@@ -58,6 +59,7 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
       })) ?? [];
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
+    await unmountImages(root);
     await unshareMounts(join(root, 'kubelet'));
     await unmountBelow(join(root, 'kubelet-memory'));
     await unlinkKubeletDirectory(kubeletLinkOf(config.dataDir));

@@ -1,5 +1,6 @@
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { generationAnnotation, generationOf, makeOrderAnnotation, makeOrderOf } from '../../apimachinery/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/local-path-size.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
@@ -66,15 +67,17 @@ function checkClaim(request: AdmissionRequest, node: string): void {
   );
 }
 
-const ofLocalPath: ReadonlySet<string> = new Set([generationAnnotation, makeOrderAnnotation]);
+const ofLocalPath: ReadonlySet<string> = new Set([generationAnnotation, makeOrderAnnotation, grownAnnotation]);
 
-/** Which volumes a node may report on is the node authorizer's business. It may raise a generation, and close an order. */
+/** Which volumes a node may report on is the node authorizer's business. It may raise a generation, and report an order as done. */
 function checkVolume(request: AdmissionRequest, node: string): void {
   if (request.subresource !== 'status') return;
   const [volume, old] = [request.object, request.old] as [PersistentVolume, PersistentVolume];
+  const [now = {}, before = {}] = [volume.metadata.annotations, old.metadata.annotations];
   if (
     equalJson(volume.metadata, old.metadata, new Set(['managedFields', 'annotations'])) &&
-    equalJson(volume.metadata.annotations ?? {}, old.metadata.annotations ?? {}, ofLocalPath) &&
+    equalJson(now, before, ofLocalPath) &&
+    [before[grownAnnotation], before[growOrderAnnotation] ?? before[grownAnnotation]].includes(now[grownAnnotation]) &&
     generationOf(volume) >= generationOf(old) &&
     [0, makeOrderOf(old)].includes(makeOrderOf(volume)) &&
     equalJson(volume.status ?? {}, old.status ?? {}, new Set(['reason', 'message']))

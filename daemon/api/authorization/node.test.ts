@@ -5,6 +5,7 @@ import {
   localPathObject,
   makeOrderAnnotation,
 } from '../../apimachinery/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/local-path-size.ts';
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -175,8 +176,14 @@ t.test('a kubelet reads its local-path volumes, and reports only on those', asyn
     { [makeOrderAnnotation]: '2' },
     { [generationAnnotation]: null },
     { [deleteOrderAnnotation]: 'a' },
+    { [growOrderAnnotation]: '2Gi' },
+    { [grownAnnotation]: '2Gi' },
   ])
     t.match(await report('pvc-n1', annotate(change)), 'other than status.reason', JSON.stringify(change));
+  await admin.patch(persistentvolumes, { name: 'pvc-n1' }, annotate({ [growOrderAnnotation]: '2Gi' }), {
+    type: 'merge',
+  });
+  t.equal(await report('pvc-n1', annotate({ [grownAnnotation]: '2Gi' })), '');
 });
 
 t.test('a kubelet makes mirror pods that belong to its node and refer to nothing', async (t) => {

@@ -5,6 +5,7 @@ import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
+import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
@@ -79,7 +80,23 @@ const localPathClass = {
   provisioner: 'balsa.io/local-path',
   reclaimPolicy: 'Delete',
   volumeBindingMode: 'WaitForFirstConsumer',
+  allowVolumeExpansion: true,
 };
+
+/** Earlier releases created the class without the field. */
+export async function allowLocalPathExpansion(registry: Registry): Promise<void> {
+  const row = registry.require('storage.k8s.io', 'v1', 'storageclasses');
+  const { name } = localPathClass.metadata;
+  const isUndecided = (one: StorageClass | undefined): boolean =>
+    one?.provisioner === localPathClass.provisioner && one.allowVolumeExpansion === undefined;
+  if (!isUndecided(registry.objects.cached(row, name)?.object as StorageClass | undefined)) return;
+  const allow = (current: KubernetesObject) =>
+    ({
+      ...copyJson(current),
+      ...(isUndecided(current as StorageClass) && { allowVolumeExpansion: true }),
+    }) as KubernetesObject;
+  await registry.writes.update({ row, namespace: '', name, subresource: '' }, allow, selfWrite);
+}
 
 /** Namespaces, priority classes and the storage class that every cluster has, and since when the use of legacy tokens is noted. */
 export async function ensureSystemObjects(registry: Registry, withoutLocalPath = false): Promise<void> {

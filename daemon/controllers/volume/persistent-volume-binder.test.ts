@@ -9,6 +9,12 @@ import {
   makeOrderOf,
   orderedVolumesAnnotation,
 } from '../../apimachinery/local-path.ts';
+import {
+  enforceSizeAnnotation,
+  enforcesSize,
+  grownAnnotation,
+  growOrderAnnotation,
+} from '../../apimachinery/local-path-size.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
   nodes,
@@ -19,6 +25,7 @@ import {
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
+import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [
@@ -383,16 +390,79 @@ t.test('a local-path volume has the type that is asked for, if its node can make
   t.match(events, /ProvisioningFailed .*must be "local" or "hostPath"/);
 });
 
-t.test('a local-path claim that grows is told that nothing will expand it', async (t) => {
+t.test('a local-path claim grows at once, or after its node has if the size is enforced', async (t) => {
   const cluster = new TestCluster({ controllers: ['persistentvolume-expander-controller'] });
-  cluster.client.seed(persistentvolumes, localPathObject({ volume: 'pvc-1', node: 'n', path: '/pvc-1_default_a' }, {}));
-  cluster.client.seed(persistentvolumeclaims, {
-    ...claim('a', '2Gi', { volumeName: 'pvc-1' }),
-    status: { phase: 'Bound', capacity: { storage: '1Gi' } },
-  });
+  for (const name of ['plain', 'sized']) {
+    const spec = { capacity: { storage: '1Gi' }, claimRef: { namespace: 'default', name } };
+    const volume = localPathObject({ volume: name, node: 'n', path: `/${name}_default_a` }, spec);
+    volume.metadata.annotations[enforceSizeAnnotation] = String(name === 'sized');
+    cluster.client.seed(persistentvolumes, volume);
+    cluster.client.seed(persistentvolumeclaims, {
+      ...claim(name, '2Gi', { volumeName: name }),
+      status: { phase: 'Bound', capacity: { storage: '1Gi' } },
+    });
+  }
+  const stateOf = async (name: string) => {
+    await cluster.advance(3);
+    const { metadata, spec } = await cluster.client.get(persistentvolumes, { name });
+    const { status } = await cluster.client.get(persistentvolumeclaims, { namespace: 'default', name });
+    const conditions = status.conditions?.map(({ type }) => type) ?? [];
+    return [metadata.annotations[growOrderAnnotation], spec.capacity.storage, status.capacity.storage, ...conditions];
+  };
+  const report = (patch: object) =>
+    cluster.client.patch(persistentvolumes, { name: 'sized' }, patch, { type: 'merge', subresource: 'status' });
+  await cluster.start();
+  t.same(await stateOf('plain'), [undefined, '2Gi', '2Gi']);
+  t.same(await stateOf('sized'), ['2Gi', '1Gi', '1Gi', 'Resizing']);
+  await report({ status: { reason: 'SizeNotApplied', message: 'too little room' } });
+  t.same(await stateOf('sized'), ['2Gi', '1Gi', '1Gi', 'Resizing', 'NodeResizeError']);
+  const less = { spec: { resources: { requests: { storage: '1500Mi' } } } };
+  await cluster.client.patch(persistentvolumeclaims, { namespace: 'default', name: 'sized' }, less, { type: 'merge' });
+  t.match(await stateOf('sized'), ['1500Mi', '1Gi', '1Gi']);
+  await report({ metadata: { annotations: { [grownAnnotation]: '1500Mi' } }, status: { reason: null, message: null } });
+  t.same(await stateOf('sized'), [undefined, '1500Mi', '1500Mi']);
+  const events = (await cluster.eventTexts()).join('\n');
+  for (const text of [
+    'VolumeResizeSuccessful',
+    'Resizing',
+    'VolumeResizeFailed too little',
+    'FileSystemResizeSuccessful',
+  ])
+    t.match(events, text);
+});
+
+t.test('enforceSize is recorded on the volume; a bad value and an earlier node are refused', async (t) => {
+  const cluster = new TestCluster({ controllers: ['persistentvolume-binder-controller'] });
+  cluster.client.seed(nodes, { metadata: { name: 'old' } });
+  cluster.client.seed(nodes, { metadata: { name: 'new', annotations: { [volumeJobsAnnotation]: 'true' } } });
+  for (const [enforceSize, node] of [
+    ['true', 'new'],
+    ['true', 'old'],
+    ['false', 'old'],
+    ['yes', 'new'],
+  ]) {
+    const name = `${enforceSize}-${node}`;
+    cluster.client.seed(storageclasses, {
+      metadata: { name },
+      provisioner: 'balsa.io/local-path',
+      volumeBindingMode: 'WaitForFirstConsumer',
+      parameters: { enforceSize },
+    });
+    const { metadata, spec } = claim(name, '1Gi', { storageClassName: name });
+    const annotations = { 'volume.kubernetes.io/selected-node': node };
+    cluster.client.seed(persistentvolumeclaims, { metadata: { ...metadata, annotations }, spec });
+  }
   await cluster.start();
   await cluster.advance(3);
-  t.match(await cluster.eventTexts(), [/^FieldIgnored a local-path volume needs no expansion/]);
+  const { items } = await cluster.client.list(persistentvolumes);
+  t.same(items.map((one) => `${one.spec.claimRef.name} ${enforcesSize(one)}`).sort(), [
+    'false-old false',
+    'true-new true',
+  ]);
+  const events = (await cluster.eventTexts()).join('\n');
+  t.match(events, /ProvisioningFailed .*node old is too old/);
+  t.match(events, /ProvisioningFailed .*"true" or "false", not "yes"/);
+  t.notMatch(events, /FieldIgnored/);
 });
 
 t.test('a local-path volume that is deleted before it is bound goes', async (t) => {

@@ -69,7 +69,7 @@ export async function openStaging(context: JobContext): Promise<string> {
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);
   await makeDirectory(incoming, volume, signal);
-  return incoming;
+  return filesOf(context).realpath(incoming);
 }
 
 /** Writes a file system's cache to its disk. */

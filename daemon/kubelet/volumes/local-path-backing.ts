@@ -1,21 +1,90 @@
 // Makes, renames and removes the directory of a local-path volume, with whatever enforces its size.
+import { basename, dirname, join } from 'node:path';
+import { isAccepted } from '../../apimachinery/local-path.ts';
+import { enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { stagingName } from '../../apimachinery/volume-operation.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
+import { ifMissing } from '../files.ts';
 import { mountsBelow, refuseMountsBelow } from '../mount-table.ts';
+import {
+  applyImageSize,
+  imageOf,
+  linkImagesBeside,
+  linkNewImage,
+  makeImage,
+  mountImageOf,
+  removeImage,
+} from './local-path-image.ts';
+import { applyQuota, hasProjectQuotas, quotaOf, removeQuota } from './project-quota.ts';
 
 /** Millions of files take their time. */
 const removeTimeoutMs = 3_600_000;
 
+/** With a quota or an image, `statfs` of the volume's path has the volume's own size and use, and other files there take its room. */
+export type Backing = 'Directory' | 'Quota' | 'Image';
+
+/** What the disk says, whatever the class asks for. Runs no program. */
+export async function backingOf(path: string, signal?: AbortSignal): Promise<Backing> {
+  if ((await imageOf(path, signal)) !== undefined) return 'Image';
+  return (await quotaOf(path, signal)) === undefined ? 'Directory' : 'Quota';
+}
+
+const isStaging = (directory: string): boolean => basename(dirname(directory)) === stagingName;
+
+/** The directory of volumes that has the path, or its operation's directory. */
+const rootOf = (path: string): string => (isStaging(dirname(path)) ? join(path, '../../..') : dirname(path));
+
 /** Has an existing directory ready for use. */
 export async function openDirectory(path: string, _volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+  const problem = await mountImageOf(path, signal);
+  if (problem !== undefined) throw new Error(`${path} ${problem}`);
   await isolatedFiles(path, { signal }).stat(path);
 }
 
-/** Makes a directory for the volume's files unless it exists, and opens it. */
-export async function makeDirectory(path: string, volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+/** Returns whether the path is free now. A link, a mount point and a directory with files stay. */
+const removeIfEmpty = (path: string, signal?: AbortSignal): Promise<boolean> =>
+  isolatedFiles(path, { signal })
+    .rmdir(path)
+    .then(
+      () => true,
+      (error: NodeJS.ErrnoException) => {
+        if (!['ENOENT', 'ENOTEMPTY', 'ENOTDIR', 'EBUSY'].includes(error.code ?? '')) throw error;
+        return error.code === 'ENOENT';
+      },
+    );
+
+async function makeWithQuota(path: string, bytes: number, signal?: AbortSignal): Promise<void> {
   await isolatedFiles(path, { signal }).mkdir(path, { recursive: true });
-  await openDirectory(path, volume, signal);
+  await applyQuota(path, bytes, signal).catch(async (error: unknown) => {
+    await removeIfEmpty(path);
+    throw error;
+  });
+}
+
+/** Makes a directory for the volume's files unless it exists, and opens it. The path may then be a symbolic link. */
+export async function makeDirectory(path: string, volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(path, { signal });
+  if (enforcesSize(volume) && (await imageOf(path, signal)) === undefined) {
+    await files.mkdir(dirname(path), { recursive: true });
+    if (await hasProjectQuotas(rootOf(path), signal)) return makeWithQuota(path, sizeOf(volume), signal);
+    if (await removeIfEmpty(path, signal)) await linkNewImage(path, rootOf(path), volume.metadata.name ?? '', signal);
+  }
+  const image = await imageOf(path, signal);
+  if (image === undefined) await files.mkdir(path, { recursive: true });
+  else await makeImage(path, image, sizeOf(volume), { replacesDamaged: isAccepted(volume), signal });
+}
+
+/** Limits an open directory to `bytes`, unless it has more. Runs no program if all is as it should be. */
+export async function applySize(path: string, bytes: number, signal?: AbortSignal): Promise<void> {
+  const image = await imageOf(path, signal);
+  if (image !== undefined) return applyImageSize(image, bytes, signal);
+  if ((await quotaOf(path, signal)) === undefined && !(await hasProjectQuotas(dirname(path), signal)))
+    throw new Error(
+      `the size is not enforced, because ${path} is a plain directory on a file system without project quotas: mount that with prjquota, or restore or move the volume`,
+    );
+  await applyQuota(path, bytes, signal);
 }
 
 /** Why `renameDirectory` would fail; undefined if nothing says so. */
@@ -26,11 +95,19 @@ export async function whyNotRenamed(path: string): Promise<string | undefined> {
 
 /** Renames atomically and durably. `openDirectory` has the directory ready for use again. */
 export async function renameDirectory(from: string, to: string, signal?: AbortSignal): Promise<void> {
+  const image = await imageOf(from, signal);
+  if (image !== undefined) await linkImagesBeside(to, dirname(image.directory), signal);
   await isolatedFiles(to, { signal }).renameDurably(from, to);
 }
 
 /** Rejects, and removes nothing, while anything else is mounted on or below it. */
 export async function removeDirectory(path: string, signal?: AbortSignal): Promise<void> {
-  await refuseMountsBelow(path, isolatedFiles(path, { signal }));
+  const files = isolatedFiles(path, { signal });
+  await refuseMountsBelow(path, files);
+  const names = isStaging(path) ? await files.readdir(path, 'latin1').catch(ifMissing([])) : [''];
+  for (const directory of names.map((name) => join(path, name))) {
+    const image = await imageOf(directory, signal);
+    await (image === undefined ? removeQuota(directory, signal) : removeImage(image, signal));
+  }
   await runProgram('rm', ['-rf', '--', path], { signal, timeoutMs: removeTimeoutMs });
 }

@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import {
+  directoryOf,
   firstGeneration,
   generationAnnotation,
   generationOf,
@@ -13,6 +14,7 @@ import {
   parseDirectoryName,
   volumeMissing,
 } from '../../apimachinery/local-path.ts';
+import { enforcesSize } from '../../apimachinery/local-path-size.ts';
 import type { PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { describeOperation, holdOf } from '../../apimachinery/volume-operation.ts';
@@ -24,7 +26,9 @@ import { makeDirectory } from './local-path-backing.ts';
 import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './local-path-directories.ts';
 import { recordDisk, whyDiskIsAbsent } from './local-path-disks.ts';
 import { fenceOf, removeFence } from './local-path-fence.ts';
+import { keepSize } from './local-path-growth.ts';
 import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { mountImageOf } from './local-path-image.ts';
 import { type FoundVolume, findVolume } from './local-path-moved.ts';
 import { hasStarted } from './mount-checks.ts';
 
@@ -70,6 +74,13 @@ export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boo
   generationOf(volume) === 0 &&
   (makeOrderOf(volume) === firstGeneration ? !hasUsedItsVolumes(pod) : isFirstConsumer(pod, volume));
 
+/** An administrator's PersistentVolume may name an orphaned directory that is in an image. */
+async function openReused(volume: PersistentVolume, signal?: AbortSignal): Promise<undefined> {
+  const path = directoryOf(volume) ?? '';
+  const problem = parseDirectoryName(path) && (await mountImageOf(path, signal));
+  if (problem !== undefined) throw new Error(`${path} ${problem}`);
+}
+
 /** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
 function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, movedTo, awaitsDisk }: Outcome) {
   const annotations = {
@@ -103,7 +114,7 @@ export class LocalPathGuard {
    */
   async admit(volume: PersistentVolume, pod: Pod, signal?: AbortSignal): Promise<(() => Promise<void>) | undefined> {
     const local = localPathOf(volume);
-    if (local === undefined) return undefined;
+    if (local === undefined) return openReused(volume, signal);
     const { nodeName, dataDir } = this.#options;
     const refuse = (problem: string | undefined, movedTo?: string): void => {
       if (problem !== undefined) throw new Error(missingMessage(local, problem, movedTo));
@@ -146,11 +157,17 @@ export class LocalPathGuard {
       const local = volume && localPathOf(volume);
       if (volume === undefined || local?.node !== nodeName || hasDeleteOrder(volume)) this.#missing.delete(name);
       else if (holdOf(volume) === undefined)
-        await this.#check(volume, local, undefined, signal).catch((err: unknown) => {
+        await this.#checkWithSize(volume, local, signal).catch((err: unknown) => {
           const isExpected = err instanceof NotRespondingError || signal?.aborted;
           logger[isExpected ? 'debug' : 'warn']({ err, volume: name }, 'cannot check a volume');
         });
     }
+  }
+
+  async #checkWithSize(volume: PersistentVolume, local: LocalPath, signal?: AbortSignal): Promise<void> {
+    const { problem } = await this.#check(volume, local, undefined, signal);
+    if (problem === undefined && enforcesSize(volume))
+      await this.exclusive(local.volume, () => keepSize(this.#options.client, volume, local, signal));
   }
 
   #read(name: string): Promise<PersistentVolume | undefined> {

@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import type { LocalPath } from '../../apimachinery/local-path.ts';
 import { type FileStatus, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ifMissing } from '../files.ts';
+import { mountImageOf } from './local-path-image.ts';
 
 export const identitiesName = '.balsa-identities';
 
@@ -57,6 +58,8 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
   const files = isolatedFiles(path, { signal });
   const identity = parseIdentity(await files.readFile(identityFile(path), 'utf8').catch(ifMissing('')));
   const found = { generation: identity?.generation ?? 0, isCurrent: false };
+  const problem = await mountImageOf(path, signal);
+  if (problem !== undefined) return { ...found, problem };
   const directory = await files.stat(path).catch(ifMissing(undefined));
   if (directory === undefined) return { ...found, problem: 'does not exist' };
   if (!hasType(directory, 'S_IFDIR')) return { ...found, problem: 'is not a directory' };
@@ -70,7 +73,7 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
   return isReplaced ? { ...found, problem: 'has been replaced by an empty directory' } : found;
 }
 
-/** What is at a volume's path now. Rejects if the file system does not answer. */
+/** What is at a volume's path now, once its image is mounted. Rejects if the file system does not answer. */
 export const inspectVolume = ({ path }: Pick<LocalPath, 'path'>, signal?: AbortSignal): Promise<VolumeOnDisk> =>
   inspect(path, signal).catch((error: NodeJS.ErrnoException) => {
     if (typeof error.code !== 'string' || signal?.aborted) throw error;

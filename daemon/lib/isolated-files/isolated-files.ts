@@ -20,6 +20,8 @@ export interface FileStatus {
   readonly uid: number;
   readonly gid: number;
   readonly size: number;
+  /** Of 512 bytes. */
+  readonly blocks: number;
   readonly dev: number;
   readonly ino: number;
   readonly ctimeMs: number;
@@ -58,6 +60,8 @@ export interface Files {
 export interface IsolatedFiles extends Files {
   open(path: string, flags: number): Promise<OpenFile>;
   unlink(path: string): Promise<void>;
+  rmdir(path: string): Promise<void>;
+  symlink(target: string, path: string): Promise<void>;
   /** The new name survives a power cut. */
   renameDurably(from: string, to: string): Promise<void>;
   /** Makes a file's content, or a directory's entries, survive a power cut. */
@@ -99,7 +103,7 @@ async function open(queue: CallQueue, options: CallOptions, path: string, flags:
  */
 export function isolatedFiles(root: string, options: CallOptions = {}): IsolatedFiles {
   const call =
-    (name: keyof Files | 'unlink' | 'writeFile' | 'rename') =>
+    (name: keyof Files | 'unlink' | 'rmdir' | 'symlink' | 'writeFile' | 'rename') =>
     async <T>(...args: unknown[]): Promise<T> => {
       const queue = CallQueue.of(root);
       return queue.wait(options, () => queue.send<T>(name, args));
@@ -127,6 +131,8 @@ export function isolatedFiles(root: string, options: CallOptions = {}): Isolated
     lchown: call('lchown'),
     open: async (path, flags) => open(CallQueue.of(root), options, path, flags),
     unlink: call('unlink'),
+    rmdir: call('rmdir'),
+    symlink: call('symlink'),
     async renameDurably(from, to) {
       await call('rename')(from, to);
       for (const path of [to, from]) await sync(dirname(path));

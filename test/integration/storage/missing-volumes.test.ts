@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { mountImageOf } from '../../../daemon/kubelet/volumes/local-path-image.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { localPathClass } from '../../harness/volumes.ts';
 
 /** A node whose disks come and go. `local-path-guard.test.ts` has every way to lose a volume. */
 requireRoot();
@@ -49,7 +51,8 @@ const volumeOf = (claim: string) => node.kubectl(['get', 'pvc', claim, '-o', 'js
 const listed = async () => (await node.balsactl('volume', 'list')).stdout;
 const waits = (t: Test, pod: string, message: RegExp) =>
   eventuallyMatches(t, () => node.kubectl(['get', 'events', `--field-selector=involvedObject.name=${pod}`]), message);
-const pods = ['home', 'db', 'part'];
+const pods = ['home', 'db', 'part', 'image', 'image-part'];
+const write = (mebibytes: number) => `dd if=/dev/zero of=large bs=1M count=${mebibytes} 2>&1 || true; rm large`;
 
 await t.test('a new volume is empty', async (t) => {
   mountDisk();
@@ -57,10 +60,14 @@ await t.test('a new volume is empty', async (t) => {
   await node.apply(
     storageClass,
     ...workload('home', 'local-path', 'local'),
+    localPathClass('sized', { enforceSize: 'true' }, { allowVolumeExpansion: true }),
+    ...workload('image', 'sized', 'local'),
+    ...workload('image-part', 'sized', 'hostPath', 'a/b'),
     ...workload('db', 'disk'),
     ...workload('part', 'disk', 'local', 'a/b'),
   );
   for (const pod of pods) t.equal(await inPod(pod, 'ls -A; echo rows > table'), '.\n');
+  for (const pod of ['image', 'image-part']) t.match(await inPod(pod, write(5)), /No space left/);
 });
 
 await t.test("the guide's commands move the data directory to another disk", async (t) => {
@@ -87,7 +94,11 @@ await t.test("the guide's commands move the data directory to another disk", asy
   // The next test's boot without a disk.
   run('umount', mountPoint);
   await node.start();
-  t.equal(await inPod('home', 'cat table'), 'rows\n.\n');
+  for (const pod of ['home', 'image', 'image-part']) t.equal(await inPod(pod, 'cat table'), 'rows\n.\n');
+  t.match(await inPod('image', write(5)), /No space left/);
+  // The last tests see these grown.
+  const larger = JSON.stringify({ spec: { resources: { requests: { storage: '30Mi' } } } });
+  for (const claim of ['home', 'image']) await node.kubectl(['patch', 'pvc', claim, '-p', larger]);
 });
 
 await t.test('pods wait for a disk that is not mounted, and start when it is', async (t) => {
@@ -123,4 +134,23 @@ await t.test('a container does not restart without its directory, until an empty
   t.match(await node.balsactl('volume', 'accept', volume), { code: 0, stdout: /accepted/ });
   t.equal(await inPod('home', 'ls -A; echo new > table'), '.\n');
   t.same(readdirSync(directory), ['table']);
+});
+
+await t.test('claims grow under their pods', async (t) => {
+  const sizes = () => node.kubectl(['get', 'pvc', 'home', 'image', '-o', 'jsonpath={..status.capacity.storage}']);
+  await eventuallyMatches(t, sizes, /30Mi 30Mi/);
+  t.notMatch(await inPod('image', write(30)), /No space left/);
+  t.match(await inPod('image', write(35)), /No space left/);
+});
+
+await t.test('--clean unmounts images, and deletes them unless they are to be kept', async (t) => {
+  await node.stop();
+  const images = join(node.dataDir, 'local-path/.balsa-images');
+  await node.balsad('--clean', '--keep-volumes');
+  t.notMatch(readFileSync('/proc/self/mountinfo', 'utf8'), images);
+  const path = run('find', dirname(images), '-maxdepth', '1', '-name', '*_default_image');
+  await mountImageOf(path);
+  t.equal(readFileSync(join(path, 'table'), 'utf8'), 'rows\n');
+  await node.balsad('--clean');
+  t.notOk(existsSync(dirname(images)));
 });

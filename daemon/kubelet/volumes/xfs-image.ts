@@ -1,0 +1,127 @@
+// An XFS file system in a file whose room is reserved. XFS grows while it is mounted without CAP_SYS_RESOURCE, which ext4 needs,
+// and has no fixed number of inodes.
+import { readFile, realpath, writeFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { ProgramError, runProgram } from '../../lib/run-program.ts';
+import { isMountPoint, unmountBelow } from '../mount-table.ts';
+import { fileSystemUsage } from './volume-usage.ts';
+import { mebibytes, runXfsProgram, xfsValue } from './xfs-programs.ts';
+
+const MiB = 2 ** 20;
+const blockBytes = 4096;
+const smallestImageBytes = 16 * MiB;
+/** mkfs.xfs 5.19 and later make a file system with a smaller log only when told to. */
+const regularLogBytes = 64 * MiB;
+const smallLogBytes = 10 * MiB;
+const syncTimeoutMs = 600_000;
+const btrfsType = 0x9123683e;
+
+export interface MountedImage {
+  readonly file: string;
+  readonly mountPoint: string;
+}
+
+/** What `df` must show for `bytes` of files. XFS keeps back 5%, up to 32 MiB, and about 1% for its trees. */
+const totalFor = (bytes: number): number =>
+  Math.ceil((bytes * 1.012 + Math.min(bytes * 0.06 + MiB, 33 * MiB)) / MiB) * MiB;
+
+/** The log of a tiny volume takes up the rest of the smallest image. */
+const logFor = (bytes: number): number =>
+  bytes >= 256 * MiB ? regularLogBytes : Math.max(smallLogBytes, smallestImageBytes - totalFor(bytes));
+
+/** The room that a new volume of that size takes on its disk. */
+export const imageBytesFor = (bytes: number): number => totalFor(bytes) + logFor(bytes);
+
+/** Allocates the file's first `bytes`. After a failure the file is as long as it was. */
+async function reserve(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(dirname(file), { signal });
+  const { size, blocks } = await files.stat(file);
+  const neededBytes = bytes - blocks * 512;
+  if (size >= bytes && neededBytes <= 0) return;
+  const { availableBytes } = await fileSystemUsage(file, files);
+  // The free bytes would make each attempt's message a new one.
+  if (neededBytes > availableBytes)
+    throw new Error(`too little room on the node's disk for an image of ${mebibytes(bytes)}`);
+  // XFS wants room for the whole range, even for the part that is allocated.
+  const offset = blocks * 512 >= size ? size : 0;
+  try {
+    await runProgram(
+      'fallocate',
+      ['--offset', String(offset), '--length', String(Math.max(bytes, size) - offset), file],
+      { signal },
+    );
+    await files.sync(file);
+  } catch (error) {
+    await runProgram('truncate', ['--size', String(size), file]);
+    throw error;
+  }
+}
+
+/** Makes a new file with an empty file system for `bytes` of files. */
+export async function formatImage(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(dirname(file), { signal });
+  await files.appendFile(file, '', { mode: 0o600, flag: 'ax' });
+  // With copy-on-write, each write would need new room.
+  if ((await files.statfs(file)).type >>> 0 === btrfsType) await runProgram('chattr', ['+C', file], { signal });
+  await reserve(file, imageBytesFor(bytes), signal);
+  // -K: a discard would give the room back. Sectors of 4 KiB suit every disk that the image may be copied to.
+  const args = ['-q', '-K', '-s', `size=${blockBytes}`, '-m', 'rmapbt=0', '-l', `size=${logFor(bytes)}`, file];
+  await runXfsProgram('mkfs.xfs', args, { signal }).catch((error: unknown) => {
+    if (!(error instanceof ProgramError) || logFor(bytes) === regularLogBytes) throw error;
+    return runXfsProgram('mkfs.xfs', ['--unsupported', ...args], { signal });
+  });
+  await files.sync(file);
+}
+
+/** The directory in /sys of the loop device that is mounted there. */
+async function loopDeviceOf(mountPoint: string, signal?: AbortSignal): Promise<string> {
+  const { dev } = await isolatedFiles(mountPoint, { signal }).stat(mountPoint);
+  return realpath(`/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`);
+}
+
+/** Keeps `fstrim` from making holes in the file, and fills those that a copy has left. */
+export async function keepReserved({ file, mountPoint }: MountedImage, signal?: AbortSignal): Promise<void> {
+  // Recent kernels keep this for the device's later users, and refuse to undo it.
+  const discardLimit = `${await loopDeviceOf(mountPoint, signal)}/queue/discard_max_bytes`;
+  if (Number(await readFile(discardLimit, 'utf8')) !== 0) await writeFile(discardLimit, '0');
+  await reserve(file, (await isolatedFiles(dirname(file), { signal }).stat(file)).size, signal);
+}
+
+/** A file system that has shut down is unmounted too. */
+export async function unmountImage(mountPoint: string): Promise<void> {
+  if (!(await isMountPoint(mountPoint, isolatedFiles(dirname(mountPoint))))) return;
+  const isAlive = await isolatedFiles(mountPoint).stat(mountPoint).catch(ifShutDown);
+  // Another mount namespace may keep the file system, and its cache.
+  if (isAlive) await runProgram('sync', ['-f', mountPoint], { timeoutMs: syncTimeoutMs });
+  await unmountBelow(mountPoint);
+}
+
+/** For `catch`: XFS answers every call with EIO once it has met damage. */
+export function ifShutDown(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'EIO') throw error;
+}
+
+/** Grows the file, the loop device and the file system. Each step can be repeated, and nothing ever shrinks. */
+export async function growImage(
+  { file, mountPoint }: MountedImage,
+  bytes: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  const files = isolatedFiles(mountPoint, { signal });
+  const totalNow = async (): Promise<number> => (await fileSystemUsage(mountPoint, files)).capacityBytes;
+  // XFS drops a last allocation group that would be tiny.
+  const isEnough = (total: number): boolean => total > totalFor(bytes) - MiB;
+  const total = await totalNow();
+  if (isEnough(total)) return;
+  const options = { signal, directory: mountPoint };
+  const logBytes = (await xfsValue('statfs', 'geom.datablocks', options)) * blockBytes - total;
+  const imageBytes = totalFor(bytes) + logBytes;
+  await reserve(file, imageBytes, signal);
+  const device = `/dev/${basename(await loopDeviceOf(mountPoint, signal))}`;
+  await runProgram('losetup', ['--set-capacity', device], { signal });
+  await runXfsProgram('xfs_growfs', ['-D', String(imageBytes / blockBytes), mountPoint], { signal });
+  // A label writes the superblock in place. Kernels before 6.12 may fail to replay a log that has the growth.
+  await runXfsProgram('xfs_io', ['-c', 'label -s balsa', '.'], options);
+  if (!isEnough(await totalNow())) throw new Error(`xfs_growfs has not grown ${mountPoint}`);
+}
