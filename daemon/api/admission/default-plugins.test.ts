@@ -87,10 +87,14 @@ t.test('claims and volumes are protected, and grow only where they can', async (
   const early = await grow();
   t.equal(early.code, 422, 'a claim that is not bound does not change at all');
   await http.patch(`${claims}/c/status`, 'merge-patch+json', { status: { phase: 'Bound' } });
+  const defaultClass = '/apis/storage.k8s.io/v1/storageclasses/local-path';
+  await http.patch(defaultClass, 'merge-patch+json', { allowVolumeExpansion: false });
   t.equal(
     (await grow()).body.message,
     'persistentvolumeclaims "c" is forbidden: only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize',
   );
+  await http.patch(defaultClass, 'merge-patch+json', { allowVolumeExpansion: true });
+  t.equal((await grow()).code, 200);
 });
 
 t.test('limits of pods, of claims and of the ratio between limit and request', async (t) => {

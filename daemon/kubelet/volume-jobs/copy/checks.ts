@@ -36,9 +36,11 @@ export async function surveyTarget(context: JobContext): Promise<void> {
   const { operation, input, signal } = context;
   const { usedBytes } = input as CopySize;
   requireRsync();
-  const staged = await measureLocalPath(await openStaging(context), { signal });
+  const incoming = await openStaging(context);
+  const staged = await measureLocalPath(incoming, { signal });
   const directory = dirname(operation.target.path);
-  const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(directory);
+  // An image or a quota has room of its own.
+  const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
   if (usedBytes - staged.usedBytes > bavail * bsize)
     throw new Error(
       `${directory} has room for ${mebibytes(bavail * bsize)}, and the volume needs ${mebibytes(usedBytes)}`,
