@@ -18,6 +18,10 @@ const pollMs = 1000;
 const silenceTimeoutMs = 15_000;
 const applyTimeoutMs = 90_000;
 
+const settingsComponents = /^(settings|applied-settings|api$|join$)/;
+/** The leader opens a new repository at once, so `config set` can tell whether that works. */
+const repositoryComponents = /^volume-backups(\/repository)?$/;
+
 const listOptions = (program: Command): Promise<ListSettingsResponse> =>
   withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
 
@@ -53,7 +57,7 @@ function readAssignments(words: readonly string[]): SettingChange[] {
 }
 
 /** Resolves to warnings once every server that answers runs with the stored settings. */
-async function waitUntilApplied(program: Command): Promise<string[]> {
+async function waitUntilApplied(program: Command, affected: readonly RegExp[]): Promise<string[]> {
   for (const since = performance.now(); ; ) {
     await delay(pollMs);
     const reply = await withServer(program, (client) =>
@@ -61,7 +65,7 @@ async function waitUntilApplied(program: Command): Promise<string[]> {
     );
     const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
     const open = ofEveryServer(reply, answers, ({ components }) => components).filter(
-      ({ name, state }) => /^(settings|applied-settings|api$|join$)/.test(name) && state !== 'running',
+      ({ name, state }) => affected.some((pattern) => pattern.test(name)) && state !== 'running',
     );
     const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
     const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
@@ -83,7 +87,11 @@ async function waitUntilApplied(program: Command): Promise<string[]> {
 
 async function change(program: Command, changes: SettingChange[], flags: OutputFlags): Promise<void> {
   await withSettings(program, (client) => call((done) => client.change({ changes }, done)));
-  const warnings = await waitUntilApplied(program);
+  const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
+  const warnings = await waitUntilApplied(program, [
+    settingsComponents,
+    ...(setsBackups ? [repositoryComponents] : []),
+  ]);
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const changed = changes.map(({ name }) => name);
   tell(flags, `${changed.join(', ')}: changed for the cluster`, { changed, warnings });

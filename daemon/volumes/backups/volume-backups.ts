@@ -1,0 +1,234 @@
+// Orders each volume's backup in a round, and knows how each volume fares.
+import { isApiError } from '../../apimachinery/api-error.ts';
+import { optsOutOfBackups } from '../../apimachinery/backup-opt-out.ts';
+import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import type { Schedule } from '../../apimachinery/cron/schedule.ts';
+import { firstGeneration, isMissing, localPathOf, makeOrderOf } from '../../apimachinery/local-path.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import {
+  describeOperation,
+  fillsNewVolume,
+  operationOf,
+  outcomesOf,
+  runsVolumeJobs,
+} from '../../apimachinery/volume-operation.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { EventRecorder } from '../../client/event-recorder.ts';
+import type { Lister } from '../../client/informer.ts';
+import { changeVolume, orderOperation } from '../../client/volume-operations.ts';
+import { backoffMs } from '../../lib/backoff.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { scheduleUser } from '../../restic/backups.ts';
+import { type BackupState, clockToleranceMs, overdueAt } from './backup-state.ts';
+import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volume-record.ts';
+
+const retryLimits = { initialMs: 15_000, maxMs: 3_600_000 };
+/** A backup that makes no progress for this long, as on a hung disk, does not hold up the other volumes of its node. */
+const stalledAfterMs = 600_000;
+/** A namespace's users read this, so it leaves out the cause. */
+export const repositoryIsClosed = 'the backup repository cannot be opened: balsactl status says why';
+
+export interface VolumeBackupsOptions {
+  readonly client: ApiClient;
+  readonly volumes: Lister<PersistentVolume>;
+  readonly claims: Lister<PersistentVolumeClaim>;
+  readonly nodes: Lister<Node>;
+  readonly schedule: Schedule;
+  readonly events: Pick<EventRecorder, 'event'>;
+  readonly clock: Clock;
+}
+
+/** A volume that the schedule covers. */
+export interface Covered {
+  readonly volume: PersistentVolume;
+  readonly claim: PersistentVolumeClaim;
+  readonly node: string;
+  readonly record: VolumeRecord;
+}
+
+export interface Verdict extends Covered {
+  /** Why the last attempt failed. */
+  readonly error: string | undefined;
+  /** What is late, and what it waits for. */
+  readonly overdue: string | undefined;
+}
+
+/** What this leader has seen of a volume. A new leader does without. */
+interface Memory {
+  /** The backup that was ordered, until the informer has it. */
+  ordered?: string | undefined;
+  /** Changes when an attempt ends or gets ahead. */
+  progress?: string;
+  progressAt: number;
+  /** Of the last write to the volume. */
+  refusal?: { readonly error: string; readonly retryAt: number } | undefined;
+  isOverdue?: boolean;
+}
+
+export interface Plan {
+  /** The nodes on which a backup runs and gets ahead. */
+  readonly busyNodes: ReadonlySet<string>;
+  /** At most one for each node. */
+  readonly ready: readonly Covered[];
+  readonly nextRetryMs: number;
+}
+
+export class VolumeBackups {
+  readonly #options: VolumeBackupsOptions;
+  readonly #memories = new Map<string, Memory>();
+
+  constructor(options: VolumeBackupsOptions) {
+    this.#options = options;
+  }
+
+  /** Records the outcomes of backups and what prevents them, and returns what can be ordered. */
+  async plan(state: BackupState, isRepositoryClosed: boolean): Promise<Plan> {
+    const { clock } = this.#options;
+    const busyNodes = this.#observe();
+    const waiting: Covered[] = [];
+    let nextRetryMs = Number.POSITIVE_INFINITY;
+    for (const covered of this.#covered(state)) {
+      const { volume, record } = covered;
+      const memory = this.#memoryOf(volume);
+      if (clock.elapsed() < (memory.refusal?.retryAt ?? Number.NEGATIVE_INFINITY)) continue;
+      const isDue = this.#isDue(covered, state) && operationOf(volume) === undefined && memory.ordered === undefined;
+      const obstacle = isDue ? (isRepositoryClosed ? repositoryIsClosed : this.#obstacleTo(covered)) : undefined;
+      await this.#record(covered, obstacle);
+      if (!isDue || obstacle !== undefined) continue;
+      const { failures = 0, round = state.round } = record;
+      const isRetry = failures > 0 && round === state.round;
+      const pauseMs = isRetry ? memory.progressAt + backoffMs(failures - 1, retryLimits) - clock.elapsed() : 0;
+      if (pauseMs > 0) nextRetryMs = Math.min(nextRetryMs, pauseMs);
+      else if (!busyNodes.has(covered.node)) waiting.push(covered);
+    }
+    // The volume that has waited longest is its node's next, so none starves when rounds overlap.
+    waiting.sort(
+      ({ record: a }, { record: b }) => (b.round ?? 0) - (a.round ?? 0) || (b.failures ?? 0) - (a.failures ?? 0),
+    );
+    return { busyNodes, ready: [...new Map(waiting.map((each) => [each.node, each])).values()], nextRetryMs };
+  }
+
+  /** Returns whether the backup is in flight. */
+  order({ volume }: Covered, round: number): Promise<boolean> {
+    const order = { id: operationIdFor(round), type: 'Backup', orderedBy: scheduleUser } as const;
+    return this.#write(volume, async () => {
+      const { id } = await orderOperation(this.#options.client, keyOf(volume), order);
+      Object.assign(this.#memoryOf(volume), { ordered: id, progressAt: this.#options.clock.elapsed() });
+    });
+  }
+
+  verdicts(state: BackupState): Verdict[] {
+    const { schedule, clock } = this.#options;
+    const now = clock.now();
+    return this.#covered(state).map((covered) => {
+      const { volume, record } = covered;
+      const error = record.error ?? this.#memories.get(keyOf(volume))?.refusal?.error;
+      const last = record.success?.finishedAt;
+      const since = last === undefined ? Math.max(createdAt(volume), state.firstRoundAt ?? now) : Date.parse(last);
+      if (!(now >= overdueAt(since, schedule))) return { ...covered, error, overdue: undefined };
+      const operation = operationOf(volume);
+      const late = last === undefined ? 'the volume has no backup' : `the last backup is of ${last}`;
+      const waits = operation?.waitingFor ? `, and waits for ${operation.waitingFor}` : '';
+      return { ...covered, error, overdue: operation ? `${late}; it ${describeOperation(operation)}${waits}` : late };
+    });
+  }
+
+  reportOverdue(state: BackupState): void {
+    for (const { volume, claim, overdue } of this.verdicts(state)) {
+      const memory = this.#memoryOf(volume);
+      if (overdue !== undefined && !memory.isOverdue)
+        this.#options.events.event(claim, 'Warning', 'BackupOverdue', overdue);
+      memory.isOverdue = overdue !== undefined;
+    }
+  }
+
+  #covered({ repository = '' }: BackupState): Covered[] {
+    const { volumes, claims } = this.#options;
+    return volumes.list().flatMap((volume) => {
+      const node = localPathOf(volume)?.node;
+      const { namespace, name, uid } = volume.spec.claimRef ?? {};
+      const claim = claims.get(`${namespace}/${name}`);
+      if (node === undefined || volume.status?.phase !== 'Bound' || claim === undefined || claim.metadata.uid !== uid)
+        return [];
+      const operation = operationOf(volume);
+      const hasNoFilesYet = makeOrderOf(volume) === firstGeneration || (operation && fillsNewVolume(operation));
+      return hasNoFilesYet || optsOutOfBackups(claim, volume)
+        ? []
+        : [{ volume, claim, node, record: recordOf(volume, repository) }];
+    });
+  }
+
+  #memoryOf(volume: PersistentVolume): Memory {
+    const memory = this.#memories.get(keyOf(volume)) ?? { progressAt: this.#options.clock.elapsed() };
+    this.#memories.set(keyOf(volume), memory);
+    return memory;
+  }
+
+  /** Returns the busy nodes. A backup that a user has ordered counts too. */
+  #observe(): Set<string> {
+    const { volumes, clock } = this.#options;
+    for (const name of this.#memories.keys()) if (volumes.get(name) === undefined) this.#memories.delete(name);
+    const busyNodes = new Set<string>();
+    for (const volume of volumes.list()) {
+      const node = localPathOf(volume)?.node;
+      if (node === undefined) continue;
+      const [memory, operation, outcomes] = [this.#memoryOf(volume), operationOf(volume), outcomesOf(volume)];
+      const progress = `${outcomes[0]?.id} ${operation?.id} ${JSON.stringify(operation?.progress)}`;
+      if (progress !== memory.progress) Object.assign(memory, { progress, progressAt: clock.elapsed() });
+      const isStalled = clock.elapsed() - memory.progressAt >= stalledAfterMs;
+      if (isStalled || [operation, ...outcomes].some((each) => each?.id === memory.ordered)) memory.ordered = undefined;
+      if (!isStalled && (operation?.type === 'Backup' || memory.ordered !== undefined)) busyNodes.add(node);
+    }
+    return busyNodes;
+  }
+
+  /** A volume that is newer than the round waits for the next: it may be half set up, or soon gone. */
+  #isDue({ volume, record }: Covered, { round }: BackupState): boolean {
+    if (round === undefined) return false;
+    const isNew = round < createdAt(volume) && createdAt(volume) <= this.#options.clock.now() + clockToleranceMs;
+    const hasFailed = (record.failures ?? 0) > 0;
+    return hasFailed || (record.round === undefined ? !isNew || record.error !== undefined : record.round !== round);
+  }
+
+  #obstacleTo({ volume, node: name }: Covered): string | undefined {
+    const node = this.#options.nodes.get(name);
+    if (node === undefined) return `node ${name} is gone: restore the volume on another, or delete the claim`;
+    if (!isConditionTrue(node.status?.conditions, 'Ready')) return `node ${name} is not Ready`;
+    if (!runsVolumeJobs(node)) return `the balsad of node ${name} is too old for backups: upgrade it`;
+    return isMissing(volume) ? `the volume is missing on node ${name}: see balsactl status` : undefined;
+  }
+
+  /** An obstacle counts as no attempt, so the backup starts as soon as it is gone. */
+  async #record({ volume, claim, record }: Covered, obstacle: string | undefined): Promise<void> {
+    const { client, events } = this.#options;
+    const recorded = (stored: PersistentVolume): PersistentVolume | undefined =>
+      withRecord(stored, {
+        ...recordOf(stored, record.repository),
+        ...(obstacle && { error: obstacle, failures: undefined, round: undefined }),
+      });
+    if (recorded(volume) === undefined) return;
+    await this.#write(volume, async () => {
+      const written = await changeVolume(client, keyOf(volume), recorded);
+      if (written && obstacle) events.event(claim, 'Warning', 'BackupFailed', obstacle);
+    });
+  }
+
+  /** A volume that cannot be written, as when a webhook refuses it, harms only itself. */
+  async #write(volume: PersistentVolume, write: () => Promise<void>): Promise<boolean> {
+    const memory = this.#memoryOf(volume);
+    try {
+      await write();
+      memory.refusal = undefined;
+      return true;
+    } catch (error) {
+      // The informer is behind, and its news brings the next pass.
+      if (!isApiError(error, 'Conflict') && !isApiError(error, 'NotFound'))
+        memory.refusal = { error: errorMessage(error), retryAt: this.#options.clock.elapsed() + retryLimits.initialMs };
+      return false;
+    }
+  }
+}
+
+const createdAt = ({ metadata }: PersistentVolume): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
