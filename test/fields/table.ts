@@ -412,7 +412,9 @@ const storageRows: readonly Row[] = [
       PersistentVolumeSpec: 'persistentVolumeReclaimPolicy',
     },
   ),
-  reported('local-path knows only `path`: the event `FieldIgnored`', binder, { StorageClass: 'parameters' }),
+  reported('local-path knows only `path` and `enforceSize`: the event `FieldIgnored`', binder, {
+    StorageClass: 'parameters',
+  }),
   reported(
     '[some](../guide/storage.md#local-disks-and-mount-options) have no effect: the event `UnsupportedMountOption`',
     integration('kubelet/kubelet-features'),
