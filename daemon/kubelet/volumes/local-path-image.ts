@@ -53,8 +53,13 @@ async function mountUnlocked(image: VolumeImage, signal?: AbortSignal): Promise<
   const { directory, file, mountPoint } = image;
   const files = filesOf(image, signal);
   if (!(await exists(image, file, signal))) return `has lost its image ${file}`;
-  await files.mkdir(mountPoint, { recursive: true });
-  if ((await files.stat(mountPoint)).dev !== (await files.stat(directory)).dev) return undefined;
+  const found = await files.stat(mountPoint).catch(ifMissing(undefined)).catch(ifShutDown);
+  if (found !== undefined && found.dev !== (await files.stat(directory)).dev) return undefined;
+  if (found === undefined) {
+    // A file system that has shut down replays its log at the first mount after its pods have gone.
+    await unmountImage(mountPoint);
+    await files.mkdir(mountPoint, { recursive: true });
+  }
   try {
     // mount reuses a loop device that still has the file, and the device goes with its last mount. Copies share the UUID.
     await runProgram('mount', ['-t', 'xfs', '-o', 'loop,nouuid', file, mountPoint], { signal });
@@ -96,7 +101,9 @@ async function createAndMount(image: VolumeImage, bytes: number, signal?: AbortS
   const draft = `${file}.new`;
   const removeFiles = () => runProgram('rm', ['-f', '--', draft, file]);
   try {
-    await filesOf(image, signal).mkdir(directory, { recursive: true });
+    // A file that was deleted stays mounted.
+    await unmountImage(image.mountPoint);
+    await filesOf(image, signal).mkdir(directory, { recursive: true, mode: 0o700 });
     await filesOf(image, signal).sync(dirname(directory));
     await removeFiles();
     await formatImage(draft, bytes, signal);

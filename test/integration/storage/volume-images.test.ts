@@ -126,6 +126,22 @@ await t.test('an image is mounted again, and nothing starts on its path before',
   t.ok(isReserved(image.file), 'the holes of a copy are filled');
 });
 
+await t.test('a file system that has shut down is mounted again', async (t) => {
+  const { path, admit } = await setUp(t).used('8Mi');
+  sh('sync -f "$1"; xfs_io -x -c shutdown "$1/"', path);
+  await eventually('the volume is back', () => admit().then(() => true));
+  t.equal(rowsIn(path), 'rows');
+});
+
+await t.test('no pod goes on in an image that was deleted while it was mounted', async (t) => {
+  const { path, image, admit, annotate } = await setUp(t).used('8Mi');
+  rmSync(image.file);
+  await t.rejects(admit(), /has lost its image/);
+  await annotate({ [makeOrderAnnotation]: '2' });
+  await admit();
+  t.same([readdirSync(path), sh('losetup -j "$1" | wc -l', image.file)], [[], '1']);
+});
+
 const damages = {
   overwritten: [(file) => sh('dd if=/dev/zero of="$1" bs=4k count=1 conv=notrunc', file), /cannot be mounted/],
   'cut short': [(file) => sh('truncate -s 12M "$1"', file), /cannot be mounted/],
