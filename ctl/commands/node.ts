@@ -1,6 +1,8 @@
+import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { describeVolumes } from '../../daemon/cluster/control/volumes/stranded.ts';
+import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import {
   type DrainNodeResponse,
   NodesClient,
@@ -11,6 +13,8 @@ import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, patch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
+import { withVolumes } from '../volumes/follow.ts';
+import { type MoveAllFlags, moveAll, volumesOn } from '../volumes/move-all.ts';
 
 const seconds =
   (flag: string) =>
@@ -19,20 +23,64 @@ const seconds =
     return Number(text);
   };
 
-/** Whether new pods may come to a node. */
+/** Sets whether new pods may come to a node. Returns whether that is a change. */
+async function setUnschedulable(client: ControlClient, node: string, unschedulable: boolean): Promise<boolean> {
+  const reference = { resource: 'nodes', name: node, namespace: '' };
+  const { spec } = await get<Node>(client, reference);
+  if ((spec?.unschedulable ?? false) === unschedulable) return false;
+  const change = { spec: { unschedulable: unschedulable || null } };
+  await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: change });
+  return true;
+}
+
 function cordon(program: Command, node: string, unschedulable: boolean, flags: OutputFlags): Promise<void> {
   const done = unschedulable ? 'cordoned' : 'uncordoned';
   return withServer(program, async (client) => {
-    const reference = { resource: 'nodes', name: node, namespace: '' };
-    const { spec } = await get<Node>(client, reference);
-    const isSo = (spec?.unschedulable ?? false) === unschedulable;
-    if (!isSo)
-      await patch(client, reference, {
-        type: PatchRequest_Type.MERGE,
-        patch: { spec: { unschedulable: unschedulable || null } },
-      });
-    tell(flags, `node/${node} ${isSo ? 'already ' : ''}${done}`, { node, unschedulable, changed: !isSo });
+    const changed = await setUnschedulable(client, node, unschedulable);
+    tell(flags, `node/${node} ${changed ? '' : 'already '}${done}`, { node, unschedulable, changed });
   });
+}
+
+interface DrainFlags extends OutputFlags, MoveAllFlags {
+  readonly seconds: number;
+  readonly moveVolumes?: boolean;
+}
+
+const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: DrainFlags): Promise<string[]> =>
+  withServer(program, (control) =>
+    withVolumes(program, (volumes) =>
+      moveAll({ control, nodes, volumes }, node, flags, () => setUnschedulable(control, node, true)),
+    ),
+  );
+
+async function warnOfVolumes(client: NodesClient, node: string, advice: string): Promise<void> {
+  const volumes = await volumesOn(client, node).catch((error: ServiceError) => {
+    if (error.code !== status.UNIMPLEMENTED) throw error;
+    return [];
+  });
+  if (volumes.length > 0)
+    process.stderr.write(`Warning: these volumes stay on ${node}, ${advice}: ${describeVolumes(volumes)}\n`);
+}
+
+async function drain(program: Command, node: string, flags: DrainFlags): Promise<void> {
+  if (!flags.moveVolumes && (flags.to !== undefined || flags.force))
+    throw new UsageError('--to and --force need --move-volumes');
+  const client = connect(program.opts<ConnectionFlags>(), NodesClient);
+  try {
+    const moved = flags.moveVolumes && {
+      moved: await moveVolumes(program, client, node, flags),
+    };
+    const { left } = await call<DrainNodeResponse>((done) => client.drain({ node, seconds: flags.seconds }, done));
+    if (left.length > 0)
+      throw new Error(`pods are left on ${node}, perhaps blocked by a PodDisruptionBudget: ${left.join(', ')}`);
+    const advice = moved
+      ? 'because they have no claim or are not local-path volumes'
+      : 'and their pods wait for it, unless you add --move-volumes';
+    await warnOfVolumes(client, node, advice);
+    tell(flags, `node/${node} drained`, { node, left, ...moved });
+  } finally {
+    client.close();
+  }
 }
 
 /** `balsactl node cordon|uncordon|drain|remove`. */
@@ -52,18 +100,11 @@ export function addNode(program: Command): void {
     .command('drain <node>')
     .description('cordon a node and evict its pods, for maintenance; uncordon it afterwards')
     .option('--seconds <seconds>', 'timeout for the drain', seconds('--seconds'), 120)
+    .option('--move-volumes', 'first move its local-path volumes to other nodes, to retire it')
+    .option('--to <node>', 'where to move them (default: the nodes with the most room)')
+    .option('--force', 'also move the volumes of pods that no controller would create again')
     .addOption(jsonOption())
-    .action(async (node: string, flags: OutputFlags & { seconds: number }) => {
-      const client = connect(program.opts<ConnectionFlags>(), NodesClient);
-      try {
-        const { left } = await call<DrainNodeResponse>((done) => client.drain({ node, seconds: flags.seconds }, done));
-        if (left.length > 0)
-          throw new Error(`pods are left on ${node}, perhaps blocked by a PodDisruptionBudget: ${left.join(', ')}`);
-        tell(flags, `node/${node} drained`, { node, left });
-      } finally {
-        client.close();
-      }
-    });
+    .action((node: string, flags: DrainFlags) => drain(program, node, flags));
   nodes
     .command('remove <node>')
     .description('permanently remove a node, running or not: its pods, store membership, certificates and Node object')

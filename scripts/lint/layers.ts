@@ -68,7 +68,7 @@ const ctlLayers: Layers = {
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   kubeconfig: belowFeatures,
   upgrade: belowFeatures,
-  volumes: belowFeatures,
+  volumes: [...belowFeatures, 'daemon/cluster'],
   trace: [...belowFeatures, 'history'],
   undo: [...belowFeatures, 'history', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],
