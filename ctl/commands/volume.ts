@@ -9,6 +9,7 @@ import { printVolumes } from '../volumes/list.ts';
 import { type MoveFlags, move } from '../volumes/move.ts';
 import { remove } from '../volumes/remove.ts';
 import { NamespaceOption } from './namespace-flag.ts';
+import { addVolumeBackups } from './volume-backups.ts';
 
 /** `balsactl volume` and its commands. */
 export function addVolume(program: Command): void {
@@ -18,6 +19,7 @@ export function addVolume(program: Command): void {
     .description('list them, including those whose PersistentVolume is gone (Orphaned) or on another node (Split)')
     .addOption(jsonOption())
     .action((flags: OutputFlags) => withServer(program, (client) => printVolumes(client, flags)));
+  addVolumeBackups(program, volume);
   volume
     .command('move <claim...>')
     .description('move the files of claims to another node; their pods stop only for the last changes')

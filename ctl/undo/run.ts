@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline';
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
@@ -6,6 +5,7 @@ import { formatDiff, heading, oneLine } from '../history/format.ts';
 import type { Moment } from '../history/times.ts';
 import { inNamespace, type ObjectReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
+import { confirm } from '../output/confirm.ts';
 import { type UndoApi, undoApi } from './api.ts';
 import { applyUndo, type UndoResult } from './apply.ts';
 import { toFlag } from './contents.ts';
@@ -40,19 +40,6 @@ function formatPreview(
   ]);
   const blocks = [title, lines, notes.map(noteLine)].filter((block) => block.length > 0);
   return `${blocks.map((block) => block.join('\n')).join('\n\n')}\n`;
-}
-
-/** Throws unless the answer on standard input is yes. */
-async function confirm({ namespace }: UndoPreview): Promise<void> {
-  const prompt = createInterface({ input: process.stdin, terminal: false });
-  process.stderr.write(`Restore${inNamespace(namespace)}? [y/N] `);
-  const { value: answer } = await prompt[Symbol.asyncIterator]().next();
-  prompt.close();
-  if (answer === undefined || !process.stdin.isTTY) process.stderr.write('\n');
-  // An open pipe would keep the process alive.
-  process.stdin.destroy();
-  if (answer === undefined) throw new Error('no answer, so nothing was changed: --yes restores without asking');
-  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('cancelled, nothing was changed');
 }
 
 async function apply(api: UndoApi, plan: UndoPlan, output: NodeJS.WriteStream): Promise<UndoResult[]> {
@@ -92,7 +79,7 @@ export async function runUndo(client: ControlClient, request: UndoRequest): Prom
   let results: UndoResult[] = [];
   if (!request.isDryRun && plan.steps.length > 0) {
     output.write('\n');
-    if (!request.isConfirmed) await confirm(plan.preview);
+    if (!request.isConfirmed) await confirm(`Restore${inNamespace(plan.preview.namespace)}?`);
     results = await apply(api, plan, output);
   }
   if (request.asJson) process.stdout.write(`${stringifyExact({ ...plan.preview, results }, 2)}\n`);

@@ -16,6 +16,6 @@ export interface JobRequest {
 }
 
 export type JobReply =
-  | { readonly state: 'Running'; readonly progress?: Progress | undefined }
+  | { readonly state: 'Running'; readonly progress?: Progress | undefined; readonly waitingFor?: string | undefined }
   | { readonly state: 'Done'; readonly result?: unknown }
   | { readonly state: 'Failed'; readonly error: string };

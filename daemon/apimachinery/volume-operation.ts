@@ -10,6 +10,9 @@ export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
 /** Annotation of a Node whose release runs the jobs of operations. */
 export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
 
+/** In a claim's `dataSourceRef`, with a backup's ID as the name. The API has no such kind. */
+export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
+
 /** Each type's steps. A failure before `Commit` leads to `Undo` instead. */
 export const stepsOf = {
   Backup: ['BackUp'],

@@ -293,7 +293,7 @@ export const nodeComponents = {
     start: fromServer(({ leader }) => leader.startServerLabels),
   }),
   'volume-operations': on('leader', {
-    needs: ['certificates', 'api', 'leader', 'informers'],
+    needs: ['certificates', 'store', 'api', 'leader', 'informers'],
     start: fromServer(({ volumes }) => volumes.startVolumeOperations),
   }),
   controllers: on('leader', {

@@ -1,4 +1,5 @@
 import { createEventRecorder } from '../client/event-recorder.ts';
+import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { moveSteps } from '../volumes/copy/move-steps.ts';
@@ -9,11 +10,25 @@ import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
 import { clientTlsOf } from './server-api.ts';
 
-export function startVolumeOperations(
-  { certificates: { pki }, api, leader, informers }: NodeNeeds<'certificates' | 'api' | 'leader' | 'informers'>,
+export async function startVolumeOperations(
+  {
+    certificates: { pki },
+    store,
+    api,
+    leader,
+    informers,
+  }: NodeNeeds<'certificates' | 'store' | 'api' | 'leader' | 'informers'>,
   context: NodeContext,
 ): Promise<void> {
-  const { logger, onStop } = context;
+  const { config, logger, onStop } = context;
+  const repository = backupConfigOf(config)?.repository;
+  const backups =
+    repository &&
+    (await import('../volumes/backup-steps.ts')).backupSteps({
+      repository,
+      store: store.running,
+      dataDir: config.dataDir,
+    });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
   const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
   onStop(() => agent.destroy());
@@ -21,7 +36,7 @@ export function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer },
-    dataSteps: { ...moveSteps, ...secondCopySteps },
+    dataSteps: { ...moveSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

@@ -49,6 +49,9 @@ export const scheduleUser = 'system:balsa-backup-schedule';
 
 export const shortId = ({ id }: Pick<Backup, 'id'>): string => id.slice(0, 8);
 
+/** `id` is the whole ID, or at least its first 8 digits. */
+export const hasId = (backup: Backup, id: string): boolean => id.length >= 8 && backup.id.startsWith(id);
+
 const tagEntries = Object.entries(tagNames) as [keyof BackupFacts, string][];
 
 /** restic splits tags at commas, so it must find none in a value. */
@@ -77,13 +80,14 @@ function backupOf({ id, time, paths = [], tags = [] }: Snapshot): Backup {
   return { ...Object.fromEntries(facts), id, time: new Date(time), path: paths[0] ?? '' };
 }
 
-/** Balsa's backups that have all the facts of `filter`, newest first. Takes no lock. */
+/** Balsa's backups that have all the facts of `filter`, newest first. */
 export async function listBackups(
   repository: Repository,
   filter: BackupFacts = {},
-  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
+  { takesLock, ...options }: Omit<ResticOptions, 'onLine'> & { readonly takesLock?: boolean } = {},
 ): Promise<Backup[]> {
-  const output = await runRestic(repository, ['snapshots', '--json', '--no-lock', ...tagFlags(filter)], options);
+  const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...tagFlags(filter)];
+  const output = await runRestic(repository, args, options);
   const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
   return snapshots
     .map(backupOf)

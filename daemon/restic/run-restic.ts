@@ -25,6 +25,8 @@ export interface ResticOptions {
   readonly isLowPriority?: boolean;
   /** How long to wait for a lock that is not stale. Default: not at all. */
   readonly lockTimeoutMs?: number;
+  /** Removes no stale lock. restic tells one by this host's clock, so a clock that is ahead makes a running prune's lock stale. */
+  readonly keepsLocks?: boolean;
   /** Called before each wait for a lock. */
   onLocked?(): void;
   readonly probeTimes?: ProbeTimes;
@@ -95,7 +97,7 @@ async function runPastLocks(session: Session, args: readonly string[], options: 
       options.onLocked?.();
       await sleep(backoffMs(waits, lockRetryLimits), undefined, { signal });
     }
-    await runOnce(session, ['unlock'], { signal });
+    if (!options.keepsLocks) await runOnce(session, ['unlock'], { signal });
   }
 }
 

@@ -64,7 +64,10 @@ export async function runJob(
   kubelets: Kubelets,
   node: string,
   request: JobRequest,
-  { signal, onAnswer }: { signal: AbortSignal; onAnswer: (progress: Progress | undefined) => Promise<void> },
+  {
+    signal,
+    onAnswer,
+  }: { signal: AbortSignal; onAnswer: (progress: Progress | undefined, waitingFor?: string) => Promise<void> },
 ): Promise<unknown> {
   for (;;) {
     const askedAt = performance.now();
@@ -72,7 +75,8 @@ export async function runJob(
     if (reply.state === 'Done') return reply.result;
     if (reply.state !== 'Running') throw new StepFailed(`on node ${node}: ${reply.error}`);
     const { doneBytes, totalBytes } = reply.progress ?? {};
-    await onAnswer(reply.progress && { doneBytes: Number(doneBytes) || 0, totalBytes: Number(totalBytes) || 0 });
+    const progress = reply.progress && { doneBytes: Number(doneBytes) || 0, totalBytes: Number(totalBytes) || 0 };
+    await onAnswer(progress, reply.waitingFor && String(reply.waitingFor).slice(0, 200));
     await sleep(Math.max(0, askedAt + minPollIntervalMs - performance.now()), undefined, { signal });
   }
 }

@@ -126,7 +126,7 @@ class StepRun {
           kubelets,
           node,
           { ...request, job, input },
-          { signal, onAnswer: (progress) => this.#report({ progress }) },
+          { signal, onAnswer: (progress, waitingFor) => this.#report({ progress, waitingFor }) },
         ),
       report: (state) => this.#report(state),
       nextChange: followChanges(signal),

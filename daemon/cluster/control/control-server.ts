@@ -8,6 +8,7 @@ import {
   type RotateAuthoritiesStep,
   type TakeStepRequest,
 } from '../../../proto/generated/balsa/control/v1/authorities.ts';
+import { BackupsService } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import {
   type ControlServer,
   ControlService,
@@ -75,6 +76,8 @@ import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
 import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
+
+import { backupHandlers } from './volumes/backup-handlers.ts';
 import { volumeHandlers } from './volumes/handlers.ts';
 import { volumesOn } from './volumes/stranded.ts';
 
@@ -329,6 +332,8 @@ export async function startControlServer(
     VolumesService,
     volumeHandlers(() => removalOf(options).client, adapters),
   );
+  const backupServer = () => ({ client: removalOf(options).client, config: options.config, store: options.store });
+  server.addService(BackupsService, backupHandlers(backupServer, adapters));
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
   const { port, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');

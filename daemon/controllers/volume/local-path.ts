@@ -5,11 +5,14 @@ import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimac
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
 import { runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
+import { backupNamedBy } from './local-path-source.ts';
 
 /** What a claim asks for that an empty directory is not; undefined if nothing. */
-export function unsupportedByLocalPath({ spec }: PersistentVolumeClaim): string | undefined {
+export function unsupportedByLocalPath(claim: PersistentVolumeClaim): string | undefined {
+  const { spec } = claim;
   if (spec.volumeMode === 'Block') return 'volumeMode: Block';
-  return (['dataSource', 'dataSourceRef', 'selector', 'volumeAttributesClassName'] as const).find((name) => spec[name]);
+  const sources = backupNamedBy(claim) === undefined ? (['dataSource', 'dataSourceRef'] as const) : [];
+  return [...sources, ...(['selector', 'volumeAttributesClassName'] as const)].find((name) => spec[name]);
 }
 
 /** Why the class's `enforceSize` cannot be honoured on the node; undefined if it can. */

@@ -4,6 +4,7 @@ import {
   directoryOf,
   firstGeneration,
   identitiesAnnotation,
+  localPathOf,
   localPathProvisioner,
   localPathRootOf,
   makeOrderAnnotation,
@@ -14,8 +15,10 @@ import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, noProvisioner, selectedNode, storageProvisioner } from '../../apimachinery/volume-match.ts';
+import { withOperation } from '../../client/volume-operations.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
+import { firstFillOf } from './local-path-source.ts';
 
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(
@@ -98,13 +101,17 @@ async function provisionLocalPath(
     if ((freeBytesOf(node, directory) ?? Number.POSITIVE_INFINITY) < sizeOf(volume))
       return reschedule(context, claim, `node ${node.metadata.name} has too little room in ${directory}`);
   }
+  const { operation, problem } = firstFillOf(claim, localPathOf(volume)!, node);
+  if (problem !== undefined)
+    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', problem);
   const order = node?.metadata.annotations?.[identitiesAnnotation] && {
     [makeOrderAnnotation]: String(firstGeneration),
   };
   const size = storageClass.parameters?.[enforceSizeParameter] === 'true' && { [enforceSizeAnnotation]: 'true' };
   const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };
   try {
-    await context.client.create(persistentvolumes, { ...volume, metadata });
+    const ordered = { ...volume, metadata };
+    await context.client.create(persistentvolumes, operation ? withOperation(ordered, operation) : ordered);
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     context.event(persistentvolumeclaims, claim, 'Normal', 'ProvisioningSucceeded', message);
     if (type !== wanted) {

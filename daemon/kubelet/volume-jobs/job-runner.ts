@@ -105,8 +105,8 @@ export class JobRunner {
           input: request.input,
           stream,
           signal,
-          report(progress) {
-            if (running.reply.state === 'Running') running.reply = { state: 'Running', progress };
+          report(progress, waitingFor) {
+            if (running.reply.state === 'Running') running.reply = { state: 'Running', progress, waitingFor };
           },
         });
         running.reply = { state: 'Done', result };

@@ -1,3 +1,5 @@
+import { backUp } from './backup/back-up.ts';
+import { restore } from './backup/restore.ts';
 import { surveySource, surveyTarget } from './copy/checks.ts';
 import { receive, send } from './copy/copy-jobs.ts';
 import type { Job } from './job.ts';
@@ -11,6 +13,8 @@ export const jobs: Readonly<Record<string, Job>> = {
   'survey-target': { steps: ['Fill'], on: 'target', run: surveyTarget },
   send: { steps: ['Fill', 'Sync'], on: 'source', run: send },
   receive: { steps: ['Fill', 'Sync'], on: 'target', run: receive },
+  'back-up': { steps: ['BackUp'], on: 'source', run: backUp },
+  restore: { steps: ['Fill'], on: 'target', run: restore },
   fence: { steps: ['Stop'], on: 'source', run: fenceSource },
   install: { steps: ['Install'], on: 'target', run: install },
   finish: { steps: ['CleanUp'], on: 'target', run: finish },

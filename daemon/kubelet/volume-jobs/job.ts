@@ -22,7 +22,7 @@ export interface JobContext extends JobHost {
   readonly stream?: Duplex | undefined;
   /** Aborted when another job of the volume begins, the leader no longer asks, or the kubelet stops. */
   readonly signal: AbortSignal;
-  report(progress: Progress): void;
+  report(progress: Progress | undefined, waitingFor?: string): void;
 }
 
 /** A node's part in a step. It may be interrupted anywhere and run again, also after it has succeeded. */

@@ -103,6 +103,11 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Volumes/CancelOperation', admits: writers, request: claim },
   { method: 'Volumes/Move', admits: writers, request: { claims: [claim], ...node } },
 
+  { method: 'Backups/List', admits: writers, request: claim },
+  { method: 'Backups/ListClaims', admits: writers },
+  { method: 'Backups/Create', admits: writers, request: claim },
+  { method: 'Backups/Restore', admits: writers, request: claim },
+
   { method: 'Upgrades/Step', admits: administrator, request: node },
 
   { method: 'SecretsEncryption/Status', admits: administrator },

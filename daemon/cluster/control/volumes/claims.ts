@@ -1,10 +1,12 @@
 // A namespace's users may not read or write PersistentVolumes. The server does that for them, once they may use the claim.
-import { apiError } from '../../../apimachinery/api-error.ts';
+import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
 import { type LocalPath, localPathOf } from '../../../apimachinery/local-path.ts';
+import { whyNodeTakesNoPart } from '../../../apimachinery/move-target.ts';
 import type { ResourceAttributes } from '../../../apimachinery/types/authorization-v1.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import {
+  nodes,
   persistentvolumeclaims,
   persistentvolumes,
   subjectaccessreviews,
@@ -61,4 +63,12 @@ export async function localClaim(
   const local = localPathOf(volume);
   if (local === undefined) throw apiError('BadRequest', `${subject} has no local-path volume: use its driver's tools`);
   return { claim, volume, local };
+}
+
+/** Rejects unless the node can run the jobs of an operation now. */
+export async function requireReadyNode(client: ApiClient, name: string): Promise<Node> {
+  const node = await unlessNotFound(client.get(nodes, { name }));
+  const problem = node === undefined ? `node ${name} is gone` : whyNodeTakesNoPart(node);
+  if (problem !== undefined) throw apiError('BadRequest', problem);
+  return node!;
 }

@@ -1,0 +1,46 @@
+import type { Command } from 'commander';
+import { jsonOption } from '../output/output.ts';
+import { type BackupClients, type BackupFlags, backUp } from '../volumes/backup.ts';
+import { type BackupsFlags, printBackups, withBackups } from '../volumes/backups.ts';
+import { withVolumes } from '../volumes/follow.ts';
+import { type RestoreFlags, restore } from '../volumes/restore.ts';
+import { NamespaceOption } from './namespace-flag.ts';
+
+/** `balsactl volume backup`, `backups` and `restore`. */
+export function addVolumeBackups(program: Command, volume: Command): void {
+  const withClients = (work: (clients: BackupClients) => Promise<void>): Promise<void> =>
+    withBackups(program, (backups) => withVolumes(program, (volumes) => work({ backups, volumes })));
+  volume
+    .command('backup [claim...]')
+    .description('back claims up now, to the repository of --backup-config')
+    .option('--all', 'every claim that has not opted out; without -n, in all namespaces')
+    .addOption(new NamespaceOption())
+    .addOption(jsonOption())
+    .action((claims: string[], flags: BackupFlags) => {
+      if (claims.length > 0 === (flags.all === true)) throw new Error('either name claims, or give --all');
+      return withClients((clients) => backUp(clients, claims, flags));
+    });
+  volume
+    .command('backups [claim]')
+    .description('list backups, also those of deleted claims')
+    .addOption(new NamespaceOption())
+    .option('-A, --all-namespaces', 'in all namespaces')
+    .addOption(jsonOption())
+    .action((claim: string | undefined, flags: BackupsFlags) =>
+      withBackups(program, (client) => printBackups(client, claim ?? '', flags)),
+    );
+  volume
+    .command('restore <claim>')
+    .description("replace a claim's files with a backup, or restore the backup into a new claim")
+    .option('--backup <id>', "which backup (default: the claim's latest)")
+    .option('--into <name>', 'create this claim, and leave the other as it is')
+    .option('--force', 'also stop pods that no controller would create again')
+    .option('-y, --yes', 'do not ask')
+    .addOption(new NamespaceOption())
+    .addOption(jsonOption())
+    .action((claim: string, flags: RestoreFlags) => {
+      // An unset variable in a script must not turn into a restore in place, or of another backup.
+      if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
+      return withClients((clients) => restore(clients, claim, flags));
+    });
+}

@@ -1,0 +1,58 @@
+import type { Command } from 'commander';
+import {
+  BackupsClient,
+  type ListBackupsResponse,
+  type VolumeBackup,
+} from '../../proto/generated/balsa/control/v1/backups.ts';
+import { call } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
+import { type OutputFlags, toJson } from '../output/output.ts';
+
+export interface BackupsFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly allNamespaces?: boolean;
+}
+
+export async function withBackups<T>(program: Command, work: (client: BackupsClient) => Promise<T>): Promise<T> {
+  const client = connect(program.opts<ConnectionFlags>(), BackupsClient);
+  try {
+    return await work(client);
+  } finally {
+    client.close();
+  }
+}
+
+export const shortIdOf = ({ id }: VolumeBackup): string => id.slice(0, 8);
+export const ageOf = ({ time }: VolumeBackup): string => formatAge((Date.now() - Date.parse(time)) / 1000);
+
+/** Newest first. An empty `namespace` or `claim` means all. */
+export const backupsOf = async (client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> =>
+  (await call<ListBackupsResponse>((done) => client.list({ namespace, claim }, done))).backups;
+
+/** `balsactl volume backups`. */
+export async function printBackups(client: BackupsClient, claim: string, flags: BackupsFlags): Promise<void> {
+  const namespace = flags.allNamespaces ? '' : (flags.namespace ?? 'default');
+  const backups = await backupsOf(client, namespace, claim);
+  if (flags.output === 'json') return void process.stdout.write(toJson(backups));
+  if (backups.length === 0)
+    return void process.stderr.write(`No backups found${namespace && ` in ${namespace} namespace`}.\n`);
+  const rows = backups.map((backup) => [
+    backup.namespace,
+    backup.claim,
+    shortIdOf(backup),
+    ageOf(backup),
+    formatBytes(Number(backup.usedBytes)),
+    backup.consistency,
+    backup.node,
+    backup.origin,
+  ]);
+  const skipped = flags.allNamespaces ? 0 : 1;
+  const headings = ['namespace', 'claim', 'backup', 'age', 'size', 'consistency', 'node', 'note'];
+  process.stdout.write(
+    formatColumns(
+      headings.slice(skipped),
+      rows.map((row) => row.slice(skipped)),
+    ),
+  );
+}

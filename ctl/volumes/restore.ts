@@ -1,0 +1,48 @@
+import type { RestoreBackupResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { call } from '../client/call.ts';
+import { formatBytes } from '../output/columns.ts';
+import { confirm } from '../output/confirm.ts';
+import { type OutputFlags, tell } from '../output/output.ts';
+import { escapeControls } from '../output/terminal.ts';
+import type { BackupClients } from './backup.ts';
+import { ageOf, shortIdOf } from './backups.ts';
+import { follow } from './follow.ts';
+
+export interface RestoreFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly backup?: string;
+  readonly into?: string;
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+function describe(backup: VolumeBackup): string {
+  const { claim, usedBytes, consistency, origin } = backup;
+  const facts = [`${ageOf(backup)} old`, formatBytes(Number(usedBytes)), consistency, origin].filter(Boolean);
+  return escapeControls(`backup ${shortIdOf(backup)} of ${claim} (${facts.join(', ')})`);
+}
+
+/** `balsactl volume restore`. */
+export async function restore({ backups, volumes }: BackupClients, claim: string, flags: RestoreFlags): Promise<void> {
+  const { namespace = 'default', into = '', force = false } = flags;
+  const order = (backup: string, dryRun: boolean) =>
+    call<RestoreBackupResponse>((done) => backups.restore({ namespace, claim, backup, into, force, dryRun }, done));
+  const subject = `${namespace}/${into || claim}`;
+  let id = flags.backup ?? '';
+  if (into === '' && !flags.yes) {
+    const { backup, pods } = await order(id, true);
+    const stop = pods.length === 0 ? '' : `, and stops ${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
+    process.stderr.write(`This replaces all files of ${subject} with ${describe(backup!)}${stop}.\n`);
+    if (!process.stdin.isTTY) throw new Error('nothing was changed: add --yes, or --into <name> for a new claim');
+    await confirm('Restore?');
+    id = backup!.id;
+  }
+  const { backup, operation } = await order(id, false);
+  const { error = '', message = '' } = operation === undefined ? {} : await follow(volumes, operation);
+  if (error !== '') throw new Error(`the restore of ${subject} failed: ${error}${message && `; ${message}`}`);
+  const text =
+    operation === undefined
+      ? `${subject} was created, and gets ${describe(backup!)} when its first pod is scheduled`
+      : `${subject} was restored from ${describe(backup!)}${message && `; ${escapeControls(message)}`}`;
+  tell(flags, text, { namespace, claim: into || claim, backup, restored: operation !== undefined });
+}

@@ -1,0 +1,15 @@
+import type { BackupsServer } from '../../../../proto/generated/balsa/control/v1/backups.ts';
+import type { CallAdapters } from '../call-adapters.ts';
+import type { BackupServer } from './backups.ts';
+
+const backups = () => import('./backups.ts');
+
+/** The code is loaded for the first call. */
+export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapters): BackupsServer => ({
+  list: unary(async ({ identity }, request) => (await backups()).listVolumeBackups(server(), identity, request)),
+  listClaims: unary(async ({ identity }, { namespace }) =>
+    (await backups()).listBackedUpClaims(server(), identity, namespace),
+  ),
+  create: unary(async ({ identity }, request) => (await backups()).orderBackup(server(), identity, request)),
+  restore: unary(async (caller, request) => (await import('./restore.ts')).restoreBackup(server(), caller, request)),
+});

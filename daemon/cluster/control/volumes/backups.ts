@@ -1,0 +1,144 @@
+// The backups that a caller may see, and the order for a new one.
+import {
+  type BackedUpClaimsResponse,
+  type CreateBackupResponse,
+  type ListBackupsResponse,
+  VolumeBackup,
+} from '../../../../proto/generated/balsa/control/v1/backups.ts';
+import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { optsOutOfBackups } from '../../../apimachinery/backup-opt-out.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
+import { localPathOf } from '../../../apimachinery/local-path.ts';
+import { namespaces, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { backupOriginOf } from '../../../client/volume-backups.ts';
+import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
+import { backupConfigOf, type Repository } from '../../../config/backup-config.ts';
+import type { Config } from '../../../config/options.ts';
+import { Mutex } from '../../../lib/mutex.ts';
+import { type Backup, listBackups } from '../../../restic/backups.ts';
+import { ResticError } from '../../../restic/errors.ts';
+import { type ClaimName, isAllowed, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
+import { replyFor } from './operations.ts';
+
+export interface BackupServer {
+  /** Acts as the administrator. */
+  readonly client: ApiClient;
+  readonly config: Pick<Config, 'backupConfig' | 'dataDir'>;
+  readonly store: { readonly clusterId: bigint };
+}
+
+export interface VisibleBackup extends Backup {
+  readonly origin: '' | 'deleted claim' | 'earlier namespace' | 'other cluster';
+  /** This cluster has made it since it was last restored. */
+  readonly isOfThisIncarnation: boolean;
+}
+
+const claims = 'persistentvolumeclaims';
+/** Any user of a namespace can make the server run restic. */
+const oneAtATime = new Mutex();
+
+export function repositoryOf({ config }: BackupServer): Repository {
+  const repository = backupConfigOf(config)?.repository;
+  if (repository !== undefined) return repository;
+  throw apiError('BadRequest', 'no backup repository is set: balsactl config set backup-config=<file>');
+}
+
+export const isForeign = ({ origin }: VisibleBackup): boolean =>
+  origin === 'earlier namespace' || origin === 'other cluster';
+
+const inNamespace = (namespace: string) => (namespace === '' ? {} : { namespace });
+
+/** The backups of volumes that the caller may see, newest first. An empty `namespace` or `claim` means all. */
+export async function visibleBackups(
+  server: BackupServer,
+  caller: Identity,
+  { namespace, claim }: ClaimName,
+): Promise<VisibleBackup[]> {
+  const { client, config, store } = server;
+  const scope = inNamespace(namespace);
+  const isNamed = claim !== '' && namespace !== '';
+  await requireAllowed(client, caller, {
+    resource: claims,
+    ...scope,
+    ...(isNamed ? { verb: 'get', name: claim } : { verb: 'list' }),
+  });
+  const repository = repositoryOf(server);
+  const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
+  const backups = await oneAtATime
+    .run(() => listBackups(repository, filter, { dataDir: config.dataDir }))
+    .catch((error: unknown) =>
+      Promise.reject(error instanceof ResticError ? apiError('BadRequest', error.message) : error),
+    );
+  const { cluster, incarnation } = await backupOriginOf(client, store);
+  const owners =
+    namespace === ''
+      ? (await client.list(namespaces)).items
+      : [await unlessNotFound(client.get(namespaces, { name: namespace }))];
+  const uids = new Set(
+    [...owners, ...(await client.list(persistentvolumeclaims, scope)).items].map(
+      (object) => object?.metadata.uid ?? '',
+    ),
+  );
+  const exists = (uid = ''): boolean => uid !== '' && uids.has(uid);
+  const originOf = (backup: Backup): VisibleBackup['origin'] => {
+    if (exists(backup.namespaceUid)) return exists(backup.claimUid) ? '' : 'deleted claim';
+    return backup.cluster === cluster ? 'earlier namespace' : 'other cluster';
+  };
+  // That right gives access to every directory of every node.
+  const seesAll = await isAllowed(client, caller, { verb: 'create', resource: 'persistentvolumes' });
+  return backups
+    .map((backup) => ({ ...backup, origin: originOf(backup), isOfThisIncarnation: backup.incarnation === incarnation }))
+    .filter((backup) => seesAll || !isForeign(backup));
+}
+
+export function backupReply(backup: VisibleBackup): VolumeBackup {
+  const { id, namespace, claim, volume, node, consistency, operation, origin, usedBytes = '' } = backup;
+  return VolumeBackup.create({
+    ...{ id, namespace, claim, volume, node, consistency, operation, origin },
+    time: backup.time.toISOString(),
+    usedBytes: /^\d{1,18}$/.test(usedBytes) ? BigInt(usedBytes) : 0n,
+    scheduled: backup.orderedBy === 'schedule',
+  });
+}
+
+export const listVolumeBackups = async (
+  server: BackupServer,
+  caller: Identity,
+  request: ClaimName,
+): Promise<ListBackupsResponse> => ({
+  backups: (await visibleBackups(server, caller, request)).map(backupReply),
+});
+
+export async function listBackedUpClaims(
+  server: BackupServer,
+  caller: Identity,
+  namespace: string,
+): Promise<BackedUpClaimsResponse> {
+  const { client } = server;
+  await requireAllowed(client, caller, { verb: 'list', resource: claims, ...inNamespace(namespace) });
+  repositoryOf(server);
+  const local = (await client.list(persistentvolumes)).items.filter((volume) => localPathOf(volume) !== undefined);
+  const volumes = new Map(local.map((volume) => [volume.spec.claimRef?.uid, volume]));
+  const wanted = (await client.list(persistentvolumeclaims, inNamespace(namespace))).items.filter((claim) => {
+    const volume = volumes.get(claim.metadata.uid);
+    return volume?.status?.phase === 'Bound' && !optsOutOfBackups(claim, volume);
+  });
+  return {
+    claims: wanted.map(({ metadata }) => ({ namespace: metadata.namespace ?? '', claim: metadata.name ?? '' })),
+  };
+}
+
+export async function orderBackup(
+  server: BackupServer,
+  caller: Identity,
+  request: ClaimName,
+): Promise<CreateBackupResponse> {
+  const { client } = server;
+  const { local } = await localClaim(client, caller, 'update', request);
+  repositoryOf(server);
+  await requireReadyNode(client, local.node);
+  const id = newOperationId();
+  const operation = await orderOperation(client, local.volume, { id, type: 'Backup', orderedBy: caller.name });
+  return { operation: replyFor(request, operation), wasInFlight: operation.id !== id };
+}

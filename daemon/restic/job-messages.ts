@@ -1,0 +1,23 @@
+// What the leader and a node tell each other about the jobs `back-up` and `restore`.
+import type { Repository } from '../config/backup-config.ts';
+import type { BackupFacts } from './backups.ts';
+import type { RestoredBackup } from './restore.ts';
+
+export interface BackupInput {
+  readonly repository: Repository;
+  readonly facts: BackupFacts;
+  /** By the leader's clock, in milliseconds since the epoch. */
+  readonly now: number;
+}
+
+export interface BackupResult {
+  /** Short. */
+  readonly id: string;
+  readonly consistency: string;
+  readonly notes: readonly string[];
+}
+
+export interface RestoreInput {
+  readonly repository: Repository;
+  readonly backup: RestoredBackup;
+}

@@ -1,0 +1,83 @@
+// Restores a backup's files, with the owner, mode and attributes of their root, into an empty directory.
+import { resolve } from 'node:path';
+import type { Repository } from '../config/backup-config.ts';
+import { ProgramError, runProgram } from '../lib/run-program.ts';
+import type { Backup } from './backups.ts';
+import { isResticError, parseMessage } from './errors.ts';
+import { type ResticOptions, runRestic } from './run-restic.ts';
+import { findRestic } from './versions.ts';
+
+export type RestoredBackup = Pick<Backup, 'id' | 'path' | 'usedBytes'>;
+type Options = Pick<ResticOptions, 'signal' | 'dataDir'>;
+
+/** Stays empty on the host. */
+const target = '/run/balsa-volumes';
+const digTimeoutMs = 24 * 3_600_000;
+
+/** restic restores below the path that it has backed up, so the directory is mounted there. */
+const mountScript = `set -e
+mkdir -p ${target}
+mount -n -t tmpfs -o mode=700 tmpfs ${target}
+mkdir -p "$2"
+mount -n -o bind "$1" "$2"
+shift 2
+exec "$@"`;
+
+/** Punching holes changes a file's time, and would take a program's capabilities. */
+const digScript = `for file; do
+  time=$(stat -c %y "$file") && fallocate --dig-holes "$file" && touch -m -d "$time" "$file" || exit
+done`;
+
+async function digHoles(directory: string, signal: AbortSignal | undefined): Promise<void> {
+  const large = [`${directory}/`, '-type', 'f', '-size', '+1024k', '!', '-perm', '/111'];
+  const dig = ['-exec', '/bin/sh', '-c', digScript, 'dig', '{}', '+'];
+  await runProgram('find', [...large, ...dig], { signal, isTethered: true, timeoutMs: digTimeoutMs }).catch(
+    (error: unknown) => {
+      // Some file systems have no holes. The files are whole all the same.
+      if (!(error instanceof ProgramError) || error.exitCode === undefined) throw error;
+    },
+  );
+}
+
+/** What the files take while they are restored. An old restic writes their holes out. */
+export async function bytesToRestore(
+  repository: Repository,
+  backup: RestoredBackup,
+  options: Options,
+): Promise<number> {
+  const usedBytes = Number(backup.usedBytes ?? Number.NaN);
+  if (usedBytes >= 0 && (await findRestic(options.signal)).can('sparseRestore')) return usedBytes;
+  const stats = await runRestic(repository, ['stats', '--json', '--no-lock', backup.id], options);
+  const sizes = stats.split('\n').map((line) => parseMessage<{ total_size: number }>(line)?.total_size ?? 0);
+  return Math.max(usedBytes || 0, ...sizes);
+}
+
+export async function restoreDirectory(
+  repository: Repository,
+  backup: RestoredBackup,
+  directory: string,
+  { onProgress, ...options }: Options & { onProgress(doneBytes: number, totalBytes: number): void },
+): Promise<void> {
+  const { signal } = options;
+  const restic = await findRestic(signal);
+  const mountPoint = `${target}${resolve('/', backup.path)}`;
+  const flags = [restic.can('sparseRestore') ? '--sparse' : [], restic.can('restoreProgress') ? '--json' : []].flat();
+  const restore = (...more: string[]): Promise<string> =>
+    runRestic(repository, ['restore', ...flags, ...more, '--target', target, backup.id], {
+      ...options,
+      keepsLocks: true,
+      wrap: (program, args) => [
+        ...['unshare', '-m', '--propagation', 'slave', '/bin/sh', '-c', mountScript, 'restore'],
+        ...[directory, mountPoint, program, ...args],
+      ],
+      onLine(line) {
+        const status = parseMessage<{ bytes_restored: number; total_bytes: number }>(line);
+        if (status?.message_type === 'status') onProgress(status.bytes_restored ?? 0, status.total_bytes ?? 0);
+      },
+    });
+  // A lock keeps a prune away, but a dead node's lock must not hold up a restore. restic checks what it reads.
+  await restore().catch((error: unknown) =>
+    isResticError(error, 'Locked') ? restore('--no-lock') : Promise.reject(error),
+  );
+  if (!restic.can('sparseRestore')) await digHoles(directory, signal);
+}

@@ -1,0 +1,64 @@
+// The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
+import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
+import { backupOriginOf, isGranted, namespaceUidOf } from '../client/volume-backups.ts';
+import type { Repository } from '../config/backup-config.ts';
+import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups.ts';
+import { ResticError } from '../restic/errors.ts';
+import type { BackupInput, BackupResult, RestoreInput } from '../restic/job-messages.ts';
+import { StepFailed } from './node-jobs.ts';
+import type { StepContext } from './step-context.ts';
+import type { DataSteps } from './steps.ts';
+
+export interface BackupStepOptions {
+  readonly repository: Repository;
+  readonly dataDir: string;
+  readonly store: { readonly clusterId: bigint };
+}
+
+async function backUp({ repository, store }: BackupStepOptions, context: StepContext): Promise<string> {
+  const { client, volume, operation } = context;
+  const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
+  const { namespace = '', name, uid } = claimRef ?? {};
+  const facts = {
+    kind: 'volume',
+    ...(await backupOriginOf(client, store)),
+    namespace,
+    namespaceUid: await namespaceUidOf(client, namespace),
+    claim: name,
+    claimUid: uid,
+    volume: operation.source.volume,
+    node: operation.source.node,
+    orderedBy: operation.orderedBy === scheduleUser ? 'schedule' : 'user',
+    size: capacity?.['storage'],
+    storageClass: storageClassName,
+    accessModes: accessModes?.join('+'),
+  } as const;
+  const input: BackupInput = { repository, facts, now: Date.now() };
+  const { id, consistency, notes } = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
+  return [`backup ${id} (${consistency})`, ...notes].join('; ');
+}
+
+/** Any user can name any ID in a new claim, so the answer does not tell another's backup from none. */
+async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
+  const { client, volume, operation, signal } = context;
+  const { namespace = '' } = volume.spec.claimRef ?? {};
+  const backups = await listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir }).catch(
+    (error: unknown) => Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
+  );
+  const uid = await namespaceUidOf(client, namespace);
+  for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))
+    if (!fillsNewVolume(operation) || backup.namespaceUid === uid || (await isGranted(client, uid, backup.id)))
+      return backup;
+  throw new StepFailed(`the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups`);
+}
+
+async function fill(options: BackupStepOptions, context: StepContext): Promise<undefined> {
+  const { id, path, usedBytes } = await backupFor(options, context);
+  const input: RestoreInput = { repository: options.repository, backup: { id, path, usedBytes } };
+  await context.runJob(context.operation.target.node, 'restore', input);
+}
+
+export const backupSteps = (options: BackupStepOptions): DataSteps => ({
+  'Backup/BackUp': (context) => backUp(options, context),
+  'Restore/Fill': (context) => fill(options, context),
+});

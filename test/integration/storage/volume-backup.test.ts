@@ -1,0 +1,133 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, chownSync, existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { runCommand } from '../../harness/commands.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import {
+  claim,
+  deploymentWithClaim,
+  inVolume,
+  manifestOf,
+  mountFileSystem,
+  volumeOf,
+  writeOddFiles,
+} from '../../harness/volumes.ts';
+
+/** Backups and restores of a volume with the real restic, as the administrator and as a namespace's user. */
+requireRoot();
+t.setTimeout(600_000);
+
+const node = createTestNode(t, '--disable=ingress');
+const disk = mountFileSystem(t, 'ext4', 160, join(node.dataDir, 'local-path'));
+const [repository, password] = [join(node.directory, 'repository'), 'correct-horse'];
+const env = { ...process.env, RESTIC_REPOSITORY: repository, RESTIC_PASSWORD: password };
+const restic = (...args: string[]) => execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8' });
+restic('init');
+writeFileSync(join(node.directory, 'backup.yaml'), JSON.stringify({ repository, password, keep: 'all' }));
+await node.start(90_000, [`--backup-config=${join(node.directory, 'backup.yaml')}`]);
+
+/** No scheduled backup gets in the way. */
+const annotations = { 'balsa.io/backup': 'false' };
+async function volume(...args: string[]) {
+  const { code, stdout, stderr } = await node.balsactl('volume', ...args, '-o', 'json');
+  if (code !== 0) throw new Error(`volume ${args.join(' ')}: ${stderr}\n${node.tail(15)}`);
+  return JSON.parse(stdout);
+}
+const podUid = () => node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[*].metadata.uid}']);
+
+await node.apply(claim('db', { annotations }), deploymentWithClaim('db'));
+await inVolume(node, 'db', 'true');
+const { path } = await volumeOf(node, 'db');
+writeOddFiles(path);
+execFileSync('sh', ['-ec', 'mknod device c 1 3; setfattr -n user.root -v 1 .; setfacl -m u:77:rx .'], { cwd: path });
+chownSync(path, 999, 998);
+chmodSync(path, 0o2750);
+const original = manifestOf(path);
+const backup = await volume('backup', 'db');
+
+await t.test('plain restic reads a backup', async (t) => {
+  t.match(backup, { namespace: 'default', claim: 'db', node: node.name, consistency: 'Live', scheduled: false });
+  t.match(restic('snapshots', '--no-lock', backup.id), /consistency=Live/);
+  restic('restore', '--no-lock', backup.id, '--target', join(node.directory, 'plain'));
+  t.equal(readFileSync(join(node.directory, 'plain/run/balsa-volumes/default/db/plain'), 'utf8'), 'plain\n');
+});
+
+await t.test('a restore in place is refused without --yes or without room, and stops nothing', async (t) => {
+  const pod = await podUid();
+  const unasked = await node.balsactl('volume', 'restore', 'db');
+  t.match(unasked, { code: 1, stderr: /all files of default\/db with backup \w{8} of db \(\d+[sm] old.*--yes/s });
+  const filler = join(disk, 'filler');
+  t.teardown(() => rmSync(filler));
+  await runCommand('dd', ['if=/dev/zero', `of=${filler}`, 'bs=64k'], {});
+  t.match(await node.balsactl('volume', 'restore', 'db', '--yes'), { code: 1, stderr: /room for|ENOSPC/ });
+  t.equal(await podUid(), pod);
+  t.strictSame(manifestOf(path), original);
+});
+
+await t.test('a missing volume is not backed up, and its restore brings all back', async (t) => {
+  renameSync(path, join(disk, 'away'));
+  t.match(await node.balsactl('volume', 'backup', 'db'), { code: 1, stderr: /the volume is missing/ });
+  // The node may still report the full disk.
+  await eventually('the restore is accepted', () => volume('restore', 'db', '--yes'), 120_000, 1000);
+  t.strictSame(manifestOf(path), original);
+  t.equal(statSync(join(path, 'device')).rdev, 259);
+  t.equal(await inVolume(node, 'db', 'cat plain'), 'plain\n');
+});
+
+await t.test('a restore goes into a new claim, or replaces the files', async (t) => {
+  await inVolume(node, 'db', 'echo later > later');
+  t.match(await volume('restore', 'db', '--into', 'copy'), {
+    claim: 'copy',
+    restored: true,
+    backup: { id: backup.id },
+  });
+  t.strictSame(manifestOf((await volumeOf(node, 'copy')).path), original);
+  t.ok(existsSync(join(path, 'later')));
+  await volume('restore', 'db', '--backup', backup.id.slice(0, 8), '--yes');
+  t.strictSame(manifestOf(path), original);
+});
+
+await t.test("a namespace's user reaches only its backups", async (t) => {
+  const ca = readPair(join(node.dataDir, 'pki'), 'ca');
+  const pair = await issue(ca, { commonName: 'eve', usages: ['client'], days: 1 }, new Date());
+  const config = JSON.parse(await node.kubectl(['config', 'view', '--raw', '-o', 'json']));
+  config.users[0].user = { 'client-certificate-data': btoa(pair.cert), 'client-key-data': btoa(pair.key) };
+  const kubeconfig = join(node.directory, 'eve.kubeconfig');
+  writeFileSync(kubeconfig, JSON.stringify(config));
+  const asEve = (...args: string[]) => node.balsactl(`--kubeconfig=${kubeconfig}`, 'volume', ...args);
+  await node.kubectl(['create', 'namespace', 'shop']);
+  await node.kubectl(['create', 'rolebinding', 'eve', '-n', 'shop', '--clusterrole=admin', '--user=eve']);
+  const tags = 'balsa=volume,namespace=shop,namespace-uid=earlier,claim=old,class=local-path,size=1Mi';
+  restic('backup', '--tag', `${tags},node=${node.name}`, join(path, 'deep'));
+  const [earlier] = await volume('backups', 'old', '-n', 'shop');
+
+  const listed = await eventually(
+    'eve may list',
+    async () => (await asEve('backups', '-n', 'shop', '-o', 'json')).stdout,
+  );
+  t.strictSame(JSON.parse(listed), []);
+  for (const args of [['backups', '-A'], ['backups'], ['backup', 'db'], ['restore', 'db', '--yes']])
+    t.match((await asEve(...args)).stderr, /User "eve" cannot/, args.join(' '));
+  const guesses = { other: backup.id, earlier: earlier.id };
+  for (const [name, id] of Object.entries(guesses)) {
+    t.match((await asEve('restore', 'x', '-n', 'shop', '--into', 'x', '--backup', id)).stderr, /shop has no backup/);
+    const dataSourceRef = { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: id };
+    const metadata = { name, annotations: { 'volume.kubernetes.io/selected-node': node.name } };
+    const input = JSON.stringify({ ...claim(name, { dataSourceRef }), metadata });
+    await node.kubectl([`--kubeconfig=${kubeconfig}`, 'create', '-n', 'shop', '-f', '-'], { input });
+  }
+  const refusals = async () => {
+    const events = await node.kubectl(['get', 'events', '-n', 'shop', '--field-selector=reason=RestoreFailed']);
+    return Object.values(guesses).every((id) => events.includes(`shop has no backup ${id}`));
+  };
+  await eventually('both guesses are refused', refusals, 120_000, 500);
+  await node.kubectl(['delete', 'pvc', '--all', '-n', 'shop']);
+
+  t.match(await volume('restore', 'old', '-n', 'shop', '--into', 'old', '--backup', earlier.id), { restored: true });
+  const own = await eventually('eve backs up', async () => (await asEve('backup', '--all', '-n', 'shop')).stdout);
+  t.match(own, /^shop\/old: backup \w{8} /);
+  t.notMatch(readFileSync(node.log, 'utf8'), password);
+});
