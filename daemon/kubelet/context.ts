@@ -26,6 +26,7 @@ import type { Simulation } from './simulation.ts';
 import type { StatusManager } from './status/status-manager.ts';
 import type { LocalPathGuard } from './volumes/local-path-guard.ts';
 import type { LocalPathUsage } from './volumes/local-path-usage.ts';
+import type { PodFreezes } from './volumes/pod-freezes.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
 
 /** What the work on pods has at hand: the parts of one kubelet, and the facts of its node. */
@@ -48,6 +49,7 @@ export interface KubeletContext {
   readonly volumes: VolumeManager;
   readonly localPaths: LocalPathGuard;
   readonly localPathUsage: LocalPathUsage;
+  readonly freezes: PodFreezes;
   readonly images: ImageManager;
   readonly importedImages: ImportedImages;
   readonly probes: ProbeManager;

@@ -148,11 +148,12 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
       await call(Runtime.reopenContainerLog, { containerId });
     },
 
-    execSync: (containerId, command, timeoutSeconds) =>
+    execSync: (containerId, command, timeoutSeconds, signal) =>
       call(
         Runtime.execSync,
         { containerId, cmd: [...command], timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) },
         timeoutSeconds === 0 ? 0 : timeoutSeconds * 1000 + DEFAULT_TIMEOUT_MS,
+        signal,
       ),
     async exec({ command, ...options }) {
       return streamingUrl(await call(Runtime.exec, { ...options, cmd: [...command] }));

@@ -7,6 +7,8 @@ interface MountPoint {
   readonly id: string;
   readonly parentId: string;
   readonly device: string;
+  /** Of the file system. */
+  readonly type: string;
   /** The directory of the file system that is mounted. */
   readonly root: string;
   readonly path: string;
@@ -45,6 +47,7 @@ async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]>
       id: fields[0] ?? '',
       parentId: fields[1] ?? '',
       device: fields[2] ?? '',
+      type: fields[fields.indexOf('-') + 1] ?? '',
       root: decode(fields[3] ?? ''),
       path: decode(fields[4] ?? ''),
       options: fields[5] ?? '',
@@ -79,12 +82,15 @@ export async function isMountPoint(path: string, files?: Resolver): Promise<bool
   return real !== undefined && (await mountPoints()).some((mount) => mount.path === real);
 }
 
+/** The mount that holds a real path. */
+export const mountOf = async (real: string): Promise<MountPoint | undefined> =>
+  (await mountPoints())
+    .filter(({ path }) => isBelow(real, path))
+    .sort((a, b) => a.path.length - b.path.length)
+    .at(-1);
+
 /** The mount point of the file system that holds a real path. */
-export const mountPointOf = async (real: string): Promise<string> =>
-  (await mountPoints()).reduce(
-    (best, { path }) => (isBelow(real, path) && path.length > best.length ? path : best),
-    '/',
-  );
+export const mountPointOf = async (real: string): Promise<string> => (await mountOf(real))?.path ?? '/';
 
 /** The options of the file system at a mount point, such as `prjquota`. */
 export const fileSystemOptionsOf = async (point: string): Promise<string[]> =>

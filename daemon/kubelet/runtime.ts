@@ -88,7 +88,7 @@ export interface ContainerRuntime {
   reopenContainerLog(id: string): Promise<void>;
 
   /** Runs to the end and collects the output; `timeoutSeconds` 0 means no limit, and running over it is DEADLINE_EXCEEDED. */
-  execSync(id: string, command: readonly string[], timeoutSeconds: number): Promise<ExecResult>;
+  execSync(id: string, command: readonly string[], timeoutSeconds: number, signal?: AbortSignal): Promise<ExecResult>;
   /** These three yield the URL of the runtime's streaming server to connect the client to. */
   exec(options: ExecOptions): Promise<string>;
   attach(options: Omit<ExecOptions, 'command'>): Promise<string>;

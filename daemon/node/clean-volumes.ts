@@ -4,6 +4,7 @@ import { parseDirectoryName } from '../apimachinery/local-path.ts';
 import { stagingName } from '../apimachinery/volume-operation.ts';
 import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
+import { snapshotsName } from '../kubelet/volume-jobs/view/view-paths.ts';
 import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
 import { identitiesName, identityFile } from '../kubelet/volumes/local-path-identity.ts';
 import { imagesName } from '../kubelet/volumes/local-path-image.ts';
@@ -17,7 +18,7 @@ export interface VolumePlan {
 }
 
 const isVolume = (path: string): boolean =>
-  !path.split('/').some((name) => [identitiesName, stagingName, imagesName].includes(name));
+  !path.split('/').some((name) => [identitiesName, stagingName, imagesName, snapshotsName].includes(name));
 
 /** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {

@@ -17,6 +17,7 @@ import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../kubelet/mou
 import { removePodLogs } from '../kubelet/pod-logs.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
+import { interruptedBackupsOf } from '../kubelet/volume-jobs/view/interrupted-backups.ts';
 import { defaultVolumesDirectory } from '../kubelet/volumes/local-path-directories.ts';
 import { unmountImages } from '../kubelet/volumes/local-path-image.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -168,6 +169,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   await confirmVolumes(volumes, isConfirmed);
   // First: without its daemon, Multus would not take the pods' host ports away.
   await withdrawFromCniAddOns(config);
+  await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
   await removePods(config, logger);
   await unmountImages(root);
   await removeDataPlane(config, logger);

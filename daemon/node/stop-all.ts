@@ -8,6 +8,7 @@ import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '..
 import { unmountBelow, unshareMounts } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
+import { interruptedBackupsOf } from '../kubelet/volume-jobs/view/interrupted-backups.ts';
 import { unmountImages } from '../kubelet/volumes/local-path-image.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeDataPlane } from './clean.ts';
@@ -52,6 +53,7 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   const release = claimRunDir(config.runDir);
   try {
     logger.info('stopping pods');
+    await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
     const failures =
       (await withRuntime(config, logger, async (runtime, endpoint) => {
         await stopVolumeUsers(endpoint, config, logger);

@@ -15,7 +15,7 @@ import { unpackPackages } from '../lib/debian.ts';
 
 const packages = [
   ...['base-files', 'netbase', 'ca-certificates', 'openssl', 'tini'],
-  ...['dash', 'coreutils', 'grep', 'sed', 'util-linux', 'mount'],
+  ...['dash', 'coreutils', 'findutils', 'grep', 'sed', 'util-linux', 'mount'],
 ];
 
 /** Patterns of tar. Each package's copyright file stays. */

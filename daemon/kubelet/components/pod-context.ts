@@ -37,6 +37,7 @@ import { LocalPathUsage } from '../volumes/local-path-usage.ts';
 import type { OwnNode } from '../volumes/mount-checks.ts';
 import { createObjectSources } from '../volumes/object-sources.ts';
 import type { VolumePlugin } from '../volumes/plugin.ts';
+import { PodFreezes } from '../volumes/pod-freezes.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
@@ -93,8 +94,10 @@ export function createPodParts(
   const machine = options.simulation?.machine ?? readMachine(options.dataDir);
   const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
   const health = new NodeHealth(runtime, socket, () => podSources().lifecycle.age(), runtimeError);
+  const { cgroup2, hasSwapController } = cgroups;
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
-  const probes = new ProbeManager({ runtime, events, hostIps, logger, onChange: (uid) => workers.wake(uid) });
+  const freezes = new PodFreezes();
+  const probes = new ProbeManager({ runtime, events, freezes, hostIps, logger, onChange: (uid) => workers.wake(uid) });
   const runtimeFeatures = cachedFeatures(() => runtime.features());
   const devices = new DeviceManager({
     directory: join(paths.root, 'device-plugins'),
@@ -170,6 +173,7 @@ export function createPodParts(
     ),
     localPaths,
     localPathUsage: new LocalPathUsage({ dataDir: resolve(options.dataDir), logger }),
+    freezes,
     images: imageManager,
     importedImages,
     probes,
@@ -177,11 +181,7 @@ export function createPodParts(
     crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
     clusterDns: { servers: options.clusterDns, domain: options.clusterDomain, resolvConf: options.resolvConf },
     hostIps,
-    node: {
-      memoryBytes: resources.memoryBytes,
-      cgroup2: cgroups.cgroup2,
-      hasSwapController: cgroups.hasSwapController,
-    },
+    node: { memoryBytes: resources.memoryBytes, cgroup2, hasSwapController },
     cgroups,
     bindSubPath: host.bindSubPath,
     allowedSysctls: options.allowedUnsafeSysctls ?? [],

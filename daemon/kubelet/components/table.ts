@@ -16,6 +16,7 @@ import { GracefulShutdown } from '../node/graceful-shutdown.ts';
 import type { KubeletServer } from '../server/server.ts';
 import { startKubeletServer } from '../server/server.ts';
 import { VolumeJobsRoute } from '../volume-jobs/route.ts';
+import { interruptedBackupsOf } from '../volume-jobs/view/interrupted-backups.ts';
 import { createNodeParts, type NodeParts } from './node.ts';
 import { eventsToLog } from './offline.ts';
 import { createPodParts, type PodParts } from './pod-context.ts';
@@ -69,6 +70,17 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     needs: ['pods'],
     start: ({ pods: { context, workers } }, { options: { nodeName, dataDir } }) =>
       new VolumeJobsRoute({ kubelet: context, workers, nodeName, dataDir }),
+  }),
+  // An interrupted backup may have left pods frozen, or a snapshot.
+  'backup-leftovers': row({
+    enabled: isReal,
+    needs: ['pods'],
+    async start({ pods: { context, workers } }, { options: { nodeName, dataDir }, signal }) {
+      void (await interruptedBackupsOf(dataDir))?.undoLeftovers(
+        { kubelet: context, workers, nodeName, dataDir },
+        signal,
+      );
+    },
   }),
   server: row({
     needs: ['pods', 'volume-jobs'],

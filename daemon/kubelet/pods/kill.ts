@@ -3,6 +3,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { annotations } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import type { PodFreezes } from '../volumes/pod-freezes.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from './pod-runtime.ts';
@@ -15,6 +16,7 @@ export interface KillContext {
   readonly runtime: ContainerRuntime;
   readonly events: KubeletEvents;
   readonly logger: Logger;
+  readonly freezes?: PodFreezes;
 }
 
 export interface KillOptions {
@@ -68,6 +70,9 @@ export async function killContainer(
   options: KillOptions = {},
 ): Promise<void> {
   if (!isRunning(running)) return;
+  // A frozen container runs no preStop hook.
+  const thaw = context.freezes?.thawOf(pod.metadata?.uid ?? '');
+  if (thaw !== undefined) await thaw;
   const [podIp = ''] = sandboxIps(runtime);
   const { grace = new GracePeriod(graceSecondsOf(pod)), message = `Stopping container ${running.name}` } = options;
   context.events.container(pod, { name: running.name }, 'Normal', 'Killing', message);

@@ -132,10 +132,7 @@ async function buildConfig(
 export async function startContainer(context: KubeletContext, request: StartRequest): Promise<void> {
   const { pod, container, sandbox } = request;
   const { events, runtime } = context;
-  const fail = (reason: string, message: string, retryMs?: number): StartError => {
-    events.container(pod, container, 'Warning', 'Failed', `Error: ${message}`);
-    return new StartError(reason, message, retryMs);
-  };
+  const fail = (reason: string, message: string): StartError => startFailure(context, request, reason, message);
 
   let image: EnsuredImage;
   try {
@@ -168,10 +165,29 @@ export async function startContainer(context: KubeletContext, request: StartRequ
     throw fail('CreateContainerError', withMountRemedy(details(error)));
   }
   events.container(pod, container, 'Normal', 'Created', 'Container created');
+  await context.freezes.start(request.volumes, () => runContainer(context, request, config, id));
+}
+
+function startFailure(
+  { events }: KubeletContext,
+  { pod, container }: StartRequest,
+  reason: string,
+  message: string,
+): StartError {
+  events.container(pod, container, 'Warning', 'Failed', `Error: ${message}`);
+  return new StartError(reason, message);
+}
+
+/** Starts a container that has been created, and runs its postStart hook. */
+async function runContainer(context: KubeletContext, request: StartRequest, config: ContainerConfig, id: string) {
+  const { pod, container, sandbox } = request;
+  const { events, runtime } = context;
   try {
     await runtime.startContainer(id);
   } catch (error) {
-    throw fail(
+    throw startFailure(
+      context,
+      request,
       'RunContainerError',
       withMountRemedy(details(error)) +
         unmappedIdAdvice(pod, Number(config.linux?.securityContext?.runAsUser?.value ?? 0)),

@@ -5,6 +5,7 @@ import type { KubeletEvents } from '../events.ts';
 import { isRunning, type PodRuntime, sandboxIps } from '../pods/pod-runtime.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import type { PodFreezes } from '../volumes/pod-freezes.ts';
 import { ProbeWorker } from './probe-worker.ts';
 import type { ProbeKind, ProbeOutcome, ProbeResults } from './results.ts';
 
@@ -24,6 +25,7 @@ const probeOf = (container: Container, kind: ProbeKind) => container[`${kind}Pro
 export class ProbeManager implements ProbeResults {
   readonly #runtime: ContainerRuntime;
   readonly #events: KubeletEvents;
+  readonly #freezes: PodFreezes;
   readonly #logger: Logger;
   readonly #hostIps: readonly string[];
   readonly #onChange: (uid: string) => void;
@@ -35,6 +37,7 @@ export class ProbeManager implements ProbeResults {
   constructor(options: {
     runtime: ContainerRuntime;
     events: KubeletEvents;
+    freezes: PodFreezes;
     logger: Logger;
     hostIps: readonly string[];
     /** A result of one of the pod's probes has changed. */
@@ -42,6 +45,7 @@ export class ProbeManager implements ProbeResults {
   }) {
     this.#runtime = options.runtime;
     this.#events = options.events;
+    this.#freezes = options.freezes;
     this.#logger = options.logger;
     this.#hostIps = options.hostIps;
     this.#onChange = options.onChange;
@@ -83,6 +87,7 @@ export class ProbeManager implements ProbeResults {
           target: { pod, container, containerId: id, startedAtMs: Number(startedAt / 1_000_000n), podIp },
           runtime: this.#runtime,
           events: this.#events,
+          freezes: this.#freezes,
           logger: this.#logger,
           before: knownOutcome(pod, container, id, kind),
           started: () => container.startupProbe === undefined || this.startup(id) === 'success',

@@ -6,6 +6,7 @@ import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
+import { PodFreezes } from '../volumes/pod-freezes.ts';
 import { probeGrpc, probeHttp, probeTcp } from './handlers.ts';
 import { ProbeWorker } from './probe-worker.ts';
 
@@ -40,13 +41,20 @@ t.test('a stall that outlasts the timeout fails no probe', async (t) => {
   );
 });
 
-async function firstResult(probe: Probe) {
+async function firstResult(probe: Probe, freezes = new PodFreezes()) {
   const worker = new ProbeWorker({
     kind: 'liveness',
     probe: { ...probe, failureThreshold: 1 },
-    target: { pod: { metadata: {} }, container, containerId: 'id', startedAtMs: 0, podIp: '127.0.0.1' } as never,
+    target: {
+      pod: { metadata: { uid: 'u' } },
+      container,
+      containerId: 'id',
+      startedAtMs: 0,
+      podIp: '127.0.0.1',
+    } as never,
     runtime: new HollowRuntime(),
     events: { container() {} } as never,
+    freezes,
     started: () => true,
     onChange() {},
   });
@@ -63,4 +71,17 @@ t.test('a server that hangs up during a stall is asked again; one that hangs fai
   t.equal(await firstResult({ httpGet: { port: await listen(impatient) } }), 'success');
   const hung = createServer(() => {});
   t.equal(await firstResult({ httpGet: { port: await listen(hung) }, timeoutSeconds: 0.1 }), 'failure');
+});
+
+t.test('a probe that a freeze interrupts is repeated after the thaw', async (t) => {
+  const freezes = new PodFreezes();
+  let isFrozen = false;
+  const server = createServer((_, response) => isFrozen || response.end()).once('connection', (socket) => {
+    isFrozen = true;
+    void freezes.during(['u'], async () => {
+      await once(socket, 'close');
+      isFrozen = false;
+    });
+  });
+  t.equal(await firstResult({ httpGet: { port: await listen(server) }, timeoutSeconds: 0.5 }, freezes), 'success');
 });

@@ -5,6 +5,7 @@ import { guarded } from '../../lib/uncaught-errors.ts';
 import { expand } from '../container/expansion.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import type { PodFreezes } from '../volumes/pod-freezes.ts';
 import { type Finding, probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
 import type { ProbeKind, ProbeOutcome } from './results.ts';
 
@@ -28,6 +29,7 @@ export interface ProbeWorkerOptions {
   readonly target: ProbeTarget;
   readonly runtime: ContainerRuntime;
   readonly events: KubeletEvents;
+  readonly freezes: PodFreezes;
   /** What an earlier kubelet found out about this very container. */
   readonly before?: ProbeOutcome | undefined;
   /** Liveness and readiness wait until the startup probe has succeeded. */
@@ -134,12 +136,13 @@ export class ProbeWorker {
   }
 
   async #attempt(): Promise<Finding> {
-    const { kind, target, events } = this.#options;
+    const { kind, target, events, freezes } = this.#options;
+    const probe = (): Promise<Finding> => probeAgainAfterStall(this.#options);
     let finding: Finding = { outcome: 'unknown', output: '' };
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      finding = await probeAgainAfterStall(this.#options).catch(
-        (error: unknown): Finding => ({ outcome: 'unknown', output: errorMessage(error) }),
-      );
+      finding = await freezes
+        .undisturbed(target.pod.metadata?.uid ?? '', probe)
+        .catch((error: unknown): Finding => ({ outcome: 'unknown', output: errorMessage(error) }));
       if (finding.outcome !== 'unknown' || this.#stopped) break;
     }
     if (this.#stopped) return finding;

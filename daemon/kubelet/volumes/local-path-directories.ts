@@ -5,6 +5,7 @@ import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.t
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { entriesOf, ifMissing, namesIn } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
+import { lastBackupDirectory } from '../volume-jobs/view/view-paths.ts';
 
 /** Where volumes are made unless their StorageClass names a `path`. */
 export const defaultVolumesDirectory = (dataDir: string): string => join(dataDir, 'local-path');
@@ -61,8 +62,10 @@ export async function makeWritable({ path }: LocalPath): Promise<void> {
   if (isAsMade && (await files.readdir(path, 'latin1')).length === 0) await files.chmod(path, 0o777);
 }
 
-export const removeRecord = (dataDir: string, volume: string): Promise<void> =>
-  rm(join(recordsDirectory(dataDir), volume), { force: true });
+export async function removeRecord(dataDir: string, volume: string): Promise<void> {
+  await rm(lastBackupDirectory(dataDir, volume), { recursive: true, force: true });
+  await rm(join(recordsDirectory(dataDir), volume), { force: true });
+}
 
 /** Whether the default place is a mount or a link, and so may hang. Does not touch it. */
 export async function isDefaultElsewhere(dataDir: string): Promise<boolean> {

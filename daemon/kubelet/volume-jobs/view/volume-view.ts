@@ -1,27 +1,30 @@
-// What a backup or a copy reads of a volume, and how consistent that is.
+// What a backup or a copy reads of a volume, and how consistent that is. docs/internals/volume-operations.md has the design.
+import { randomBytes } from 'node:crypto';
 import { generationOf, missingMessage } from '../../../apimachinery/local-path.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mountsBelow } from '../../mount-table.ts';
 import { inspectVolume, whyMissing } from '../../volumes/local-path-identity.ts';
 import type { JobContext } from '../job.ts';
-import { blocksLinks, viewPathOf, type Wrap, wrapperFor } from './view-mount.ts';
+import { withHooks } from './backup-hooks.ts';
+import { type Comparison, comparisonWith, mappedInodes, rememberBackup } from './changes.ts';
+import { type InstantOptions, noSnapshot, prepareInstant, takeInstant, watchRoom } from './instant.ts';
+import { releasePods, undoLeftovers } from './leftovers.ts';
+import { hasOwnFileSystem, type Method, placeOf, removeScratch } from './snapshots.ts';
+import { blocksLinks, runBriefly, type ViewSource, viewPathOf, type Wrap, wrapperFor } from './view-mount.ts';
+import { ViewRecord } from './view-record.ts';
+import { usersOf, type VolumeUser } from './volume-users.ts';
 
+export type { Comparison };
 export type Consistency = 'Instant' | 'Hooks' | 'Stopped' | 'Live';
-
-/**
- * How to tell which files have changed since an earlier backup, without missing one:
- * - `Status`: by size, mtime, ctime and inode, as restic does by default;
- * - `Mtime`: by size and mtime alone (`--ignore-inode --ignore-ctime`), because the view is a copy with new inodes;
- * - `Content`: by reading all files (`--force`).
- */
-export type Comparison = 'Status' | 'Mtime' | 'Content';
 
 export interface VolumeView {
   /** Exists only for wrapped programs, so it cannot be their `cwd`. */
   readonly path: string;
   /** The command line that runs a program for which `path` shows the volume, read-only and with nosymfollow. */
   readonly wrap: Wrap;
-  /** The result's consistency, unless a pod starts or a hook fails before `use` ends: then that is `Live`. */
+  /** The job's, and also aborted when a snapshot fills the disk. `use` is then called again, with the live volume. */
+  readonly signal: AbortSignal;
+  /** The result's consistency, unless a container starts or ends before `use` does: then that is `Live`. */
   readonly expected: Consistency;
   /** `previous` is the ID of the backup that the new one builds on. */
   comparisonWith(previous: string): Promise<Comparison>;
@@ -36,25 +39,150 @@ export interface ViewResult<T> {
   readonly notes: string[];
 }
 
+type Use<T> = (view: VolumeView) => Promise<T>;
+type Reading<T> = Omit<ViewResult<T>, 'notes'>;
+
+const diskIsFull = new Error('it would have filled the disk');
+
+/** Returns what `use` has returned, and the name that it has given to its backup. */
+async function show<T>(
+  context: JobContext,
+  { notes }: InstantOptions,
+  { source, fileList, expected }: { source: ViewSource; fileList?: string | undefined; expected: Consistency },
+  use: Use<T>,
+): Promise<{ value: T; backup: string | undefined }> {
+  const { operation, signal } = context;
+  const path = viewPathOf(operation.source);
+  const wrap = wrapperFor(source, path);
+  if (!(await blocksLinks(wrap, path, signal)) && (expected === 'Live' || expected === 'Hooks'))
+    notes.push('this node has no nosymfollow, so a link that a pod made meanwhile may have been followed');
+  let backup: string | undefined;
+  const value = await use({
+    path,
+    wrap,
+    signal,
+    expected,
+    comparisonWith: (previous) => comparisonWith(context, { path, wrap, fileList }, previous),
+    recordAs(name) {
+      backup = name;
+    },
+  });
+  return { value, backup };
+}
+
+async function readSnapshot<T>(context: JobContext, options: InstantOptions, method: Method, use: Use<T>) {
+  const full = new AbortController();
+  const signal = AbortSignal.any([context.signal, full.signal]);
+  const endWatch = watchRoom(context, options.place, () => full.abort(diskIsFull));
+  try {
+    const { snapshot: source, fileList } = method;
+    const { value, backup } = await show(
+      { ...context, signal },
+      options,
+      { source, fileList, expected: 'Instant' },
+      use,
+    );
+    if (backup !== undefined) await rememberBackup(context, { backup }, fileList);
+    return { value, consistency: 'Instant' } as const;
+  } catch (error) {
+    throw full.signal.aborted ? diskIsFull : error;
+  } finally {
+    endWatch();
+  }
+}
+
+const containerIds = (users: readonly VolumeUser[]): string =>
+  String(users.flatMap(({ containers }) => containers.map(({ id }) => id)).sort());
+
+async function readInPlace<T>(
+  context: JobContext,
+  options: InstantOptions,
+  { users, isQuiesced, steady }: { users: readonly VolumeUser[]; isQuiesced: boolean; steady: boolean },
+  use: Use<T>,
+): Promise<Reading<T>> {
+  const { place, watch } = options;
+  const { directory, signal } = place;
+  const fromMs = Date.now();
+  const mappedBefore = steady ? await mappedInodes(context, users) : [];
+  // The next write to a clean page shows in the file's times.
+  if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
+  const quiet = users.length === 0 ? 'Stopped' : 'Hooks';
+  const expected = (users.length === 0 || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
+  const { value, backup } = await show(context, options, { source: { directory }, expected }, use);
+  const after = await usersOf(context, context.operation.source);
+  if (backup !== undefined) {
+    const inodes = [...new Set([...mappedBefore, ...(await mappedInodes(context, after))])];
+    const mapped = inodes.length > 0 ? { inodes, fromMs, untilMs: Date.now() } : undefined;
+    await rememberBackup(context, { backup, mapped });
+  }
+  const hasHeld = !watch.hasSeenStart && containerIds(after) === containerIds(users);
+  return { value, consistency: hasHeld ? expected : 'Live' };
+}
+
+async function readSteadily<T>(context: JobContext, options: InstantOptions, methods: Method[], use: Use<T>) {
+  const { place, record, notes } = options;
+  const { directory } = place;
+  const users = await usersOf(context, context.operation.source);
+  const allowsFsfreeze = methods.length === 0 && (await hasOwnFileSystem(place, context.dataDir));
+  const taken = await withHooks(context, { users, record, notes, directory, allowsFsfreeze }, async (isQuiesced) => {
+    const method = await takeInstant(context, options, methods);
+    return method ?? readInPlace(context, options, { users, isQuiesced, steady: true }, use);
+  });
+  return 'value' in taken ? taken : readSnapshot(context, options, taken, use);
+}
+
+async function read<T>(context: JobContext, options: InstantOptions, use: Use<T>): Promise<Reading<T>> {
+  try {
+    return await readSteadily(context, options, await prepareInstant(options), use);
+  } catch (error) {
+    if (error !== diskIsFull) throw error;
+    options.notes.push(noSnapshot(error));
+    await removeScratch(options.place.scratch, context.signal);
+    return readSteadily(context, options, [], use);
+  }
+}
+
+/** What fails here is tried again later, and takes nothing from the backup. */
+async function cleanUp(context: JobContext, record: ViewRecord): Promise<void> {
+  const { scratch } = record.debts;
+  try {
+    if (scratch !== undefined) await removeScratch(scratch);
+    await record.settle('scratch');
+  } catch (err) {
+    context.kubelet.logger.warn({ err, path: scratch }, 'cannot remove the snapshot of a volume; retrying');
+  }
+  record.close();
+  if (Object.keys(record.debts).length > 0) void undoLeftovers(context);
+}
+
 /** Lets `use` read the operation's source. With `steady: false` there is no hook, freeze or snapshot. */
 export async function withVolumeView<T>(
   context: JobContext,
-  _options: { readonly steady: boolean },
-  use: (view: VolumeView) => Promise<T>,
+  { steady }: { readonly steady: boolean },
+  use: Use<T>,
 ): Promise<ViewResult<T>> {
-  const { operation, volume, signal } = context;
+  const { kubelet, operation, volume, dataDir, signal } = context;
   const { source } = operation;
   const generation = source.volume === volume.metadata.name ? generationOf(volume) : 0;
   const problem = whyMissing(await inspectVolume(source, signal), generation);
   if (problem !== undefined) throw new Error(missingMessage(source, problem));
-  const files = isolatedFiles(source.path, { signal });
-  const directory = await files.realpath(source.path);
-  const path = viewPathOf(source);
-  const wrap = wrapperFor(directory, path);
-  const notes = (await mountsBelow(directory, files))
-    .filter((point) => point !== directory)
+  // An interrupted attempt's post hooks come before this one's pre hooks.
+  if (steady) await releasePods(context);
+  const name = `${source.volume}.${randomBytes(4).toString('hex')}`;
+  const place = await placeOf(source.path, name, signal);
+  const notes = (await mountsBelow(place.directory, isolatedFiles(source.path, { signal })))
+    .filter((point) => point !== place.directory)
     .map((point) => `what is mounted on ${point} is left out`);
-  if (!(await blocksLinks(wrap, path, signal))) notes.push('this node cannot mount with nosymfollow');
-  const value = await use({ path, wrap, expected: 'Live', comparisonWith: async () => 'Status', recordAs() {} });
-  return { value, consistency: 'Live', notes };
+  const record = ViewRecord.open(dataDir, name);
+  const watch = kubelet.freezes.watch(source.path);
+  const options = { place, record, watch, notes };
+  try {
+    const reading = steady
+      ? await read(context, options, use)
+      : await readInPlace(context, options, { users: await usersOf(context, source), isQuiesced: false, steady }, use);
+    return { ...reading, notes: [...new Set(notes)] };
+  } finally {
+    watch.end();
+    await cleanUp(context, record);
+  }
 }

@@ -1,0 +1,11 @@
+import { join } from 'node:path';
+
+/** A file for each view that has something to undo. */
+export const viewRecordsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/volume-views');
+
+/** Holds what the volume's next backup needs to find the files that have changed. */
+export const lastBackupDirectory = (dataDir: string, volume: string): string =>
+  join(dataDir, 'kubelet/volume-backups', volume);
+
+/** Beside the volumes: a directory for each snapshot that a backup is reading. */
+export const snapshotsName = '.balsa-snapshots';

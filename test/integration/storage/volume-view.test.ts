@@ -1,0 +1,263 @@
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
+import { freezeOfPods, whileFrozen } from '../../../daemon/kubelet/volume-jobs/view/freezer.ts';
+import { undoLeftovers } from '../../../daemon/kubelet/volume-jobs/view/leftovers.ts';
+import { eventually, requireRoot } from '../../harness/test-node.ts';
+import { makeFileSystem, manifestOf, mountFileSystem, writeOddFiles } from '../../harness/volumes.ts';
+import {
+  cgroups,
+  contextOf,
+  createRig,
+  inView,
+  isFrozen,
+  type Rig,
+  runInCgroup,
+  startPod,
+  viewOf,
+} from './view-rig.ts';
+
+/** What a backup reads of a volume, on file systems with and without snapshots. */
+requireRoot();
+t.setTimeout(300_000);
+
+const disks = {
+  xfs: mountFileSystem(t, 'xfs', 800),
+  btrfs: mountFileSystem(t, 'btrfs', 800),
+  ext4: mountFileSystem(t, 'ext4', 32),
+};
+const soon = (what: string, check: () => unknown) => eventually(what, check, 60_000, 10);
+const sh = (script: string, cwd: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
+const namesIn = (path: string): string[] => (fs.existsSync(path) ? fs.readdirSync(path) : []);
+const leftovers = ({ dataDir, path }: Rig): string[] =>
+  [join(dataDir, 'kubelet/volume-views'), join(path, '../.balsa-snapshots')].flatMap(namesIn);
+const hooks = (pre: string, post: string, more = {}) => ({
+  'pre.hook.backup.velero.io/command': JSON.stringify(['sh', '-ec', pre]),
+  'post.hook.backup.velero.io/command': JSON.stringify(['sh', '-ec', post]),
+  ...more,
+});
+const logged = hooks('echo pre >>log', 'echo post >>log');
+const logOf = ({ dataDir }: Rig): string => sh('cat log 2>/dev/null | xargs', dataDir).trim();
+const idle = async () => {};
+
+/** Puts the volume into an image, as a class that enforces sizes does. */
+function moveIntoImage(t, { path }: Rig, isOnBtrfs: boolean): void {
+  const [image, point] = [`${path}.image`, `${path}.mount`];
+  fs.writeFileSync(image, '');
+  if (isOnBtrfs) execFileSync('chattr', ['+C', image]);
+  makeFileSystem(image, 'xfs', 300);
+  sh(`mkdir ${point}; mount -o loop ${image} ${point}; mv ${path} ${point}/files; ln -s ${point}/files ${path}`, '/');
+  t.teardown(() => sh(`umount ${point}; rm ${image}`, '/'));
+}
+
+/** Writes each round's number to the files 100 to 399, in that order. */
+const writer = `const fs = require('fs');
+const files = Array.from({ length: 300 }, (_, at) => fs.openSync(String(100 + at), 'w'));
+for (let round = 1e8; ; round++) for (const file of files) fs.writeSync(file, round + '\\n', 0);`;
+
+for (const [disk, kind] of [
+  ['xfs', 'a directory'],
+  ['btrfs', 'a directory'],
+  ['btrfs', 'a directory with a subvolume'],
+  ['xfs', 'an image'],
+  ['btrfs', 'an image'],
+])
+  await t.test(`${kind} on ${disk} is read as of one instant`, async (t) => {
+    const rig = { ...createRig(t, disks[disk]), annotations: logged };
+    if (kind === 'an image') moveIntoImage(t, rig, disk === 'btrfs');
+    sh(`${kind.endsWith('subvolume') ? 'btrfs subvolume create' : 'mkdir'} inner; echo kept >inner/file`, rig.path);
+    if (kind === 'a directory' && disk === 'btrfs') sh('touch nocow; chattr +C nocow; echo a >nocow', rig.path);
+    await startPod(t, rig, [process.execPath, '-e', writer]);
+    const last = () => fs.readFileSync(join(rig.path, '399'), 'utf8');
+    await soon('the pod writes', last);
+    const { value, ...result } = await viewOf(rig, async (view) => {
+      t.equal(logOf(rig), 'pre post', 'the hooks are around the instant');
+      const before = last();
+      await soon('the pod writes again', () => last() !== before);
+      t.equal(await inView(view, 'cat inner/file'), 'kept\n');
+      return (await inView(view, 'cat ???')).trim().split('\n').map(Number);
+    });
+    t.same(result, { consistency: 'Instant', notes: [] });
+    const changes = value.flatMap((round, at) => (at === 0 || round === value[at - 1] ? [] : round - value[at - 1]));
+    t.match([value.length, String(changes)], [300, /^(-1)?$/]);
+    t.same(leftovers(rig), []);
+  });
+
+await t.test('a reflink copy has the odd files, and hides no change from the next backup', async (t) => {
+  const rig = createRig(t, disks.xfs);
+  fs.mkdirSync(join(rig.path, 'odd'));
+  writeOddFiles(join(rig.path, 'odd'));
+  sh('mkdir a b; echo 1 >a/f; echo 2 >b/f; touch -d 2001-01-01 a/f b/f', rig.path);
+  await viewOf(rig, async (view) => {
+    const [snapshot] = namesIn(join(disks.xfs, '.balsa-snapshots'));
+    t.same(
+      manifestOf(join(disks.xfs, '.balsa-snapshots', snapshot, 'snapshot/odd')),
+      manifestOf(join(rig.path, 'odd')),
+    );
+    view.recordAs('0');
+  });
+  const changes = {
+    true: 'Mtime',
+    'echo 3 >new; echo 4 >>new': 'Mtime',
+    'mv a c; mv b a': 'Content',
+    'echo 5 >a/f; touch -d 2001-01-01 a/f': 'Content',
+    'echo 6 >a/f': 'Mtime',
+  };
+  for (const [at, [change, comparison]] of Object.entries(changes).entries()) {
+    sh(change, rig.path);
+    await viewOf(rig, async (view) => {
+      t.same(
+        [await view.comparisonWith(String(at)), await view.comparisonWith('other')],
+        [comparison, 'Content'],
+        change,
+      );
+      view.recordAs(String(at + 1));
+    });
+  }
+});
+
+await t.test('a write to a mapped page during a live backup is not lost to the next', async (t) => {
+  const rig = createRig(t, disks.ext4);
+  sh('head -c 4096 /dev/zero >mapped; mkfifo ../orders', rig.path);
+  await startPod(t, rig, ['sh', '-c', 'exec xfs_io mapped <>../orders']);
+  const write = async (byte: number) => {
+    fs.appendFileSync(join(disks.ext4, 'orders'), `mwrite -S ${byte} 0 1\n`);
+    await soon('the pod has written', () => fs.readFileSync(join(rig.path, 'mapped'))[0] === byte);
+  };
+  fs.appendFileSync(join(disks.ext4, 'orders'), 'mmap -rw 0 4096\n');
+  await viewOf(rig, async (view) => {
+    await write(1);
+    await write(2);
+    view.recordAs('0');
+  });
+  t.equal((await viewOf(rig, (view) => view.comparisonWith('0'))).value, 'Content');
+  await soon('the file shows a change', async () => {
+    await write(3);
+    return (await viewOf(rig, (view) => view.comparisonWith('0'))).value === 'Status';
+  });
+});
+
+await t.test('the view follows no link, shows no other mount, and leaves none', async (t) => {
+  const rig = createRig(t, disks.ext4);
+  sh('ln -s /etc link; mkdir below', rig.path);
+  fs.writeFileSync(join(mountFileSystem(t, 'ext4', 4, join(rig.path, 'below')), 'other'), '');
+  const result = await viewOf(rig, async (view) => {
+    await t.rejects(inView(view, 'cat link/passwd'), /Too many levels of symbolic links/);
+    await t.rejects(inView(view, 'touch new'), /Read-only/);
+    return inView(view, `readlink link; ls below; ! grep ${view.path} /proc/${process.pid}/mountinfo`);
+  });
+  t.same(result, {
+    value: '/etc\n',
+    consistency: 'Stopped',
+    notes: [`what is mounted on ${rig.path}/below is left out`],
+  });
+  const context = contextOf(rig);
+  const startContainer = () => context.kubelet.freezes.start(new Map([['data', { path: rig.path }]]), idle);
+  t.match(await viewOf(rig, startContainer, context), { consistency: 'Live' }, 'a pod came and went');
+});
+
+await t.test('without snapshots the hooks are around the whole copy, however it ends', async (t) => {
+  const rig = createRig(t, disks.ext4);
+  await startPod(t, rig);
+  t.match(await viewOf(rig, idle), { consistency: 'Live' });
+  rig.annotations = logged;
+  t.match(await viewOf(rig, async () => logOf(rig)), { value: 'pre', consistency: 'Hooks' });
+  await t.rejects(
+    viewOf(rig, () => Promise.reject(new Error('no repository'))),
+    /no repository/,
+  );
+  t.equal(logOf(rig), 'pre post pre post');
+
+  rig.annotations = hooks('echo locked >&2; exit 3', 'echo post >log');
+  const context = contextOf(rig);
+  const failure = 'the pre hook of the pod db failed: exit status 3: "locked"';
+  await t.rejects(viewOf(rig, t.fail, context), { message: failure });
+  t.same([logOf(rig), context.events], ['post', [`FailedBackupHook: ${failure}`]]);
+  rig.annotations['pre.hook.backup.velero.io/on-error'] = 'Continue';
+  t.match(await viewOf(rig, idle), { consistency: 'Live', notes: [failure] });
+
+  rig.annotations = hooks('echo begun >log; sleep 600', 'echo post >>log');
+  const cancel = new AbortController();
+  const cancelled = t.rejects(viewOf(rig, t.fail, contextOf(rig, cancel.signal)), /cancelled/);
+  await soon('the pre hook runs', () => logOf(rig) === 'begun');
+  cancel.abort(new Error('cancelled'));
+  await cancelled;
+  t.same([logOf(rig), leftovers(rig)], ['begun post', []]);
+});
+
+await t.test("a hook's fsfreeze holds only on a file system of the volume's own", async (t) => {
+  const [shared, own] = [createRig(t, disks.xfs), createRig(t, disks.ext4)];
+  mountFileSystem(t, 'ext4', 4, own.path);
+  for (const rig of [shared, own]) {
+    t.teardown(() => spawnSync('fsfreeze', ['-u', rig.path]));
+    Object.assign(rig, {
+      isPrivileged: true,
+      annotations: hooks(`fsfreeze -f ${rig.path}`, `fsfreeze -u ${rig.path}`),
+    });
+    await startPod(t, rig);
+  }
+  t.match(await viewOf(shared, idle), { consistency: 'Instant', notes: [/thawed at once/, /post hook .* failed/] });
+  const isFrozen = async () => spawnSync('fsfreeze', ['-f', own.path]).status !== 0;
+  t.same(await viewOf(own, isFrozen), { value: true, consistency: 'Hooks', notes: [] });
+  await viewOf(own, async () => Object.assign(own, { isRunning: false }));
+  t.notOk(await isFrozen(), 'it is thawed for a pod that has gone');
+});
+
+await t.test('a disk that is full, or fills, has a live copy', async (t) => {
+  const rig = createRig(t, disks.xfs);
+  await startPod(t, rig);
+  const { bavail, bsize } = fs.statfsSync(rig.path);
+  t.teardown(() => sh('rm filler', rig.path));
+  const filled = await viewOf(rig, async ({ expected, signal }) => {
+    if (expected !== 'Instant') return leftovers(rig).length;
+    sh(`fallocate -l ${bavail * bsize - 8 * 2 ** 20} filler`, rig.path);
+    await soon('the snapshot is given up', () => signal.aborted);
+    throw signal.reason;
+  });
+  t.match(filled, { value: 1, consistency: 'Live', notes: [/would have filled the disk/] });
+  t.match(await viewOf(rig, idle), { consistency: 'Live', notes: [/its disk is nearly full/] });
+});
+
+const hierarchies = [
+  ['/sys/fs/cgroup', cgroups],
+  ...(fs.existsSync('/sys/fs/cgroup/unified') ? [['/sys/fs/cgroup/unified', { cgroup2: true, systemd: true }]] : []),
+];
+for (const [root, host] of hierarchies)
+  await t.test(`a freeze in ${root} ends at its limit, even while the daemon stands still`, async (t) => {
+    const { uid } = createRig(t, disks.ext4);
+    const cgroup = join(root, host.cgroup2 ? '' : 'freezer', podCgroupPaths(uid, host)[0]);
+    t.teardown(() => host.systemd && spawnSync('rmdir', [join(cgroup, '..')]));
+    await runInCgroup(t, cgroup, ['sleep', '600']);
+    const [freeze, { signal }] = [freezeOfPods([uid], host, root), new AbortController()];
+    await whileFrozen(freeze, 60, signal, async () => t.ok(isFrozen(cgroup)));
+    t.notOk(isFrozen(cgroup));
+    const standStill = async () => {
+      while (isFrozen(cgroup)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    };
+    await t.rejects(whileFrozen(freeze, 0.2, signal, standStill), /frozen for more than 0.2 s|did not stay frozen/);
+  });
+
+await t.test('after kill -9 the pod thaws at once, and the next start does the rest', async (t) => {
+  const rig = { ...createRig(t, disks.btrfs), annotations: logged };
+  await startPod(t, rig);
+  const btrfs = sh('command -v btrfs', '/').trim();
+  const slow = `#!/bin/sh\n${btrfs} "$@" && if [ $2 = snapshot ]; then touch ${rig.dataDir}/taken; sleep 600; fi`;
+  fs.writeFileSync(join(rig.dataDir, 'btrfs'), slow, { mode: 0o755 });
+  const env = { ...process.env, PATH: `${rig.dataDir}:${process.env.PATH}` };
+  const program = new URL('view-rig.ts', import.meta.url).pathname;
+  const daemon = spawn(process.execPath, ['--import=tsx', program, 'view', JSON.stringify(rig)], { env });
+  t.teardown(() => daemon.kill('SIGKILL'));
+  await soon('the snapshot is taken', () => fs.existsSync(join(rig.dataDir, 'taken')));
+  t.ok(isFrozen(rig.cgroup));
+  daemon.kill('SIGKILL');
+  await once(daemon, 'exit');
+  await soon('the pod is thawed', () => !isFrozen(rig.cgroup));
+  t.same([logOf(rig), leftovers(rig).length], ['pre', 2]);
+  // As if the watchdog had been killed too.
+  fs.writeFileSync(freezeOfPods([rig.uid], cgroups).paths[0], cgroups.cgroup2 ? '1' : 'FROZEN');
+  await undoLeftovers(contextOf(rig));
+  t.same([isFrozen(rig.cgroup), logOf(rig), leftovers(rig)], [false, 'pre post', []]);
+});
