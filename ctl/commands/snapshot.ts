@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type ClusterLabel, parseLabel } from '../../daemon/cluster/backup/label.ts';
 import { restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
 import { snapshotsInBucket } from '../../daemon/cluster/backup/s3/object-names.ts';
@@ -22,9 +22,12 @@ import { call, withServer } from '../client/call.ts';
 import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '../cluster/snapshot-bucket.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 import { showProgress } from '../output/progress.ts';
+import type { RepositoryFlags } from '../recovery/given-repository.ts';
+import type { RecoveryFlags } from '../recovery/restore-from-repository.ts';
 
 interface SaveFlags extends OutputFlags, BucketFlags {
   readonly withoutKeys?: boolean;
@@ -99,20 +102,47 @@ function report(file: string, summary: SnapshotStatus, flags: OutputFlags): void
   );
 }
 
-interface RestoreFlags extends OutputFlags, BucketFlags {
+interface RestoreFlags extends RecoveryFlags, BucketFlags {
   readonly dataDir?: string;
   readonly nodeName?: string;
   readonly nodeIp?: string;
   readonly role?: string;
   readonly member: readonly string[];
   readonly clusterToken?: string;
-  readonly replace?: boolean;
 }
 
-async function restore(name: string, flags: RestoreFlags): Promise<void> {
-  const { member, clusterToken, replace = false, output, ...own } = flags;
-  const config = loadConfig(own, process.env);
+const recovery = () => import('../recovery/restore-from-repository.ts');
+
+const namesRepository = ({ backupConfig, repository }: RepositoryFlags): boolean =>
+  backupConfig !== undefined || repository !== undefined;
+
+const addRepositoryOptions = (command: Command): Command =>
+  command
+    .addOption(
+      new Option('--backup-config <file>', "use the restic repository of this file, which is as balsad's").conflicts(
+        's3',
+      ),
+    )
+    .addOption(
+      new Option(
+        '--repository [location]',
+        "use a restic repository with restic's variables, such as RESTIC_PASSWORD",
+      ).conflicts(['s3', 'backupConfig']),
+    );
+
+async function restore(name: string | undefined, flags: RestoreFlags): Promise<void> {
+  const { member, clusterToken, replace = false, output, backupConfig: _, volumes, dryRun, ...own } = flags;
+  const usesRepository = namesRepository(flags) || (name === undefined && flags.s3 !== true);
+  // This form starts the service, so it must agree with it.
+  const ofService = usesRepository && own.dataDir === undefined ? readOptions(serviceOptionsFile) : {};
+  const config = loadConfig(own, { ...ofService, ...process.env, ...(usesRepository && { BALSA_BACKUP_CONFIG: '' }) });
   if (!config.role.includes('server')) throw new UsageError('--role: a snapshot is restored to a server');
+  if (usesRepository && member.length > 0)
+    throw new UsageError('--member: restore one server from the repository, and let the others join it');
+  if (usesRepository) return (await recovery()).restoreFromRepository(config, name, flags);
+  if (name === undefined) throw new UsageError('name the snapshot: balsactl snapshot list --s3 shows them');
+  if (volumes !== undefined || dryRun)
+    throw new UsageError('--volumes and --dry-run need --backup-config or --repository');
   const named = member.map((text) => {
     const [name = '', address = ''] = text.split('=');
     if (name === '' || address === '') throw new UsageError(`--member ${text}: as in --member node-1=10.0.0.1`);
@@ -191,8 +221,17 @@ export function addSnapshot(program: Command): void {
     .action(async (file: string, flags: OutputFlags & BucketFlags) =>
       report(file, await withSnapshot(file, flags, snapshotStatus), flags),
     );
-  addBucketOptions(snapshot.command('restore <file>'), fromBucket)
-    .description("restore a snapshot into this server's data directory, as a new cluster; balsad must be stopped")
+  addRepositoryOptions(addBucketOptions(snapshot.command('restore [file]'), fromBucket))
+    .description(
+      "restore a snapshot into this server's data directory, as a new cluster; from a repository the newest or that ID, with its volumes",
+    )
+    .addOption(
+      new Option(
+        '--volumes <whose>',
+        'from a repository: whose volumes are restored on this machine (default: servers)',
+      ).choices(['servers', 'all', 'none']),
+    )
+    .option('--dry-run', 'from a repository: only show the snapshot and the backups')
     .option('--data-dir <directory>', "balsad's --data-dir (default: /var/lib/balsa)")
     .option('--node-name <name>', "balsad's --node-name (default: the host name)")
     .option('--node-ip <address>', "balsad's --node-ip (default: that of the default route)")
@@ -221,12 +260,13 @@ export function addSnapshot(program: Command): void {
       });
     });
   addBucketOptions(
-    snapshot.command('list'),
+    addRepositoryOptions(snapshot.command('list')),
     "list the server's S3 bucket, or the one that the --etcd-s3-* options name",
   )
     .description('list the scheduled snapshots on one server; choose it with --server')
     .addOption(jsonOption())
-    .action(async (flags: OutputFlags & BucketFlags) => {
+    .action(async (flags: OutputFlags & BucketFlags & RepositoryFlags) => {
+      if (namesRepository(flags)) return (await recovery()).listRepository(flags);
       const reply = await list(program, flags);
       if (flags.output === 'json') return void process.stdout.write(toJson(reply));
       const rows = reply.snapshots.map(({ path, size, takenUnixSeconds }) => [

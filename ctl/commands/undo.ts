@@ -10,6 +10,7 @@ interface UndoFlags extends OutputFlags {
   readonly to?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly backup: boolean;
 }
 
 /** `balsactl undo <object> [--to <when>]`. */
@@ -20,6 +21,7 @@ export function addUndo(program: Command): void {
     .addOption(new NamespaceOption())
     .option('--to <when>', 'restore the state at a revision, a duration ago (8h) or a time (22:30)')
     .option('--dry-run', 'only show what would change')
+    .option('--no-backup', "give a deleted claim an empty volume, instead of its last backup's files")
     .option('-y, --yes', 'do not ask')
     .addOption(jsonOption())
     .action(async (resource: string, name: string | undefined, flags: UndoFlags) => {
@@ -28,6 +30,7 @@ export function addUndo(program: Command): void {
         to: flags.to === undefined ? undefined : parseMoment(flags.to, new Date(), '--to'),
         isDryRun: flags.dryRun === true,
         isConfirmed: flags.yes === true,
+        usesBackups: flags.backup,
         asJson: flags.output === 'json',
       };
       const { runUndo } = await import('../undo/run.ts');

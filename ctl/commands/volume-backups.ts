@@ -1,9 +1,12 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { withServer } from '../client/call.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { jsonOption } from '../output/output.ts';
 import { type BackupClients, type BackupFlags, backUp } from '../volumes/backup.ts';
 import { type BackupsFlags, printBackups, withBackups } from '../volumes/backups.ts';
 import { withVolumes } from '../volumes/follow.ts';
 import { type RestoreFlags, restore } from '../volumes/restore.ts';
+import { type RestoreNodeFlags, restoreNode } from '../volumes/restore-node.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
 /** `balsactl volume backup`, `backups` and `restore`. */
@@ -30,15 +33,31 @@ export function addVolumeBackups(program: Command, volume: Command): void {
       withBackups(program, (client) => printBackups(client, claim ?? '', flags)),
     );
   volume
-    .command('restore <claim>')
-    .description("replace a claim's files with a backup, or restore the backup into a new claim")
+    .command('restore [claim]')
+    .description(
+      "replace a claim's files with a backup, restore the backup into a new claim, or restore a lost node's volumes",
+    )
     .option('--backup <id>', "which backup (default: the claim's latest)")
     .option('--into <name>', 'create this claim, and leave the other as it is')
     .option('--force', 'also stop pods that no controller would create again')
+    .addOption(
+      new Option('--from-node <node>', 'restore all volumes of this node, which is gone for good').conflicts([
+        'backup',
+        'into',
+      ]),
+    )
+    .option('--to <node>', 'with --from-node: the node that gets them')
     .option('-y, --yes', 'do not ask')
     .addOption(new NamespaceOption())
     .addOption(jsonOption())
-    .action((claim: string, flags: RestoreFlags) => {
+    .action((claim: string | undefined, flags: RestoreFlags & Partial<RestoreNodeFlags>) => {
+      const { fromNode, to } = flags;
+      if (claim === undefined && fromNode && to)
+        return withServer(program, (control) =>
+          withClients((clients) => restoreNode(control, clients, { ...flags, fromNode, to })),
+        );
+      if (claim === undefined || fromNode !== undefined || to !== undefined)
+        throw new UsageError('either name a claim, or give --from-node <node> --to <node>');
       // An unset variable in a script must not turn into a restore in place, or of another backup.
       if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
       return withClients((clients) => restore(clients, claim, flags));

@@ -1,7 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ObjectReference } from '../objects/objects.ts';
-import { applyUndo, planUndo, type UndoApi, type UndoPlan, type UndoResult, undoApi } from '../undo/index.ts';
+import {
+  applyUndo,
+  planUndo,
+  type UndoApi,
+  type UndoPlan,
+  type UndoResult,
+  undoApi,
+  undoBackups,
+} from '../undo/index.ts';
 import { diffText } from './changes.ts';
 import type { Review } from './protocol.ts';
 
@@ -13,7 +21,7 @@ export class UndoReviews {
   readonly #plans = new Map<string, UndoPlan>();
 
   constructor(client: ControlClient) {
-    this.#api = undoApi(client);
+    this.#api = undoApi(client, undoBackups(client));
   }
 
   async review(reference: ObjectReference, revision: number | undefined): Promise<Review> {

@@ -5,6 +5,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
 import { collectionPath, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient, WriteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import { rawText } from '../client/raw.ts';
@@ -12,9 +13,18 @@ import { type GetText, isNotFound } from '../history/pages.ts';
 
 export type ApiObject = KubernetesObject & { metadata: ObjectMeta; status?: unknown };
 
+export interface UndoBackups {
+  /** Newest first: those of the claim, and perhaps of the namespace's others. None without a repository. */
+  list(namespace: string, claim: string): Promise<readonly VolumeBackup[]>;
+  /** Lets the namespace use a backup from before it was deleted. */
+  grant(backup: VolumeBackup): Promise<void>;
+}
+
 /** The Kubernetes API, with the caller's rights. Errors have gRPC's codes. */
 export interface UndoApi {
   readonly get: GetText;
+  /** Absent: a deleted volume is not restored. */
+  readonly backups?: UndoBackups | undefined;
   /** Replaces the object at `path` if `object` has a resource version, and else creates it. */
   write(path: string, object: ApiObject, isDryRun?: boolean): Promise<ApiObject>;
 }
@@ -28,7 +38,8 @@ export const messageOf = (error: unknown): string => (error as { details?: strin
 export const isOutage = (error: unknown): boolean =>
   hasCode(error, status.UNAVAILABLE, status.CANCELLED, status.UNAUTHENTICATED);
 
-export const undoApi = (client: ControlClient): UndoApi => ({
+export const undoApi = (client: ControlClient, backups?: UndoBackups): UndoApi => ({
+  backups,
   get: (path) => rawText(client, path),
   async write(path, object, isDryRun = false) {
     const replace = object.metadata.resourceVersion !== undefined;

@@ -45,6 +45,7 @@ async function* applySteps(
   for (const step of steps) {
     const object = step.subject.name;
     try {
+      if (step.backup?.origin === 'earlier namespace') await api.backups?.grant(step.backup);
       const { stored, notes, lacksOwners } = await writeStep(api, step);
       if (lacksOwners) withoutOwners.set(step, stored.metadata.uid);
       yield {
@@ -55,7 +56,7 @@ async function* applySteps(
     } catch (error) {
       yield failure(step, error);
       // The later steps need the namespace, or the volume: a StatefulSet without its claim would start on an empty one.
-      if (step.subject === subject || step.isReservation) return;
+      if (step.subject === subject || step.isReservation || step.backup) return;
     }
   }
   for (const [step, uid] of withoutOwners) {

@@ -5,7 +5,8 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apima
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
 import { type ApiObject, hasCode, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
-import type { Steps } from './step.ts';
+import { describeBackup, lastBackupOf, setSourceBackup } from './backups.ts';
+import type { Step, Steps } from './step.ts';
 
 function whyUnusable(volume: PersistentVolume | undefined | 'forbidden', { metadata }: ApiObject): string | undefined {
   if (volume === undefined) return 'is deleted';
@@ -43,7 +44,7 @@ export async function planClaim(
   api: UndoApi,
   old: ApiObject,
   last: ApiObject,
-): Promise<Steps & { readonly object: ApiObject }> {
+): Promise<Steps & Pick<Step, 'backup'> & { readonly object: ApiObject }> {
   const { volumeName } = (last as PersistentVolumeClaim).spec;
   if (!volumeName) return { object: old, steps: [], notes: [] };
   const object = copyJson(old) as PersistentVolumeClaim;
@@ -55,10 +56,19 @@ export async function planClaim(
   const problem = whyUnusable(volume, old);
   if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
   if (!isNamedByUser) delete object.spec.volumeName;
+  const backup = await lastBackupOf(api.backups, last as PersistentVolumeClaim);
+  setSourceBackup(object, isNamedByUser ? undefined : backup);
+  if (backup !== undefined && !isNamedByUser) {
+    const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; balsactl undo --no-backup leaves it empty`;
+    return { object, backup, steps: [], notes: [note] };
+  }
+  const other = backup
+    ? `. To have the files of ${describeBackup(backup)}: balsactl volume restore ${backup.claim} -n ${backup.namespace} --into <name>`
+    : '';
   const outcome = isNamedByUser ? 'stays Pending until that volume is available' : 'asks for a new volume';
   return {
     object,
     steps: [],
-    notes: [`its data does not come back: ${subject.name} ${problem}. The claim ${outcome}`],
+    notes: [`its data does not come back: ${subject.name} ${problem}. The claim ${outcome}${other}`],
   };
 }

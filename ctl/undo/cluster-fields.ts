@@ -21,6 +21,7 @@ import { own } from '../../daemon/lib/own-keys.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';
 import { type ApiObject, groupKind, type Subject } from './api.ts';
+import { sourceBackupOf } from './backups.ts';
 
 const below = (parent: string, ...fields: string[]): Path[] => fields.map((field) => [parent, field]);
 const annotations = (...keys: string[]): Path[] => keys.map((key) => ['metadata', 'annotations', key]);
@@ -88,6 +89,7 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   PersistentVolumeClaim: (old, present) => [
     ...(present || !valueAt(old, 'spec', 'volumeName') ? annotations(boundByController) : []),
     ...(present ? [['spec', 'volumeName']] : []),
+    ...(sourceBackupOf(present) === undefined ? [] : below('spec', 'dataSource', 'dataSourceRef')),
     ...annotations(bindCompleted, selectedNode, storageProvisioner),
     ...annotations('volume.beta.kubernetes.io/storage-provisioner', 'volume.kubernetes.io/storage-resizer'),
   ],

@@ -8,6 +8,7 @@ import { coloured } from '../output/colours.ts';
 import { confirm } from '../output/confirm.ts';
 import { type UndoApi, undoApi } from './api.ts';
 import { applyUndo, type UndoResult } from './apply.ts';
+import { undoBackups } from './backups.ts';
 import { toFlag } from './contents.ts';
 import { NoEarlierStateError } from './earlier-state.ts';
 import { planUndo, type UndoPlan, type UndoPreview } from './plan.ts';
@@ -17,6 +18,7 @@ export interface UndoRequest {
   readonly to: Moment | undefined;
   readonly isDryRun: boolean;
   readonly isConfirmed: boolean;
+  readonly usesBackups: boolean;
   readonly asJson: boolean;
 }
 
@@ -66,7 +68,7 @@ async function apply(api: UndoApi, plan: UndoPlan, output: NodeJS.WriteStream): 
 
 /** Does what `balsactl undo` was asked. */
 export async function runUndo(client: ControlClient, request: UndoRequest): Promise<void> {
-  const api = undoApi(client);
+  const api = undoApi(client, request.usesBackups ? undoBackups(client) : undefined);
   const plan = await planUndo(api, request.reference, request.to).catch((error: unknown) => {
     if (!(error instanceof NoEarlierStateError)) throw error;
     process.stderr.write(`balsactl: ${oneLine(error.message)}\n`);

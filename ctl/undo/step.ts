@@ -1,4 +1,5 @@
 import { secretHider } from '../../daemon/apimachinery/hide-secrets.ts';
+import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { type ApiObject, groupKind, type Subject } from './api.ts';
 
@@ -13,6 +14,8 @@ export interface Step {
   readonly wanted: ApiObject;
   /** It writes a volume's `claimRef`, which is otherwise left to the cluster. */
   readonly isReservation?: boolean;
+  /** The claim that it creates is filled from this. */
+  readonly backup?: VolumeBackup | undefined;
 }
 
 export interface Steps {

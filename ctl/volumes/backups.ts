@@ -28,7 +28,7 @@ export const ageOf = ({ time }: VolumeBackup): string => formatAge((Date.now() -
 
 /** Newest first. An empty `namespace` or `claim` means all. */
 export const backupsOf = async (client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> =>
-  (await call<ListBackupsResponse>((done) => client.list({ namespace, claim }, done))).backups;
+  (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: false }, done))).backups;
 
 /** `balsactl volume backups`. */
 export async function printBackups(client: BackupsClient, claim: string, flags: BackupsFlags): Promise<void> {

@@ -1,12 +1,29 @@
 // `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
 import { acceptOrderFor, localPathOf } from '../../daemon/apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { operationAnnotation, operationOf, outcomesOf } from '../../daemon/apimachinery/volume-operation.ts';
+import {
+  operationAnnotation,
+  operationOf,
+  outcomesOf,
+  type VolumeOperation,
+} from '../../daemon/apimachinery/volume-operation.ts';
 import { type Order, operationFor } from '../../daemon/client/volume-operations.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import type { VolumeRow } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
+
+/** Rejects if the volume has changed since it was read. */
+export async function writeOperation(
+  client: ControlClient,
+  { metadata }: PersistentVolume,
+  operation: VolumeOperation,
+) {
+  const annotations = { [operationAnnotation]: JSON.stringify(operation) };
+  const change = { metadata: { resourceVersion: metadata.resourceVersion, annotations } };
+  const target = { resource: 'persistentvolumes', name: metadata.name ?? '', namespace: '' };
+  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+}
 
 async function carryOut(
   client: ControlClient,
@@ -16,10 +33,7 @@ async function carryOut(
   seconds: number,
 ): Promise<void> {
   const operation = operationFor(volume, { ...order, orderedBy: 'balsactl' });
-  const annotations = { [operationAnnotation]: JSON.stringify(operation) };
-  const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
-  const target = { resource: 'persistentvolumes', name: copy.volume, namespace: '' };
-  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+  await writeOperation(client, volume, operation);
   await waitForNode(client, copy, seconds, order.type === 'Adopt' ? 'accepted' : 'removed', (now) => {
     const { error } = outcomesOf(now).find(({ id }) => id === operation.id) ?? {};
     if (error !== undefined) throw new Error(error);

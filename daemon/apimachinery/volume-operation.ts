@@ -107,6 +107,11 @@ export function operationOf(volume: PersistentVolume): VolumeOperation | undefin
     : undefined;
 }
 
+export function withoutOperation(volume: PersistentVolume): PersistentVolume {
+  const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
+}
+
 export function outcomesOf(volume: PersistentVolume): Outcome[] {
   const outcomes = parsed(volume, outcomesAnnotation);
   return Array.isArray(outcomes) ? outcomes.filter((outcome) => typeof outcome?.id === 'string') : [];

@@ -66,11 +66,13 @@ const ctlLayers: Layers = {
   why: [...belowFeatures, ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress')],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
+  // It restores a stopped server, and starts its service.
+  recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'restic', 'node/service.ts')],
   kubeconfig: belowFeatures,
   upgrade: belowFeatures,
   volumes: [...belowFeatures, 'daemon/cluster'],
   trace: [...belowFeatures, 'history'],
-  undo: [...belowFeatures, 'history', 'daemon/cluster'],
+  undo: [...belowFeatures, 'history', 'volumes', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],
 
   objects: ['output', 'command-line', ...clientSide],

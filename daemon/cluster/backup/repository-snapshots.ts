@@ -1,13 +1,15 @@
 // The cluster's snapshots in the restic repository of --backup-config. Each is a restic snapshot of one file, /cluster.snapshot.
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, realpath, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Repository } from '../../config/backup-config.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { type Backup, type BackupFacts, listBackups, tagFlags } from '../../restic/backups.ts';
+import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../restic/backups.ts';
 import { parseMessage } from '../../restic/errors.ts';
 import { type ResticOptions, runRestic } from '../../restic/run-restic.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import { type ClusterLabel, parseLabel } from './label.ts';
+import { withUnnamedFile } from './s3/unnamed-file.ts';
 import { writeSnapshot } from './snapshot-directory.ts';
 
 const fileName = 'cluster.snapshot';
@@ -51,18 +53,15 @@ export const listClusterSnapshots = (
   options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
 ): Promise<Backup[]> => listBackups(repository, { kind: 'cluster' }, options);
 
-/** Writes a snapshot to the new file `path`, with mode 0600, and verifies it. Returns its label. A failure leaves no file. */
-export async function fetchClusterSnapshot(
+/** Fetches a snapshot to a file without a name in $TMPDIR, verifies it, and gives `use` its path and label. */
+export function withClusterSnapshot<T>(
   repository: Repository,
-  { id }: Pick<Backup, 'id'>,
-  path: string,
-  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
-): Promise<ClusterLabel | undefined> {
-  try {
-    await runRestic(repository, ['dump', '--no-lock', id, `/${fileName}`], { ...options, stdout: path });
-    return parseLabel(await snapshotLabel(path));
-  } catch (error) {
-    await rm(path, { force: true });
-    throw error;
-  }
+  backup: Pick<Backup, 'id'>,
+  use: (path: string, label: ClusterLabel | undefined) => Promise<T>,
+): Promise<T> {
+  return withUnnamedFile({ directory: tmpdir(), shownAs: `snapshot ${shortId(backup)}` }, [], async (path) => {
+    const stdout = path.replace('/proc/self', await realpath('/proc/self'));
+    await runRestic(repository, ['dump', '--no-lock', backup.id, `/${fileName}`], { stdout });
+    return use(path, parseLabel(await snapshotLabel(path)));
+  });
 }

@@ -165,6 +165,16 @@ function draftSuccessor(draft: string, { label, config }: RestoreClusterOptions)
   return [];
 }
 
+/** Returns the name of some cluster state in the data directory. Throws if there is any, unless it may be replaced. */
+export function refuseExistingState(dataDir: string, mayReplace: boolean): string | undefined {
+  const present = clusterState.find((name) => existsSync(join(dataDir, name)));
+  if (present !== undefined && !mayReplace)
+    throw new Error(
+      `${join(dataDir, present)} is there already: stop balsad, move it away and restore again, or let --replace move it aside`,
+    );
+  return present;
+}
+
 /**
  * Makes the data directory of one server of a **new** cluster out of a snapshot: its store, the old cluster's keys and its settings.
  * Servers of the old cluster that are none of the new one are removed; agents stay and find their way back. All of it is there
@@ -173,11 +183,7 @@ function draftSuccessor(draft: string, { label, config }: RestoreClusterOptions)
 export async function restoreCluster(options: RestoreClusterOptions): Promise<RestoredCluster> {
   const { config, label } = options;
   const { dataDir } = config;
-  const present = clusterState.find((name) => existsSync(join(dataDir, name)));
-  if (present !== undefined && options.replace !== true)
-    throw new Error(
-      `${join(dataDir, present)} is there already: stop balsad, move it away and restore again, or let --replace move it aside`,
-    );
+  const present = refuseExistingState(dataDir, options.replace === true);
   requireStoreClosed(dataDir);
   const hasNoStore = present !== undefined && !existsSync(join(dataDir, 'store'));
   if (hasNoStore && holderOf(config.runDir) !== undefined) throw new Error('balsad is running here: stop it first');

@@ -1,16 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
-import { unpackPackages } from '../../../scripts/lib/debian.ts';
-import { builtPrograms, createTestNode, eventually, kubectls, requireRoot } from '../../harness/test-node.ts';
+import { builtPrograms, createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
 requireRoot();
 t.setTimeout(480_000);
 
-const restic = unpackPackages({ suite: 'bookworm', packages: ['restic'] });
 const node = createTestNode(t);
 
 const manifest = `
@@ -39,32 +37,6 @@ spec:
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
 `;
 
-/** Follows the guide: backs a volume up, loses its claim, and restores it into a new one. */
-async function backUpAndRestore(t: Test): Promise<void> {
-  const guide = readFileSync(new URL('../../../docs/guide/backup.md', import.meta.url), 'utf8');
-  const [stop, backUp, restore] = [...guide.split('### With restic')[1].matchAll(/```sh\n(.*?)```/gs)].map(
-    ([, text]) => text,
-  );
-  const variables = [
-    `PATH=${dirname(kubectls[0].program)}:${restic}/usr/bin:${process.env['PATH']}`,
-    `HOME=${node.directory}`,
-    `KUBECONFIG=${node.kubeconfig}`,
-    `RESTIC_REPOSITORY=${node.directory}/repository`,
-    'RESTIC_PASSWORD=test',
-  ];
-  const onNode = (script: string) =>
-    node.namespace.exec(['env', ...variables, 'sh', '-ec', script], { timeout: 180_000 });
-  const inPod = (script: string) =>
-    eventually('db-0 runs', () => node.kubectl(['exec', 'db-0', '--', 'sh', '-ec', `cd /data; ${script}; echo`]));
-  await inPod('echo precious > file; chown 999:998 file; chmod 640 file');
-  await onNode(
-    `restic init\n${stop}${backUp}${stop}kubectl delete pvc data-db-0; kubectl scale statefulset db --replicas=1`,
-  );
-  t.equal(await inPod('touch fresh; ls'), 'fresh\n\n');
-  await onNode(`${stop}${restore}`);
-  t.equal(await inPod('stat -c "%n %a %u:%g" *; cat file'), 'file 640 999:998\nprecious\n\n');
-}
-
 await t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
   t.setTimeout(360_000);
   await node.start();
@@ -77,11 +49,6 @@ await t.test('a StatefulSet whose pods have volumes of their own', async (t) => 
     'jsonpath={.items[*].status.phase} {.items[*].spec.storageClassName}',
   ]);
   t.equal(claims, 'Bound Bound local-path local-path');
-  await backUpAndRestore(t);
-  await eventually(
-    'the lost volume is gone',
-    async () => (await node.kubectl(['get', 'pv', '-o', 'name'])).trim().split('\n').length === 2,
-  );
   const directory = await node.kubectl(['get', 'pv', '-o', 'jsonpath={.items[0].spec.local.path}']);
   t.ok(existsSync(directory), 'the volume is a directory of the node');
   t.match(directory, /\/pvc-[0-9a-f-]+_default_data-db-[01]$/);

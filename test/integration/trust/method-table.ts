@@ -107,6 +107,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Backups/ListClaims', admits: writers },
   { method: 'Backups/Create', admits: writers, request: claim },
   { method: 'Backups/Restore', admits: writers, request: claim },
+  { method: 'Backups/Grant', admits: writers, request: { namespace: 'default', backup: '00000000' } },
 
   { method: 'Upgrades/Step', admits: administrator, request: node },
 

@@ -9,7 +9,7 @@ import { SnapshotFileError } from '../../../store/snapshot/snapshot-file.ts';
  */
 export async function withUnnamedFile<T>(
   { directory, shownAs }: { readonly directory: string; readonly shownAs: string },
-  content: AsyncIterable<Uint8Array>,
+  content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   use: (path: string) => Promise<T>,
 ): Promise<T> {
   const name = join(directory, `.balsa-${randomBytes(8).toString('hex')}`);

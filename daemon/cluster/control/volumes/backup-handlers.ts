@@ -12,4 +12,5 @@ export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapte
   ),
   create: unary(async ({ identity }, request) => (await backups()).orderBackup(server(), identity, request)),
   restore: unary(async (caller, request) => (await import('./restore.ts')).restoreBackup(server(), caller, request)),
+  grant: unary(async ({ identity }, request) => (await import('./restore.ts')).grant(server(), identity, request)),
 });

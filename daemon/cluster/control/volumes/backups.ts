@@ -2,6 +2,7 @@
 import {
   type BackedUpClaimsResponse,
   type CreateBackupResponse,
+  type ListBackupsRequest,
   type ListBackupsResponse,
   VolumeBackup,
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
@@ -53,7 +54,7 @@ const inNamespace = (namespace: string) => (namespace === '' ? {} : { namespace 
 export async function visibleBackups(
   server: BackupServer,
   caller: Identity,
-  { namespace, claim }: ClaimName,
+  { namespace, claim, ifConfigured }: ClaimName & { readonly ifConfigured?: boolean },
 ): Promise<VisibleBackup[]> {
   const { client, config, store } = server;
   const scope = inNamespace(namespace);
@@ -63,6 +64,7 @@ export async function visibleBackups(
     ...scope,
     ...(isNamed ? { verb: 'get', name: claim } : { verb: 'list' }),
   });
+  if (ifConfigured && config.backupConfig === '') return [];
   const repository = repositoryOf(server);
   const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
   const backups = await oneAtATime
@@ -105,7 +107,7 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
 export const listVolumeBackups = async (
   server: BackupServer,
   caller: Identity,
-  request: ClaimName,
+  request: ListBackupsRequest,
 ): Promise<ListBackupsResponse> => ({
   backups: (await visibleBackups(server, caller, request)).map(backupReply),
 });

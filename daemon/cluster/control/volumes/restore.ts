@@ -2,6 +2,7 @@
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type {
+  GrantBackupRequest,
   RestoreBackupRequest,
   RestoreBackupResponse,
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
@@ -97,6 +98,12 @@ export async function orderRestore(
 /** Lets a claim with `dataSourceRef` name a backup that the caller may see. */
 export async function allowDataSource(client: ApiClient, caller: Identity, backup: VisibleBackup): Promise<void> {
   if (isForeign(backup)) await grantBackup(client, backup.namespace ?? '', backup.id, caller.name);
+}
+
+export async function grant(server: BackupServer, caller: Identity, { namespace, backup }: GrantBackupRequest) {
+  if (namespace === '' || backup === '') throw apiError('BadRequest', 'name a namespace and a backup');
+  await allowDataSource(server.client, caller, await chooseBackup(server, caller, { namespace, claim: '' }, backup));
+  return {};
 }
 
 /** Without a pod the scheduler chooses no node, so the claim goes where its backup was made, if that can take it. */

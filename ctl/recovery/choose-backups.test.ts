@@ -1,0 +1,36 @@
+import t from 'tap';
+import { chooseSnapshot, newestBackups } from './choose-backups.ts';
+
+/** Rows of `id cluster incarnation [volume]`, newest first. */
+const repository = (...rows: string[]) =>
+  rows.map((row, index) => {
+    const [id, cluster, incarnation, volume] = row.split(' ');
+    return {
+      id,
+      cluster,
+      incarnation,
+      volume,
+      kind: volume ? 'volume' : 'cluster',
+      time: new Date(1e9 - index * 1000),
+    };
+  });
+
+t.test('the newest snapshot is chosen, unless another cluster uses the repository', async (t) => {
+  const restoredOnce = repository('v c 2 pvc', 'a3 c 2', 'a2 c 1', 'b1 c 1');
+  t.equal(chooseSnapshot(restoredOnce, undefined).id, 'a3');
+  t.equal(chooseSnapshot(restoredOnce, 'b').id, 'b1');
+  t.throws(() => chooseSnapshot(restoredOnce, 'a'), /several snapshots begin with a/);
+  t.throws(() => chooseSnapshot(restoredOnce, 'v'), /no cluster snapshot v/);
+  t.throws(() => chooseSnapshot(repository('v c 1 pvc'), undefined), /holds no snapshot/);
+  t.throws(() => chooseSnapshot(repository('s3 c 1', 's2 c 1', 's1 d 5'), undefined), /several clusters.*s3.*s1/s);
+  t.throws(() => chooseSnapshot(repository('s3 c 2', 's2 c 1', 's1 c 2'), undefined), /several clusters.*s3.*s2/s);
+  t.equal(chooseSnapshot(repository('s4 c 1', 's3 c 1', 's2 c 2', 's1 c 1'), undefined).id, 's4', 'a trial has ended');
+});
+
+t.test("a volume gets neither another cluster's backup nor a trial restore's", async (t) => {
+  const all = repository('other d 9 a', 'trial c 3 a', 'a2 c 2 a', 's c 2', 'a1 c 1 a', 'b1 c 1 b');
+  t.same(
+    newestBackups(all, all[3]).map(({ id }) => id),
+    ['a2', 'b1'],
+  );
+});

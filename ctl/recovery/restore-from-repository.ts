@@ -1,0 +1,122 @@
+// `balsactl snapshot restore` from the backup repository. The restored store holds the orders, and balsad restores the volumes.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterLabel } from '../../daemon/cluster/backup/label.ts';
+import { withClusterSnapshot } from '../../daemon/cluster/backup/repository-snapshots.ts';
+import { refuseExistingState, restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
+import { putSettings, putVolume, readSnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
+import type { Config } from '../../daemon/config/options.ts';
+import { belongsToService, startService, stopService } from '../../daemon/node/service.ts';
+import { type Backup, listBackups, shortId } from '../../daemon/restic/backups.ts';
+import { bytesToRestore } from '../../daemon/restic/restore.ts';
+import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { connect } from '../client/connection.ts';
+import { formatColumns } from '../output/columns.ts';
+import { type OutputFlags, tell, toJson } from '../output/output.ts';
+import { followRestores } from '../volumes/restore-node.ts';
+import { ageOf, chooseSnapshot, formatSnapshots, newestBackups } from './choose-backups.ts';
+import { givenRepository, type RepositoryFlags, withRepository } from './given-repository.ts';
+import { requireRoom } from './room.ts';
+import { type PlanOptions, planVolumes, type VolumePlan } from './volume-plan.ts';
+
+export interface RecoveryFlags extends OutputFlags, RepositoryFlags {
+  readonly volumes?: PlanOptions['choice'];
+  readonly replace?: boolean;
+  readonly dryRun?: boolean;
+}
+
+const actionTexts = { restore: 'restore here', keep: 'keep the files on this disk', stay: 'stays', wait: 'see below' };
+
+const hint = (text: string): void => void process.stderr.write(`hint: ${text}\n`);
+
+function formatPlan(snapshot: Backup, plans: readonly VolumePlan[], { nodeName }: Config): string {
+  const rows = plans.map(({ namespace, claim, node, backup, action }) => [
+    `${namespace}/${claim}`,
+    node,
+    ...(backup === undefined ? ['none', '', ''] : [shortId(backup), ageOf(backup), backup.consistency ?? '']),
+    actionTexts[action],
+  ]);
+  const staying = new Set(plans.filter(({ action, note }) => action === 'stay' && !note).map(({ node }) => node));
+  const directories = new Set(plans.flatMap(({ operation }) => (operation ? join(operation.target.path, '..') : [])));
+  const notes = [
+    ...plans.flatMap(({ namespace, claim, note }) => (note ? `${namespace}/${claim}: ${note}` : [])),
+    ...[...staying].map(
+      (node) => `If ${node} is lost too: balsactl volume restore --from-node ${node} --to ${nodeName}`,
+    ),
+    ...(directories.size === 0 ? [] : [`The volumes go to ${[...directories].join(', ')}`]),
+  ];
+  const table =
+    rows.length === 0 ? '' : formatColumns(['claim', 'node', 'backup', 'age', 'consistency', 'action'], rows);
+  const title = `Snapshot ${shortId(snapshot)} of the cluster, taken ${ageOf(snapshot)} ago on ${snapshot.node}\n`;
+  return [title, table, notes.map((note) => `${note}\n`).join('')].filter(Boolean).join('\n');
+}
+
+function requireReadable(label: ClusterLabel | undefined, hasUnreadableVolumes: boolean, flags: RecoveryFlags): void {
+  if (label === undefined)
+    throw new Error("the snapshot is not Balsa's: save it with restic dump, and restore that file");
+  if (hasUnreadableVolumes && flags.volumes !== 'none')
+    throw new Error(
+      "the snapshot's PersistentVolumes are encrypted: add --volumes none, and then use balsactl volume restore --from-node",
+    );
+}
+
+/** Starts the service and waits for the volumes. Returns false if no service runs this node. */
+async function bringUp(config: Config, plans: readonly VolumePlan[]): Promise<boolean> {
+  if (!(await belongsToService(config))) return false;
+  process.stderr.write('starting balsad: journalctl -fu balsad shows what it waits for\n');
+  await startService({ waits: true });
+  const operations = plans.flatMap(({ namespace, claim, operation }) =>
+    operation ? VolumeOperation.create({ namespace, claim, id: operation.id, step: operation.step }) : [],
+  );
+  const client = connect({ kubeconfig: join(config.dataDir, 'admin.kubeconfig') }, VolumesClient);
+  await followRestores(client, operations).finally(() => client.close());
+  return true;
+}
+
+/** `id` names a snapshot in the repository. Every check comes before the first change. */
+export async function restoreFromRepository(config: Config, id: string | undefined, flags: RecoveryFlags) {
+  const { dataDir, nodeName, nodeIp } = config;
+  const { replace = false, dryRun = false, volumes: choice = 'servers' } = flags;
+  const given = await givenRepository(flags, process.env);
+  if (!dryRun) refuseExistingState(dataDir, replace);
+  const all = await listBackups(given.repository);
+  const snapshot = chooseSnapshot(all, id);
+  const { plans, restored } = await withClusterSnapshot(given.repository, snapshot, async (path, label) => {
+    const objects = await readSnapshotObjects(path);
+    requireReadable(label, objects.hasUnreadableVolumes, flags);
+    const backups = objects.hasUnreadableVolumes ? [] : newestBackups(all, snapshot);
+    const plan = () => planVolumes({ config, snapshot, objects, servers: label?.servers ?? [], backups, choice });
+    let plans = await plan();
+    (flags.output === 'json' ? process.stderr : process.stdout).write(formatPlan(snapshot, plans, config));
+    await requireRoom(plans, (backup) => bytesToRestore(given.repository, backup, {}));
+    if (dryRun) return { plans };
+    if (existsSync(dataDir) && (await belongsToService(config))) {
+      await stopService();
+      // The service may have finished an earlier command's restores meanwhile.
+      plans = await plan();
+    }
+    const changes = [
+      ...plans.flatMap(({ changed }) => (changed ? putVolume(changed) : [])),
+      ...(objects.settings ? [putSettings(withRepository(objects.settings, given, 'balsactl snapshot restore'))] : []),
+    ];
+    const servers = [{ name: nodeName, address: nodeIp }];
+    return { plans, restored: await restoreCluster({ snapshot: path, label, config, servers, replace, changes }) };
+  });
+  const volumes = plans.map(({ operation: _, changed: __, ...plan }) => plan);
+  const { revision, keptIn, hints = [] } = restored ?? {};
+  const text = dryRun ? 'nothing was changed' : `${dataDir} restored at revision ${revision}`;
+  tell(flags, text, { dataDir, revision, keptIn, snapshot: snapshot.id, volumes });
+  if (dryRun) return;
+  if (keptIn !== undefined) hint(`the previous data is kept in ${keptIn}`);
+  hints.forEach(hint);
+  if (!(await bringUp(config, plans)))
+    hint('start balsad here: it restores the volumes, and then starts their pods. balsactl status shows how far it is');
+}
+
+/** `balsactl snapshot list` of a repository, which needs no cluster. */
+export async function listRepository(flags: OutputFlags & RepositoryFlags): Promise<void> {
+  const snapshots = await listBackups((await givenRepository(flags, process.env)).repository, { kind: 'cluster' });
+  if (flags.output === 'json') process.stdout.write(toJson({ snapshots }));
+  else if (snapshots.length === 0) process.stderr.write('the repository holds no snapshot of a cluster\n');
+  else process.stdout.write(formatSnapshots(snapshots));
+}

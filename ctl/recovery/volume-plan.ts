@@ -1,0 +1,129 @@
+// Decides what a restore of the cluster does with each local-path volume.
+import { existsSync } from 'node:fs';
+import {
+  acceptOrderFor,
+  firstGeneration,
+  generationAnnotation,
+  generationOf,
+  localPathOf,
+  makeOrderAnnotation,
+} from '../../daemon/apimachinery/local-path.ts';
+import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { operationAnnotation, type VolumeOperation } from '../../daemon/apimachinery/volume-operation.ts';
+import { type Order, operationFor, withOperation } from '../../daemon/client/volume-operations.ts';
+import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
+import type { Config } from '../../daemon/config/options.ts';
+import { defaultVolumesDirectory } from '../../daemon/kubelet/volumes/local-path-directories.ts';
+import { inspectVolume } from '../../daemon/kubelet/volumes/local-path-identity.ts';
+import type { Backup } from '../../daemon/restic/backups.ts';
+import { placeOn } from '../volumes/restore-node.ts';
+
+export interface PlanOptions {
+  readonly config: Pick<Config, 'nodeName' | 'dataDir' | 'role'>;
+  readonly snapshot: Backup;
+  readonly objects: Pick<SnapshotObjects, 'volumes' | 'nodes' | 'classes'>;
+  /** The snapshot's servers. */
+  readonly servers: readonly string[];
+  /** The newest of each volume. */
+  readonly backups: readonly Backup[];
+  /** Whose volumes come to this machine. */
+  readonly choice: 'servers' | 'all' | 'none';
+}
+
+export interface VolumePlan {
+  readonly namespace: string;
+  readonly claim: string;
+  /** Where the volume was. */
+  readonly node: string;
+  readonly backup: Backup | undefined;
+  /** `keep`: the files on this disk are used. `stay`: the volume is another node's. `wait`: the user must decide. */
+  readonly action: 'restore' | 'keep' | 'stay' | 'wait';
+  readonly note?: string | undefined;
+  readonly operation?: VolumeOperation;
+  /** The PersistentVolume with that operation. */
+  readonly changed?: PersistentVolume;
+}
+
+type Decision = Pick<VolumePlan, 'action' | 'note' | 'operation' | 'changed'>;
+
+/** With a generation and without an order to make it, no node takes an empty directory for the volume. */
+function ordered(volume: PersistentVolume, order: Omit<Order, 'orderedBy'>, size?: string) {
+  const { [operationAnnotation]: _, [makeOrderAnnotation]: __, ...others } = volume.metadata.annotations ?? {};
+  const annotations = { ...others, [generationAnnotation]: String(Math.max(generationOf(volume), firstGeneration)) };
+  const hasGrown = size && tryParseQuantity(size) && unitsOf(size) > unitsOf(volume.spec.capacity?.['storage']);
+  const spec = hasGrown ? { ...volume.spec, capacity: { storage: size } } : volume.spec;
+  const idle = { ...volume, metadata: { ...volume.metadata, annotations }, spec };
+  const operation = operationFor(idle, { ...order, isRecovery: true, orderedBy: 'balsactl snapshot restore' });
+  return { operation, changed: withOperation(idle, operation) };
+}
+
+function comesHere({ choice, config, servers, objects }: PlanOptions, node: string): boolean {
+  const isAgent = !servers.includes(node) && objects.nodes.some(({ metadata }) => metadata.name === node);
+  return choice === 'all' || (choice === 'servers' && (node === config.nodeName || !isAgent));
+}
+
+async function decide(options: PlanOptions, volume: PersistentVolume, backup: Backup | undefined): Promise<Decision> {
+  const { config, snapshot } = options;
+  const local = localPathOf(volume)!;
+  const { namespace, name } = volume.spec.claimRef ?? {};
+  const movedTo = backup && backup.time > snapshot.time && backup.node !== local.node ? backup.node : undefined;
+  const moved = movedTo && `it went to node ${movedTo} after the snapshot`;
+  const accept = `balsactl volume accept ${local.volume}`;
+  const isOwn = local.node === config.nodeName;
+  const target =
+    isOwn && existsSync(local.path)
+      ? local
+      : placeOn(config.nodeName, defaultVolumesDirectory(config.dataDir), volume, options.objects.classes);
+  const isWanted = comesHere(options, movedTo ?? local.node);
+  const isThere = existsSync(target.path);
+  const found = await inspectVolume(target);
+  const generation = Math.max(acceptOrderFor(volume), found.generation + 1);
+  const isCurrent = isThere && found.generation >= generationOf(volume);
+  if (isCurrent && isOwn && target.path === local.path) {
+    const note = moved && `${moved}, so newer files are there (${accept} --node ${movedTo}) and in its backup`;
+    return { action: 'keep', note };
+  }
+  if (!isWanted && moved)
+    return { action: 'wait', note: `${moved}. When that node is Ready: ${accept} --node ${movedTo}` };
+  if (!isWanted) return { action: 'stay' };
+  if (!config.role.includes('agent'))
+    return {
+      action: 'wait',
+      note: `this server runs no pods: balsactl volume restore --from-node ${local.node} --to <node>`,
+    };
+  if (isCurrent) return { action: 'keep', ...ordered(volume, { type: 'Adopt', target, generation }) };
+  if (isThere) {
+    const restore = `balsactl volume restore --from-node ${local.node} --to ${config.nodeName}`;
+    return { action: 'wait', note: `${target.path} is older, or another directory. Move it away, then: ${restore}` };
+  }
+  if (backup === undefined) {
+    const giveUp = isOwn ? accept : `delete the claim ${namespace}/${name}, and create it again`;
+    return { action: 'wait', note: `it has no backup, so its pods wait. To go on without its data: ${giveUp}` };
+  }
+  // With the backup's ID, a repeated command reuses the room that the last one has taken.
+  const order = { type: 'Restore', id: backup.id.slice(0, 12), backup: backup.id, target, generation } as const;
+  return { action: 'restore', note: moved, ...ordered(volume, order, backup.size) };
+}
+
+/** Reads this machine's disk, and changes nothing. */
+export async function planVolumes(options: PlanOptions): Promise<VolumePlan[]> {
+  const { objects, backups, snapshot } = options;
+  const plans: VolumePlan[] = [];
+  for (const volume of objects.volumes) {
+    const local = localPathOf(volume);
+    if (local === undefined) continue;
+    const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
+    const backup = backups.find((one) => one.volume === local.volume);
+    const unbound = { action: 'stay', note: `its volume ${local.volume} is not bound, and is not restored` } as const;
+    const decision = volume.status?.phase === 'Bound' ? await decide(options, volume, backup) : unbound;
+    plans.push({ namespace, claim, node: local.node, backup, ...decision });
+  }
+  const known = new Set(objects.volumes.map(({ metadata }) => metadata.name));
+  for (const backup of backups.filter(({ volume, time }) => !known.has(volume) && time > snapshot.time)) {
+    const { namespace = '', claim = '', node = '' } = backup;
+    const note = `its volume is newer than the snapshot. Before you apply its workload: balsactl volume restore ${claim} -n ${namespace}`;
+    plans.push({ namespace, claim, node, backup, action: 'wait', note });
+  }
+  return plans.sort((a, b) => `${a.namespace}/${a.claim}`.localeCompare(`${b.namespace}/${b.claim}`));
+}

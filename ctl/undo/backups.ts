@@ -1,0 +1,70 @@
+// The last backup of a deleted claim's volume. A claim that names it as its data source has those files before its first pod starts.
+import { credentials, status } from '@grpc/grpc-js';
+import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { backupSource } from '../../daemon/apimachinery/volume-operation.ts';
+import {
+  BackupsClient,
+  type ListBackupsResponse,
+  type VolumeBackup,
+} from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { ageOf, shortIdOf } from '../volumes/backups.ts';
+import { type ApiObject, hasCode, messageOf, type UndoBackups } from './api.ts';
+
+export function undoBackups(control: ControlClient): UndoBackups {
+  // The channel has its own credentials, and closes with `control`.
+  const client = new BackupsClient('', credentials.createSsl(), { channelOverride: control.getChannel() });
+  /** The claims of a namespace share a listing that is in flight. */
+  const listings = new Map<string, Promise<VolumeBackup[]>>();
+  const list = async (namespace: string, claim: string): Promise<VolumeBackup[]> =>
+    (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: true }, done))).backups;
+  return {
+    list(namespace, claim) {
+      const listing = listings.get(namespace) ?? list(namespace, '').finally(() => listings.delete(namespace));
+      listings.set(namespace, listing);
+      return listing
+        .catch((error) => (hasCode(error, status.PERMISSION_DENIED) ? list(namespace, claim) : Promise.reject(error)))
+        .catch((error: unknown) => {
+          if (hasCode(error, status.UNIMPLEMENTED, status.PERMISSION_DENIED)) return [];
+          throw new Error(
+            `cannot list the backups: ${messageOf(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
+          );
+        });
+    },
+    async grant({ namespace, id }) {
+      await call((done) => client.grant({ namespace, backup: id }, done));
+    },
+  };
+}
+
+/** The ID of the backup that a claim's volume was first filled from. */
+export function sourceBackupOf(claim: ApiObject | undefined): string | undefined {
+  const { apiGroup, kind, name } = (claim as PersistentVolumeClaim | undefined)?.spec.dataSourceRef ?? {};
+  return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
+}
+
+/** The volume's newest backup, or else the one that it was filled from. */
+export async function lastBackupOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
+  const { namespace = '', name = '' } = claim.metadata;
+  const all = (await backups?.list(namespace, name)) ?? [];
+  const source = sourceBackupOf(claim);
+  return (
+    all.find(({ volume }) => volume === claim.spec.volumeName) ??
+    all.find(({ id }) => source !== undefined && id.startsWith(source))
+  );
+}
+
+/** Without `backup`, a claim that was filled from one asks for an empty volume. */
+export function setSourceBackup(claim: PersistentVolumeClaim, backup: VolumeBackup | undefined): void {
+  if (backup !== undefined) {
+    claim.spec.dataSourceRef = { ...backupSource, name: backup.id };
+    claim.spec.dataSource = { ...backupSource, name: backup.id };
+  } else if (sourceBackupOf(claim) !== undefined) {
+    delete claim.spec.dataSourceRef;
+    delete claim.spec.dataSource;
+  }
+}
+
+export const describeBackup = (backup: VolumeBackup): string =>
+  `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${backup.consistency})`;

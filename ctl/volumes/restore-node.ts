@@ -1,0 +1,171 @@
+// `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
+import { basename, dirname, join } from 'node:path';
+import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
+import { isMissing, type LocalPath, localPathOf, localPathRootOf } from '../../daemon/apimachinery/local-path.ts';
+import { diskOf } from '../../daemon/apimachinery/local-path-room.ts';
+import { whyNodeTakesNoVolume } from '../../daemon/apimachinery/move-target.ts';
+import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
+import { classOf } from '../../daemon/apimachinery/volume-match.ts';
+import { describeOperation, operationOf, withoutOperation } from '../../daemon/apimachinery/volume-operation.ts';
+import { operationFor } from '../../daemon/client/volume-operations.ts';
+import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { list } from '../objects/objects.ts';
+import { formatBytes, formatColumns } from '../output/columns.ts';
+import { confirm } from '../output/confirm.ts';
+import { type OutputFlags, toJson } from '../output/output.ts';
+import type { BackupClients } from './backup.ts';
+import { ageOf, backupsOf, shortIdOf } from './backups.ts';
+import { follow } from './follow.ts';
+import { writeOperation } from './second-copies.ts';
+import { listVolumes } from './volume-rows.ts';
+
+export interface RestoreNodeFlags extends OutputFlags {
+  readonly fromNode: string;
+  readonly to: string;
+  readonly yes?: boolean;
+}
+
+interface LostVolume {
+  readonly volume: PersistentVolume;
+  readonly namespace: string;
+  readonly claim: string;
+  readonly target: LocalPath;
+  readonly backup: VolumeBackup | undefined;
+}
+
+/** Where a volume goes on a node whose default directory of volumes is `root`. */
+export function placeOn(node: string, root: string, volume: PersistentVolume, classes: readonly StorageClass[]) {
+  const local = localPathOf(volume)!;
+  const parent = classes.find(({ metadata }) => metadata.name === classOf(volume))?.parameters?.['path'] ?? root;
+  return { ...local, node, path: join(parent, basename(local.path)) };
+}
+
+/** Waits for each restore, and sets the exit code if one fails. Returns the error of each, or an empty text. */
+export async function followRestores(client: VolumesClient, ordered: readonly VolumeOperation[]): Promise<string[]> {
+  const errors: string[] = [];
+  for (const operation of ordered) {
+    const { namespace, claim, error } = await follow(client, operation);
+    process.stderr.write(`${namespace}/${claim} ${error === '' ? 'is restored' : `is not restored: ${error}`}\n`);
+    if (error !== '') process.exitCode = 1;
+    errors.push(error);
+  }
+  return errors;
+}
+
+/** Returns the target. Throws unless the order is possible now. */
+async function checkNodes(client: ControlClient, { fromNode, to }: RestoreNodeFlags): Promise<Node> {
+  const nodes = await list<Node>(client, { resource: 'nodes' });
+  const [source, target] = [fromNode, to].map((name) => nodes.find(({ metadata }) => metadata.name === name));
+  if (fromNode !== to && isConditionTrue(source?.status?.conditions, 'Ready'))
+    throw new Error(
+      `node ${fromNode} is Ready, so its volumes are newer than their backups. Move them: balsactl node drain ${fromNode} --move-volumes. A node that has just died is NotReady within a minute`,
+    );
+  const problem = target === undefined ? `there is no node ${to}` : whyNodeTakesNoVolume(target);
+  if (problem !== undefined) throw new Error(problem);
+  return target!;
+}
+
+/** A backup or a failed operation would wait for the lost node, so the order replaces it. */
+function isIdle(volume: PersistentVolume): boolean {
+  const operation = operationOf(volume);
+  return operation === undefined || operation.type === 'Backup' || operation.step === 'Undo';
+}
+
+async function lostVolumes(control: ControlClient, { backups }: BackupClients, from: string, node: Node) {
+  const { name: to = '' } = node.metadata;
+  const volumes = (await listVolumes(control)).filter(
+    (volume) =>
+      localPathOf(volume)?.node === from &&
+      volume.status?.phase === 'Bound' &&
+      (from !== to || isMissing(volume) || operationOf(volume)?.isRecovery),
+  );
+  if (volumes.length === 0)
+    throw new Error(`node ${from} has no ${from === to ? 'Missing' : 'bound'} volume: see balsactl volume list`);
+  const classes = await list<StorageClass>(control, { resource: 'storageclasses' });
+  const all = await backupsOf(backups, '', '');
+  return volumes.map((volume): LostVolume => {
+    const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
+    const own = all.filter((backup) => backup.volume === volume.metadata.name && backup.origin === '');
+    // A trial restore of the cluster writes backups of the same volumes, from its own nodes.
+    const backup = own.find((one) => one.node === from) ?? own[0];
+    return { volume, namespace, claim, backup, target: placeOn(to, localPathRootOf(node) ?? '', volume, classes) };
+  });
+}
+
+function requireRoom(node: Node, lost: readonly LostVolume[]): void {
+  const needs = new Map<string | undefined, number>();
+  for (const { volume, target, backup } of lost) {
+    const disk = diskOf(node, dirname(target.path));
+    if (disk === undefined || !isIdle(volume)) continue;
+    const bytes = (needs.get(disk.directories[0]) ?? 0) + Number(backup?.usedBytes ?? 0);
+    needs.set(disk.directories[0], bytes);
+    if (bytes > disk.freeBytes)
+      throw new Error(
+        `node ${target.node} has room for ${formatBytes(disk.freeBytes)} in ${dirname(target.path)}, and the backups need at least ${formatBytes(bytes)}: nothing was changed`,
+      );
+  }
+}
+
+/** The same order in flight is followed, so an interrupted command can be repeated. */
+async function order(client: ControlClient, { volume: shown, namespace, claim, target, backup }: LostVolume) {
+  const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${shown.metadata.name}` };
+  const [volume] = await list<PersistentVolume>(client, request);
+  if (volume?.metadata.uid !== shown.metadata.uid || localPathOf(volume!)?.node !== localPathOf(shown)?.node)
+    throw new Error('it has changed meanwhile');
+  let operation = operationOf(volume!);
+  if (isIdle(volume!)) {
+    const wanted = { type: 'Restore', backup: backup!.id, target, isRecovery: true, orderedBy: 'balsactl' } as const;
+    operation = operationFor(withoutOperation(volume!), wanted);
+    await writeOperation(client, volume!, operation);
+  } else if (!operation!.isRecovery || operation!.target.node !== target.node)
+    throw new Error(`it ${describeOperation(operation!)}: balsactl volume cancel ${claim} -n ${namespace}`);
+  return VolumeOperation.create({ namespace, claim, id: operation!.id, step: operation!.step });
+}
+
+const formatLost = (lost: readonly LostVolume[]): string =>
+  formatColumns(
+    ['claim', 'backup', 'age', 'consistency'],
+    lost.map(({ namespace, claim, backup }) => [
+      `${namespace}/${claim}`,
+      ...(backup === undefined ? ['none', '', ''] : [shortIdOf(backup), ageOf(backup), backup.consistency]),
+    ]),
+  );
+
+export async function restoreNode(control: ControlClient, clients: BackupClients, flags: RestoreNodeFlags) {
+  const { fromNode, to } = flags;
+  const node = await checkNodes(control, flags);
+  const lost = await lostVolumes(control, clients, fromNode, node);
+  (flags.output === 'json' ? process.stderr : process.stdout).write(formatLost(lost));
+  const restorable = lost.filter(({ backup }) => backup !== undefined);
+  if (restorable.length === 0) throw new Error(`no volume of node ${fromNode} has a backup: nothing was changed`);
+  requireRoom(node, restorable);
+  if (!flags.yes) {
+    const giveUp = fromNode === to ? 'Restore' : `Give up ${fromNode}, with what was written there since, and restore`;
+    await confirm(`${giveUp} ${restorable.length} of ${lost.length} volumes on ${to}?`);
+    await checkNodes(control, flags);
+  }
+  const errors = new Map<LostVolume, string>();
+  const ordered = new Map<LostVolume, VolumeOperation>();
+  for (const one of lost)
+    try {
+      if (one.backup === undefined) errors.set(one, `it has no backup, and stays on ${fromNode}`);
+      else ordered.set(one, await order(control, one));
+    } catch (error) {
+      errors.set(one, (error as { details?: string }).details ?? (error as Error).message);
+      process.exitCode = 1;
+    }
+  for (const [{ namespace, claim }, error] of errors)
+    process.stderr.write(`${namespace}/${claim} is not restored: ${error}\n`);
+  const results = await followRestores(clients.volumes, [...ordered.values()]);
+  for (const [index, one] of [...ordered.keys()].entries()) errors.set(one, results[index] ?? '');
+  const rows = lost.map((one) => ({
+    namespace: one.namespace,
+    claim: one.claim,
+    backup: one.backup,
+    error: errors.get(one),
+  }));
+  if (flags.output === 'json') process.stdout.write(toJson(rows));
+}
