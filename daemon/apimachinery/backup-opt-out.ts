@@ -9,10 +9,16 @@ const marked = ({ metadata }: PersistentVolume | PersistentVolumeClaim, key: str
   (metadata.annotations?.[key] ?? metadata.labels?.[key])?.toLowerCase();
 
 /** Whether the schedule and `balsactl volume backup --all` leave a claim out. A generic ephemeral volume ends with its pod, so it has to opt in. */
-export function optsOutOfBackups(claim: PersistentVolumeClaim, volume: PersistentVolume): boolean {
+export function optsOutOfBackups(
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume,
+  excludedByPods: ReadonlySet<string>,
+): boolean {
   const choice = marked(claim, backupKey);
   if (choice === 'true' || choice === 'false') return choice === 'false';
   return (
-    [claim, volume].some((each) => marked(each, veleroExcludeKey) === 'true') || controllerOf(claim)?.kind === 'Pod'
+    excludedByPods.has(`${claim.metadata.namespace}/${claim.metadata.name}`) ||
+    [claim, volume].some((each) => marked(each, veleroExcludeKey) === 'true') ||
+    controllerOf(claim)?.kind === 'Pod'
   );
 }

@@ -1,15 +1,14 @@
 import t from 'tap';
-import { excludesAnnotation, excludesClaim } from './velero-excludes.ts';
+import { claimsExcludedBy, excludesAnnotation } from './velero-excludes.ts';
 
-t.test("the annotation names the pod's volumes, not their claims", async (t) => {
-  const claims = { cache: 'a', first: 'b', second: 'b', data: 'c' };
-  const volumes = Object.entries(claims).map(([name, claimName]) => ({ name, persistentVolumeClaim: { claimName } }));
-  const web = {
-    metadata: { name: 'web', annotations: { [excludesAnnotation]: 'cache,first,c,tmp' } },
-    spec: { volumes: [...volumes, { name: 'tmp', ephemeral: {} }] },
-  };
-  t.same(
-    ['a', 'b', 'c', 'd', 'web-tmp'].filter((claim) => excludesClaim(web, claim)),
-    ['a', 'web-tmp'],
-  );
+const withClaims = (claims: object, excludes?: string) => ({
+  metadata: { name: 'web', namespace: 'shop', annotations: { [excludesAnnotation]: excludes } },
+  spec: {
+    volumes: Object.entries(claims).map(([name, claimName]) => ({ name, persistentVolumeClaim: { claimName } })),
+  },
+});
+
+t.test("the annotation names a pod's volumes, and holds unless another use of the claim lacks it", async (t) => {
+  const web = withClaims({ cache: 'a', first: 'b', second: 'b', data: 'c', shared: 'd' }, 'cache,first,c,shared');
+  t.same([...claimsExcludedBy([web, withClaims({ shared: 'd' })])], ['shop/a']);
 });

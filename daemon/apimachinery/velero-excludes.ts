@@ -1,13 +1,18 @@
+import { claimNameOf } from './attached-volume.ts';
 import type { Pod } from './types/core-v1.ts';
 
 /** Annotation of a pod: the names of its volumes that are not backed up, separated by commas. */
 export const excludesAnnotation = 'backup.velero.io/backup-volumes-excludes';
 
-/** Whether the pod has a volume with that claim of its namespace, and Velero's annotation excludes each such volume. */
-export function excludesClaim({ metadata, spec }: Pod, claim: string): boolean {
-  const excluded = metadata.annotations?.[excludesAnnotation]?.split(',') ?? [];
-  const volumes = (spec.volumes ?? []).filter(({ name, persistentVolumeClaim, ephemeral }) =>
-    ephemeral === undefined ? persistentVolumeClaim?.claimName === claim : `${metadata.name}-${name}` === claim,
-  );
-  return volumes.length > 0 && volumes.every(({ name }) => excluded.includes(name));
+/** The claims, as `namespace/name`, that pods use and that each of those pods excludes. */
+export function claimsExcludedBy(pods: readonly Pod[]): Set<string> {
+  const [excluded, wanted] = [new Set<string>(), new Set<string>()];
+  for (const { metadata, spec } of pods) {
+    const names = metadata.annotations?.[excludesAnnotation]?.split(',');
+    for (const volume of spec.volumes ?? []) {
+      const claim = claimNameOf(metadata.name ?? '', volume);
+      if (claim !== undefined) (names?.includes(volume.name) ? excluded : wanted).add(`${metadata.namespace}/${claim}`);
+    }
+  }
+  return new Set([...excluded].filter((claim) => !wanted.has(claim)));
 }

@@ -1,7 +1,7 @@
 // All that --backup-config sets off. A round is: open the repository, back up each volume, save the cluster's snapshot, prune.
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
 import { outcomesOf, runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
@@ -58,14 +58,15 @@ export class BackupController {
     const volumes = informers.informer(persistentvolumes);
     const claims = informers.informer(persistentvolumeclaims);
     const allNodes = informers.informer(nodes);
-    this.#informers = [volumes, claims, allNodes];
+    const allPods = informers.informer(pods);
+    this.#informers = [volumes, claims, allNodes, allPods];
     const onTaskEnd = (): void => {
       this.#endedTasks++;
       wake();
     };
     this.#opener = new RepositoryOpener(options, onTaskEnd);
     this.#maintenance = new Maintenance(options, onTaskEnd);
-    const listers = { volumes: volumes.lister, claims: claims.lister, nodes: allNodes.lister };
+    const listers = { volumes: volumes.lister, claims: claims.lister, nodes: allNodes.lister, pods: allPods.lister };
     this.#volumes = new VolumeBackups({ ...options, ...listers, schedule: config.schedule });
     const onVolume = (volume: PersistentVolume, old: PersistentVolume): void => {
       const [outcome] = outcomesOf(volume);

@@ -5,7 +5,8 @@ import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Schedule } from '../../apimachinery/cron/schedule.ts';
 import { firstGeneration, isMissing, localPathOf, makeOrderOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+import { claimsExcludedBy } from '../../apimachinery/velero-excludes.ts';
 import {
   describeOperation,
   fillsNewVolume,
@@ -35,6 +36,7 @@ export interface VolumeBackupsOptions {
   readonly volumes: Lister<PersistentVolume>;
   readonly claims: Lister<PersistentVolumeClaim>;
   readonly nodes: Lister<Node>;
+  readonly pods: Lister<Pod>;
   readonly schedule: Schedule;
   readonly events: Pick<EventRecorder, 'event'>;
   readonly clock: Clock;
@@ -145,7 +147,8 @@ export class VolumeBackups {
   }
 
   #covered({ repository = '' }: BackupState): Covered[] {
-    const { volumes, claims } = this.#options;
+    const { volumes, claims, pods } = this.#options;
+    const excluded = claimsExcludedBy(pods.list());
     return volumes.list().flatMap((volume) => {
       const node = localPathOf(volume)?.node;
       const { namespace, name, uid } = volume.spec.claimRef ?? {};
@@ -154,7 +157,7 @@ export class VolumeBackups {
         return [];
       const operation = operationOf(volume);
       const hasNoFilesYet = makeOrderOf(volume) === firstGeneration || (operation && fillsNewVolume(operation));
-      return hasNoFilesYet || optsOutOfBackups(claim, volume)
+      return hasNoFilesYet || optsOutOfBackups(claim, volume, excluded)
         ? []
         : [{ volume, claim, node, record: recordOf(volume, repository) }];
     });

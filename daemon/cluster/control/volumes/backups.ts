@@ -10,7 +10,8 @@ import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { optsOutOfBackups } from '../../../apimachinery/backup-opt-out.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
 import { localPathOf } from '../../../apimachinery/local-path.ts';
-import { namespaces, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
+import { claimsExcludedBy } from '../../../apimachinery/velero-excludes.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { backupOriginOf } from '../../../client/volume-backups.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
@@ -122,9 +123,10 @@ export async function listBackedUpClaims(
   repositoryOf(server);
   const local = (await client.list(persistentvolumes)).items.filter((volume) => localPathOf(volume) !== undefined);
   const volumes = new Map(local.map((volume) => [volume.spec.claimRef?.uid, volume]));
+  const excluded = claimsExcludedBy((await client.list(pods, inNamespace(namespace))).items);
   const wanted = (await client.list(persistentvolumeclaims, inNamespace(namespace))).items.filter((claim) => {
     const volume = volumes.get(claim.metadata.uid);
-    return volume?.status?.phase === 'Bound' && !optsOutOfBackups(claim, volume);
+    return volume?.status?.phase === 'Bound' && !optsOutOfBackups(claim, volume, excluded);
   });
   return {
     claims: wanted.map(({ metadata }) => ({ namespace: metadata.namespace ?? '', claim: metadata.name ?? '' })),

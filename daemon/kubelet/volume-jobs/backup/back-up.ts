@@ -55,7 +55,12 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
     ];
     const onProgress = (doneBytes: number, totalBytes: number): void => report({ doneBytes, totalBytes });
     const request = { path, flags, onProgress, facts: { ...facts, consistency: expected } };
-    const id = await backUpDirectory(repository, request, { ...options, wrap, isLowPriority: true });
+    const id = await backUpDirectory(repository, request, {
+      ...options,
+      signal: view.signal,
+      wrap,
+      isLowPriority: true,
+    });
     view.recordAs(id);
     return { id, expected };
   });
