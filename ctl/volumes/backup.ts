@@ -4,6 +4,7 @@ import type {
   BackupsClient,
   CreateBackupRequest,
   CreateBackupResponse,
+  SaveClusterSnapshotResponse,
 } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
@@ -47,6 +48,13 @@ async function backUpOne({ backups, volumes }: BackupClients, request: CreateBac
   tell(flags, escapeControls(`${namespace}/${claim}: ${message}`), facts);
 }
 
+/** A restore of the cluster then knows every volume that was backed up. Other users than administrators save none. */
+async function saveClusterSnapshot(client: BackupsClient, flags: BackupFlags): Promise<void> {
+  const { id } = await call<SaveClusterSnapshotResponse>((done) => client.saveClusterSnapshot({}, done));
+  if (id === '') process.stderr.write('The cluster is in an external etcd: back that up with etcdctl snapshot save.\n');
+  else tell(flags, `the cluster's snapshot: backup ${id.slice(0, 8)}`, { clusterSnapshot: id });
+}
+
 /** `balsactl volume backup`: one claim after the other. A failure does not keep the others from their backups. */
 export async function backUp(clients: BackupClients, names: readonly string[], flags: BackupFlags): Promise<void> {
   const { namespace = 'default' } = flags;
@@ -57,6 +65,11 @@ export async function backUp(clients: BackupClients, names: readonly string[], f
     await backUpOne(clients, request, flags).catch((error: Error & Partial<ServiceError>) => {
       if (requests.length === 1 && error.details !== undefined) throw error;
       failures.push(`the backup of ${request.namespace}/${request.claim} failed: ${error.details ?? error.message}`);
+    });
+  if (flags.all)
+    await saveClusterSnapshot(clients.backups, flags).catch(({ code, details, message }: ServiceError) => {
+      if (code !== status.PERMISSION_DENIED)
+        failures.push(`the cluster's snapshot was not saved: ${details ?? message}`);
     });
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }

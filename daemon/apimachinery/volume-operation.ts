@@ -1,7 +1,7 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './local-path.ts';
-import type { Node, PersistentVolume } from './types/core-v1.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
 
 /** Annotation of a volume: the `VolumeOperation` in flight, as JSON. */
 export const operationAnnotation = 'balsa.io/volume-operation';
@@ -115,6 +115,12 @@ export function withoutOperation(volume: PersistentVolume): PersistentVolume {
 export function outcomesOf(volume: PersistentVolume): Outcome[] {
   const outcomes = parsed(volume, outcomesAnnotation);
   return Array.isArray(outcomes) ? outcomes.filter((outcome) => typeof outcome?.id === 'string') : [];
+}
+
+/** The backup that a claim's data source names. */
+export function backupNamedBy({ spec }: PersistentVolumeClaim): string | undefined {
+  const { apiGroup, kind, name } = spec.dataSourceRef ?? {};
+  return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
 }
 
 export const runsVolumeJobs = ({ metadata }: Node): boolean =>

@@ -7,13 +7,19 @@ import type { ApiClient } from './api-client.ts';
 export const namespaceUidOf = async (client: ApiClient, name: string): Promise<string> =>
   (await client.get(namespaces, { name })).metadata.uid ?? '';
 
+export interface StoreIdentity {
+  /** 0 on an external etcd, whose status has etcd's own. */
+  readonly clusterId: bigint;
+  readonly store: { status(): Promise<{ readonly clusterId: bigint }> };
+}
+
 /** The facts `cluster` and `incarnation` of this cluster's backups. */
 export const backupOriginOf = async (
   client: ApiClient,
-  { clusterId }: { readonly clusterId: bigint },
+  { clusterId, store }: StoreIdentity,
 ): Promise<{ cluster: string; incarnation: string }> => ({
   cluster: await namespaceUidOf(client, 'kube-system'),
-  incarnation: clusterId.toString(16),
+  incarnation: (clusterId || (await store.status()).clusterId).toString(16),
 });
 
 /** In kube-system, where the namespace's users cannot write it. */

@@ -33,6 +33,7 @@ import type { Logger } from '../lib/logger.ts';
 import { ownedLogger, reportUncaught } from '../lib/uncaught-errors.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
+import type { RoundWatch } from '../volumes/backups/round-watch.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import { changeRuntime } from './change-runtime.ts';
@@ -150,6 +151,7 @@ const startsOffline = (config: Config): boolean => config.offlineStart;
 const usesEtcd = (config: Config): boolean => config.storeEndpoints.length > 0;
 const embedsStore = (config: Config): boolean => !usesEtcd(config);
 const disablesParts = (config: Config): boolean => (config.disable ?? []).length > 0;
+const backsUp = (config: Config): boolean => config.backupConfig !== '';
 const hasPool = (config: Config): boolean => config.loadBalancerPool.length > 0;
 
 /** Everything that starts and stops on a node, in the order of the start. */
@@ -296,6 +298,12 @@ export const nodeComponents = {
     needs: ['certificates', 'store', 'api', 'leader', 'informers'],
     start: fromServer(({ volumes }) => volumes.startVolumeOperations),
   }),
+  'volume-backups': on('leader', {
+    when: backsUp,
+    needs: ['store', 'leader', 'informers'],
+    start: async (needs, context) => (await import('./server-backups.ts')).startVolumeBackups(needs, context),
+    children: (backups: { statuses(): ComponentStatus[] }) => backups.statuses(),
+  }),
   controllers: on('leader', {
     part: 'controllers',
     needs: ['certificates', 'api', 'leader', 'informers'],
@@ -369,6 +377,12 @@ export const nodeComponents = {
     health: (watchdog: LeaderWatchdog) => watchdog.problem(),
   }),
 
+  'backup-rounds': on('server', {
+    when: backsUp,
+    needs: ['api'],
+    start: async (needs, context) => (await import('./server-backups.ts')).startRoundWatch(needs, context),
+    health: (watch: RoundWatch) => watch.problem(),
+  }),
   'control-access': on('server', { needs: ['store', 'api'], start: fromServer(({ control }) => control.provideApi) }),
   // These two started early, without the API. They stop here, before it.
   'snapshot-schedule': on('server', {

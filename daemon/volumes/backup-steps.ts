@@ -1,6 +1,6 @@
 // The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
 import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
-import { backupOriginOf, isGranted, namespaceUidOf } from '../client/volume-backups.ts';
+import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../client/volume-backups.ts';
 import type { Repository } from '../config/backup-config.ts';
 import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups.ts';
 import { ResticError } from '../restic/errors.ts';
@@ -12,7 +12,7 @@ import type { DataSteps } from './steps.ts';
 export interface BackupStepOptions {
   readonly repository: Repository;
   readonly dataDir: string;
-  readonly store: { readonly clusterId: bigint };
+  readonly store: StoreIdentity;
 }
 
 async function backUp({ repository, store }: BackupStepOptions, context: StepContext): Promise<string> {

@@ -72,14 +72,16 @@ export async function writeSnapshot(
 const spareBytes = 64 * 1024 * 1024;
 
 /** Throws unless there is room for a snapshot, and for the temporary file that it is made in. */
-export function requireRoom(directory: string, storeBytes: number): void {
+export function requireRoom(
+  directory: string,
+  storeBytes: number,
+  remedy = 'make room, or choose another with balsactl snapshot schedule --directory',
+): void {
   const { bavail, bsize, blocks } = statfsSync(directory);
   const needed = 2 * storeBytes + spareBytes;
   // Some network file systems report no size at all.
   if (blocks === 0 || bavail * bsize >= needed) return;
-  throw new Error(
-    `${directory} has less than ${Math.ceil(needed / 2 ** 20)} MiB free: make room, or choose another with balsactl snapshot schedule --directory`,
-  );
+  throw new Error(`${directory} has less than ${Math.ceil(needed / 2 ** 20)} MiB free: ${remedy}`);
 }
 
 /** Makes the directory, and returns the draft of a server in it: always the same, so that crashes leave one at most. */

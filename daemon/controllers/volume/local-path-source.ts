@@ -1,14 +1,8 @@
 // Where the first files of a new local-path volume come from.
 import { firstGeneration, type LocalPath } from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { backupSource, runsVolumeJobs, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import { backupNamedBy, runsVolumeJobs, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import { newOperationId } from '../../client/volume-operations.ts';
-
-/** The backup that a claim's data source names. */
-export function backupNamedBy({ spec }: PersistentVolumeClaim): string | undefined {
-  const { apiGroup, kind, name } = spec.dataSourceRef ?? {};
-  return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
-}
 
 /** The operation that a claim's new volume is created with, or why there can be none. Neither for an empty volume. */
 export function firstFillOf(

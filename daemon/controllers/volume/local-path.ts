@@ -4,8 +4,7 @@ import { enforceSizeParameter } from '../../apimachinery/local-path-size.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
-import { runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
-import { backupNamedBy } from './local-path-source.ts';
+import { backupNamedBy, runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 
 /** What a claim asks for that an empty directory is not; undefined if nothing. */
 export function unsupportedByLocalPath(claim: PersistentVolumeClaim): string | undefined {

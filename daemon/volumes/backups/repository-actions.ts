@@ -1,6 +1,6 @@
 // What the leader itself has restic do to the repository.
-import { persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { operationOf } from '../../apimachinery/volume-operation.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { backupNamedBy, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Keep, Repository } from '../../config/backup-config.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -35,9 +35,12 @@ export interface ResticActionsOptions extends Pick<RepositoryActions, 'saveSnaps
 const maxIdsPerRun = 1000;
 
 async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
+  const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
   const { items } = await client.list(persistentvolumes);
   return {
-    beingRestored: items.flatMap((volume) => operationOf(volume)?.backup ?? []),
+    beingRestored: [...waiting.map(backupNamedBy), ...items.map((volume) => operationOf(volume)?.backup)].flatMap(
+      (id) => id ?? [],
+    ),
     lastOperations: new Set(
       items.flatMap((volume) => [lastSuccessOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
     ),

@@ -1,6 +1,6 @@
 // Chooses the backups that pruning removes. `keep` applies as in `restic forget`, with periods in UTC.
 import { type Keep, keepRules } from '../../config/backup-config.ts';
-import type { Backup } from '../../restic/backups.ts';
+import { type Backup, hasId } from '../../restic/backups.ts';
 import { clockToleranceMs } from './backup-state.ts';
 
 const dayMs = 86_400_000;
@@ -62,8 +62,5 @@ export function backupsToForget(backups: readonly Backup[], pruning: Pruning): B
   }
   return [...allSeries.values()]
     .flatMap((series) => surplusOf(series, keep, now))
-    .filter(
-      ({ id, operation = '' }) =>
-        !lastOperations.has(operation) && !beingRestored.some((start) => id.startsWith(start)),
-    );
+    .filter((backup) => !lastOperations.has(backup.operation ?? '') && !beingRestored.some((id) => hasId(backup, id)));
 }

@@ -106,6 +106,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Backups/List', admits: writers, request: claim },
   { method: 'Backups/ListClaims', admits: writers },
   { method: 'Backups/Create', admits: writers, request: claim },
+  { method: 'Backups/SaveClusterSnapshot', admits: administrator },
   { method: 'Backups/Restore', admits: writers, request: claim },
   { method: 'Backups/Grant', admits: writers, request: { namespace: 'default', backup: '00000000' } },
 

@@ -11,6 +11,9 @@ export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapte
     (await backups()).listBackedUpClaims(server(), identity, namespace),
   ),
   create: unary(async ({ identity }, request) => (await backups()).orderBackup(server(), identity, request)),
+  saveClusterSnapshot: unary(async ({ identity }) =>
+    (await import('./cluster-snapshot.ts')).saveSnapshot(server(), identity),
+  ),
   restore: unary(async (caller, request) => (await import('./restore.ts')).restoreBackup(server(), caller, request)),
   grant: unary(async ({ identity }, request) => (await import('./restore.ts')).grant(server(), identity, request)),
 });

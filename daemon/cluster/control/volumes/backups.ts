@@ -20,14 +20,15 @@ import type { Config } from '../../../config/options.ts';
 import { Mutex } from '../../../lib/mutex.ts';
 import { type Backup, listBackups } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
+import type { ClusterStore } from '../../cluster-store.ts';
 import { type ClaimName, isAllowed, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 
 export interface BackupServer {
   /** Acts as the administrator. */
   readonly client: ApiClient;
-  readonly config: Pick<Config, 'backupConfig' | 'dataDir'>;
-  readonly store: { readonly clusterId: bigint };
+  readonly config: Config;
+  readonly store: ClusterStore;
 }
 
 export interface VisibleBackup extends Backup {

@@ -1,0 +1,49 @@
+// The wiring of the scheduled backups. It is loaded only where --backup-config is set.
+import { createEventRecorder } from '../client/event-recorder.ts';
+import { backupOriginOf } from '../client/volume-backups.ts';
+import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
+import { isExternal } from '../cluster/cluster-store.ts';
+import { backupConfigOf } from '../config/backup-config.ts';
+import { systemClock as clock } from '../lib/clock.ts';
+import type { ComponentStatus } from '../lib/components/component.ts';
+import { scheduleUser } from '../restic/backups.ts';
+import { staleLockMs } from '../restic/run-restic.ts';
+import { BackupController } from '../volumes/backups/backup-controller.ts';
+import { backupStatuses } from '../volumes/backups/backup-report.ts';
+import { resticActions } from '../volumes/backups/repository-actions.ts';
+import { type RoundWatch, watchRounds } from '../volumes/backups/round-watch.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+import { administrator } from './identities.ts';
+import { withInformers } from './leader.ts';
+
+export async function startVolumeBackups(
+  { store: { running }, leader, informers }: NodeNeeds<'store' | 'leader' | 'informers'>,
+  context: NodeContext,
+): Promise<{ statuses(): ComponentStatus[] }> {
+  const { config, logger } = context;
+  const backupConfig = backupConfigOf(config)!;
+  const { repository } = backupConfig;
+  const client = leader.clientFor({ ...administrator, name: scheduleUser });
+  const origin = () => backupOriginOf(client, running);
+  const saveSnapshot = isExternal(running)
+    ? undefined
+    : (signal: AbortSignal) =>
+        backUpCluster(repository, {
+          client,
+          store: running,
+          config,
+          orderedBy: 'schedule',
+          signal,
+          lockTimeoutMs: staleLockMs,
+        });
+  const actions = resticActions({ repository, origin, saveSnapshot, dataDir: config.dataDir, client, clock, logger });
+  const events = createEventRecorder(client, { component: 'balsa-volumes', logger });
+  const controller = new BackupController({ config: backupConfig, actions, client, informers, events, clock, logger });
+  await withInformers(controller, informers, context);
+  return { statuses: () => backupStatuses(controller.report()) };
+}
+
+export function startRoundWatch({ api }: NodeNeeds<'api'>, { config, node, logger }: NodeContext): RoundWatch {
+  const { schedule } = backupConfigOf(config)!;
+  return watchRounds({ client: api.clientFor(administrator), schedule, clock, logger, isLeader: () => node.isLeader });
+}

@@ -1,0 +1,84 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { labelOf } from '../../../daemon/cluster/backup/snapshot-directory.ts';
+import { listBackups } from '../../../daemon/restic/backups.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
+
+requireRoot();
+t.setTimeout(600_000);
+
+const node = createTestNode(t);
+const repository = { location: join(node.directory, 'repository'), password: '0070070070', env: {} };
+const file = join(node.directory, 'backup.yaml');
+const stateKey = ['configmap', '-n', 'kube-system', 'balsa-volume-backups'];
+
+const restic = (...args) =>
+  execFileSync('restic', ['--no-cache', ...args], {
+    env: { PATH: process.env.PATH, RESTIC_REPOSITORY: repository.location, RESTIC_PASSWORD: repository.password },
+    encoding: 'utf8',
+  });
+const until = (what, check) => eventually(what, check, 180_000, 500);
+const readState = async () => JSON.parse(await node.kubectl(['get', ...stateKey, '-o', 'jsonpath={.data.state}']));
+
+/** Dates the last round back, so that the next is due. A change of a claim has the leader look at once. */
+async function beginRound() {
+  const state = await readState();
+  const data = { state: JSON.stringify({ ...state, round: state.round - 2 * 86_400_000 }) };
+  await node.kubectl(['patch', ...stateKey, '-p', JSON.stringify({ data })]);
+  await node.kubectl(['annotate', '--overwrite', 'pvc', 'data', `test=${state.round}`]);
+}
+
+t.test('one setting backs up a volume and the cluster, and shows no secret', async (t) => {
+  await node.start();
+  await node.apply(claim('data'), deploymentWithClaim('data'));
+  await inVolume(node, 'data', 'echo first > file');
+  writeFileSync(file, `repository: ${repository.location}\npassword: ${repository.password}\nschedule: 1d\nkeep: 1\n`);
+  t.match(await node.balsactl('config', 'set', `backup-config=${file}`), { code: 0 });
+  const state = await until('the check has ended', async () => {
+    const state = await readState();
+    return state.check !== undefined && state;
+  });
+  t.match(state, { snapshot: { successes: 1 }, check: { successes: 1 } });
+  const metrics = await node.kubectl(['get', '--raw', '/metrics']);
+  t.match(
+    metrics,
+    /balsa_volume_backup_last_success_timestamp_seconds{namespace="default",persistentvolumeclaim="data"} \d{10}/,
+  );
+  const listed = await node.balsactl('config', 'list', '-o', 'json');
+  t.match(listed.stdout, file);
+  t.notMatch(listed.stdout + readFileSync(node.log, 'utf8'), repository.password);
+  t.equal(statSync(join(node.dataDir, 'settings-files/backup-config')).mode & 0o077, 0);
+});
+
+t.test('a repository that is gone is reported, and not created again', async (t) => {
+  restic('backup', file);
+  await inVolume(node, 'data', 'echo second > file');
+  renameSync(repository.location, `${repository.location}.away`);
+  await beginRound();
+  await until('the claim has an event', () =>
+    node.kubectl(['get', 'events', '--field-selector=reason=BackupFailed', '-o', 'name']),
+  );
+  t.match(await node.balsactl('status'), { code: 1, stdout: /volume-backups\/repository +unhealthy .* is gone/ });
+  t.notOk(existsSync(repository.location));
+  renameSync(`${repository.location}.away`, repository.location);
+});
+
+t.test("the round goes on when it is back, and prunes none of the user's snapshots", async (t) => {
+  await until('the round has pruned', async () => (await readState()).prune.successes === 2);
+  t.notMatch((await node.balsactl('status')).stdout, 'volume-backups');
+  const [cluster, volume, ...others] = await listBackups(repository);
+  t.match([cluster, volume], [{ kind: 'cluster' }, { claim: 'data', orderedBy: 'schedule' }]);
+  t.same(others, []);
+  t.equal(JSON.parse(restic('snapshots', '--json', '--no-lock')).length, 3);
+  t.equal(restic('dump', '--no-lock', volume.id, `${volume.path}/file`), 'second\n');
+  restic('restore', '--no-lock', cluster.id, '--target', node.directory);
+  t.match(await labelOf(join(node.directory, 'cluster.snapshot')), { server: node.name, keys: [{ path: String }] });
+});
+
+t.test('backup --all saves the snapshot too', async (t) => {
+  t.match(await node.balsactl('volume', 'backup', '--all'), { code: 0, stdout: /cluster's snapshot/ });
+  t.match((await listBackups(repository))[0], { kind: 'cluster', orderedBy: 'user' });
+});
