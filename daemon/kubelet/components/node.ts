@@ -15,7 +15,8 @@ import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
 export interface NodeParts {
   readonly registration: NodeRegistration;
-  readonly room: VolumeRoom | undefined;
+  /** Measures the room for volumes again, and reports it. */
+  reportRoom(): Promise<void>;
   readonly lease: NodeLease;
   /** What the Node says of the kubelet's HTTPS server. */
   readonly port: number;
@@ -95,5 +96,9 @@ export function createNodeParts(
     },
   });
   const lease = new NodeLease(client, nodeName, () => registration.node?.metadata.uid, logger);
-  return { registration, room, lease, port };
+  const reportRoom = (): Promise<void> => {
+    room?.expire();
+    return registration.refresh();
+  };
+  return { registration, reportRoom, lease, port };
 }

@@ -143,7 +143,7 @@ export function createPodParts(
   const imageManager = options.offline === undefined ? images : preferringLocalImages(images);
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
   const imageVolumes = imageVolumesFor({ images: imageManager, runtime, socket, runtimeName: version.runtimeName });
-  const localPaths = new LocalPathGuard(options);
+  const localPaths = new LocalPathGuard({ ...options, reportRoom: () => node().reportRoom() });
   const context: KubeletContext = {
     client,
     runtime,

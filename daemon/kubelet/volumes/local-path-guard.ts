@@ -45,6 +45,8 @@ export interface GuardOptions {
   readonly logger: Logger;
   /** Set while the volumes are those of the checkpoint, which is no ground for making one. */
   readonly offline?: object | undefined;
+  /** Reports the node's room now. The scheduler counts an enforced volume itself only until that is reported as made. */
+  readonly reportRoom?: () => Promise<void>;
 }
 
 interface Outcome {
@@ -225,6 +227,7 @@ export class LocalPathGuard {
     const generation = isOrdered ? makeOrderOf(volume) : firstGeneration;
     await makeDirectory(local.path, volume);
     await this.#identify(local, generation);
+    if (enforcesSize(volume)) await this.#options.reportRoom?.();
     if (isOrdered) this.#options.logger.warn(local, 'accepted the directory in place of a missing volume');
     return { generation };
   }

@@ -1,11 +1,11 @@
 // What each local-path volume of this node uses. docs/internals/storage.md says when volumes are walked.
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDirectoryName } from '../../apimachinery/local-path.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';
+import { backingOf } from './local-path-backing.ts';
 import { defaultEntries, recordedDirectories } from './local-path-directories.ts';
 import { measureLocalPath, type VolumeSize } from './local-path-measure.ts';
 import { type FileSystemUsage, fileSystemUsage, statsTimeoutMs } from './volume-usage.ts';
@@ -80,14 +80,8 @@ export class LocalPathUsage {
 
   async #figures(path: string, volumeCount: number): Promise<LocalPathFigures> {
     const files = isolatedFiles(path, { timeoutMs: statsTimeoutMs });
-    const [own, around, { dev }] = await Promise.all([
-      fileSystemUsage(path, files),
-      fileSystemUsage(dirname(path), files),
-      files.stat(path),
-    ]);
-    // An image or a quota has a size of its own. That of a ZFS dataset wavers between two calls.
-    if (Math.abs(own.capacityBytes - around.capacityBytes) > around.capacityBytes / 100)
-      return { ...own, time: formatTime() };
+    const [own, { dev }] = await Promise.all([fileSystemUsage(path, files), files.stat(path)]);
+    if ((await backingOf(path)) !== 'Directory') return { ...own, time: formatTime() };
     const walks = this.#walks.get(path) ?? { dueAt: 0 };
     this.#walks.set(path, walks);
     if (walks.waiting === undefined && this.#options.now() >= walks.dueAt) {

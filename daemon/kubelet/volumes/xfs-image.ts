@@ -2,6 +2,7 @@
 // and has no fixed number of inodes.
 import { readFile, realpath, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../apimachinery/local-path-image-size.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { isMountPoint, unmountBelow } from '../mount-table.ts';
@@ -10,10 +11,6 @@ import { mebibytes, runXfsProgram, xfsValue } from './xfs-programs.ts';
 
 const MiB = 2 ** 20;
 const blockBytes = 4096;
-const smallestImageBytes = 16 * MiB;
-/** mkfs.xfs 5.19 and later make a file system with a smaller log only when told to. */
-const regularLogBytes = 64 * MiB;
-const smallLogBytes = 10 * MiB;
 const syncTimeoutMs = 600_000;
 const btrfsType = 0x9123683e;
 
@@ -21,17 +18,6 @@ export interface MountedImage {
   readonly file: string;
   readonly mountPoint: string;
 }
-
-/** What `df` must show for `bytes` of files. XFS keeps back 5%, up to 32 MiB, and about 1% for its trees. */
-const totalFor = (bytes: number): number =>
-  Math.ceil((bytes * 1.012 + Math.min(bytes * 0.06 + MiB, 33 * MiB)) / MiB) * MiB;
-
-/** The log of a tiny volume takes up the rest of the smallest image. */
-const logFor = (bytes: number): number =>
-  bytes >= 256 * MiB ? regularLogBytes : Math.max(smallLogBytes, smallestImageBytes - totalFor(bytes));
-
-/** The room that a new volume of that size takes on its disk. */
-export const imageBytesFor = (bytes: number): number => totalFor(bytes) + logFor(bytes);
 
 /** Allocates the file's first `bytes`. After a failure the file is as long as it was. */
 async function reserve(file: string, bytes: number, signal?: AbortSignal): Promise<void> {

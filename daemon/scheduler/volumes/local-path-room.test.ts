@@ -95,6 +95,7 @@ const cases = [
   ["a class's own disk counts", { liked: { '/v': 90, '/other': 1 }, b: 6 }, ['other:5'], 'b'],
   ['an earlier release is not shut out', { liked: null, b: 90 }, ['plain:5'], 'liked'],
   ['but cannot enforce a size', { liked: null, b: 90 }, ['firm:5'], 'b'],
+  ['an image needs more than its size', { liked: 0.35, b: 1 }, ['firm:0.25'], 'b'],
   ['a claim that is not enforced keeps no other waiting', { b: 9 }, ['plain:100', 'firm:5'], 'b'],
 ] as const;
 for (const [title, room, claims, node] of cases)

@@ -1,6 +1,7 @@
 // Whether a node has room for a pod's new local-path volumes. docs/guide/storage.md has the rules.
 import { dirname, resolve } from 'node:path';
 import { generationOf, localPathOf, localPathProvisioner, localPathRootOf } from '../../apimachinery/local-path.ts';
+import { imageBytesFor } from '../../apimachinery/local-path-image-size.ts';
 import { type DiskRoom, diskOf, disksOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
 import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -32,7 +33,7 @@ export interface DiskDemand {
   readonly disk: DiskRoom;
   readonly claims: readonly PersistentVolumeClaim[];
   readonly bytes: number;
-  /** The part of `bytes` that is enforced. */
+  /** What those of enforced size take. */
   readonly firmBytes: number;
   /** What enforced volumes can count on, after those that are not made yet. */
   readonly firmRoomBytes: number;
@@ -77,7 +78,9 @@ function placedDemands(cycle: Cycle): Map<string, Demand[]> {
 }
 
 const total = (demands: readonly Demand[]): number => demands.reduce((sum, { bytes }) => sum + bytes, 0);
-const firm = (demands: readonly Demand[]): number => total(demands.filter(({ isFirm }) => isFirm));
+/** A node may have to use images, which take more than quotas. */
+const firm = (demands: readonly Demand[]): number =>
+  demands.reduce((sum, { bytes, isFirm }) => sum + (isFirm ? imageBytesFor(bytes) : 0), 0);
 
 export const lacksFirmRoom = ({ firmBytes, firmRoomBytes }: DiskDemand): boolean => firmBytes > firmRoomBytes;
 

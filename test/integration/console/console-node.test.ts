@@ -2,6 +2,7 @@ import t from 'tap';
 import { commandLinesOf } from '../../docs/command-lines.ts';
 import { pages } from '../../docs/pages.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
 import { markup, openPage, startChromium, startConsole } from './harness.ts';
 
 /** The console's logs and terminal with real containers, and the commands of its guide. */
@@ -149,6 +150,16 @@ await t.test("the guide's commands", async (t) => {
     }
     t.equal(await other.stop(), 0);
   }
+});
+
+await t.test('a claim shows what its volume uses', async (t) => {
+  await node.apply(claim('data'), deploymentWithClaim('data'));
+  await inVolume(node, 'data', 'head -c 3145728 /dev/zero > file; sync file');
+  await page.goto(`${running.origin}/#/resources/PersistentVolumeClaim`);
+  await page.getByRole('cell', { name: '3 MiB' }).waitFor();
+  await page.getByRole('link', { name: 'data', exact: true }).click();
+  await page.getByRole('definition').getByText('3 MiB').waitFor();
+  t.same(faults, []);
 });
 
 await t.test('the page is stale while the server is away, and catches up', async (t) => {

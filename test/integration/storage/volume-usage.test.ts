@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { freeBytesOf } from '../../../daemon/apimachinery/local-path-room.ts';
+import { disksOf, freeBytesOf } from '../../../daemon/apimachinery/local-path-room.ts';
 import { createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
   claim,
@@ -26,7 +26,16 @@ await server.start();
 await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
 
 const listed = async () => JSON.parse((await server.balsactl('volume', 'list', '-o', 'json')).stdout);
-const scrape = (path: string) => server.kubectl(['get', '--raw', `/api/v1/nodes/${agent.name}/proxy/${path}`]);
+/** On a busy machine, a scrape leaves out what takes too long. */
+const scrapeWith = (path: string, ...patterns: RegExp[]) =>
+  eventually(`${path} has ${patterns}`, async () => {
+    const text = await server.kubectl(['get', '--raw', `/api/v1/nodes/${agent.name}/proxy/${path}`]);
+    return patterns.every((pattern) => pattern.test(text)) && text;
+  });
+await eventually('both nodes take pods, and have told their room', async () => {
+  const { items } = JSON.parse(await server.kubectl(['get', 'nodes', '-o', 'json']));
+  return items.filter((node) => !node.spec.taints?.length && disksOf(node)?.[0]?.freeBytes).length === 2;
+});
 
 await t.test('a volume goes where there is room, and an enforced one waits for it', async (t) => {
   const sizes = { big: '100Mi', idle: '50Mi', small: '1Mi' };
@@ -65,21 +74,36 @@ await t.test('each volume shows what it uses itself, with a pod or without', asy
     (await server.balsactl('volume', 'list')).stdout,
     /default.big +Delete +\S+ +\S+ +100Mi +19.1MiB +3 +<none>\n/,
   );
-  const metrics = await scrape('metrics');
+  const metrics = await scrapeWith('metrics', /used_bytes.*"big"/, /used_bytes.*"idle"/);
   for (const [name, { usedBytes }] of Object.entries({ big, idle })) {
     const [used, available, capacity] = ['used', 'available', 'capacity'].map((what) =>
       Number(new RegExp(`^kubelet_volume_stats_${what}_bytes.*claim="${name}"} (.*)`, 'm').exec(metrics)?.[1]),
     );
     t.strictSame([used, capacity], [usedBytes, usedBytes + available], `the metrics of ${name}`);
   }
-  const { pods } = JSON.parse(await scrape('stats/summary'));
+  const { node, pods } = JSON.parse(await scrapeWith('stats/summary', /"pvcRef":{"name":"big"/, /"unusedVolumes":\[{/));
   const ofPods = pods.flatMap(({ volume = [] }) => volume);
   t.has(
     ofPods.find(({ pvcRef }) => pvcRef?.name === 'big'),
     { usedBytes: big.usedBytes, inodesUsed: 3 },
   );
-  const isReported = async () => JSON.parse(await scrape('stats/summary')).node.unusedVolumes[0];
-  t.has(await eventually('the pod has gone', isReported), { pvcRef: { name: 'idle' }, usedBytes: idle.usedBytes });
+  t.has(node.unusedVolumes[0], { pvcRef: { name: 'idle' }, usedBytes: idle.usedBytes });
+});
+
+await t.test('an image has its own figures, and the next claim knows of the room that it took', async (t) => {
+  const sized = (name: string) => [
+    claim(name, { size: '100Mi', storageClassName: 'sized' }),
+    deploymentWithClaim(name),
+  ];
+  await server.apply(localPathClass('sized', { enforceSize: 'true' }), ...sized('first'));
+  await inVolume(server, 'first', 'true');
+  await server.apply(...sized('second'));
+  const refusal = () => server.kubectl(['get', 'pod', '-l', 'app=second', '-o', 'jsonpath={..conditions[0].message}']);
+  t.match(await eventually('the pod is refused', refusal), /2 node.s. did not have enough free storage/);
+  const capacity = Number(
+    /^kubelet_volume_stats_capacity_bytes.*"first"} (.*)/m.exec(await scrapeWith('metrics', /"first"/))?.[1],
+  );
+  t.ok(capacity >= 100 * MiB && capacity < 110 * MiB, `its capacity is ${capacity}`);
 });
 
 await t.test('a node that hangs leaves only its own volumes unknown', async (t) => {

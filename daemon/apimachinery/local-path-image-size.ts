@@ -1,0 +1,18 @@
+// How large the XFS image of a local-path volume is. The node makes it, and the scheduler finds room for it.
+
+const MiB = 2 ** 20;
+const smallestImageBytes = 16 * MiB;
+/** mkfs.xfs 5.19 and later make a file system with a smaller log only when told to. */
+export const regularLogBytes = 64 * MiB;
+const smallLogBytes = 10 * MiB;
+
+/** What `df` must show for `bytes` of files. XFS keeps back 5%, up to 32 MiB, and about 1% for its trees. */
+export const totalFor = (bytes: number): number =>
+  Math.ceil((bytes * 1.012 + Math.min(bytes * 0.06 + MiB, 33 * MiB)) / MiB) * MiB;
+
+/** The log of a tiny volume takes up the rest of the smallest image. */
+export const logFor = (bytes: number): number =>
+  bytes >= 256 * MiB ? regularLogBytes : Math.max(smallLogBytes, smallestImageBytes - totalFor(bytes));
+
+/** The room that a new volume of that size takes on its disk. */
+export const imageBytesFor = (bytes: number): number => totalFor(bytes) + logFor(bytes);
