@@ -1,0 +1,53 @@
+import { Readable } from 'node:stream';
+import { status } from '@grpc/grpc-js';
+import t from 'tap';
+import { localPathObject } from '../../daemon/apimachinery/local-path.ts';
+import { operationAnnotation } from '../../daemon/apimachinery/volume-operation.ts';
+import { printVolumes } from './list.ts';
+
+const placeOn = (node: string) => ({ volume: `pvc-${node}`, node, path: `/v/pvc-${node}_x_a` });
+const volumeOn = (node: string) =>
+  localPathObject(placeOn(node), {
+    capacity: { storage: '1Gi' },
+    persistentVolumeReclaimPolicy: 'Delete',
+    claimRef: { namespace: 'x', name: 'a' },
+  });
+
+t.test(
+  'the list shows usage and operations, also beside an earlier release and without the right to list nodes',
+  async (t) => {
+    const items = [volumeOn('new'), volumeOn('old')];
+    const move = {
+      id: 'a',
+      type: 'Move',
+      step: 'Fill',
+      generation: 2,
+      source: placeOn('new'),
+      target: { ...placeOn('new'), node: 'third' },
+    };
+    items[0].metadata.annotations[operationAnnotation] = JSON.stringify(move);
+    const client = {
+      get: ({ resource }, done) =>
+        resource === 'nodes'
+          ? done({ code: status.PERMISSION_DENIED })
+          : done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items })) }),
+      raw({ path }) {
+        const body = path.includes('/new/')
+          ? { volumes: [{ ...placeOn('new'), usedBytes: 2048, inodesUsed: 2 }] }
+          : { pods: [] };
+        return Object.assign(Readable.from([{ chunk: Buffer.from(JSON.stringify(body)) }]), { cancel() {} });
+      },
+    };
+    const [stdout, stderr] = [process.stdout, process.stderr].map((stream) => t.capture(stream, 'write', () => true));
+    await printVolumes(client as never, {});
+    const [table, warnings] = [stdout, stderr].map((writes) => writes.args().join(''));
+    for (const writes of [stdout, stderr]) writes.restore();
+    t.strictSame(table.replace(/ +/g, ' ').split('\n'), [
+      'NAME STATUS CLAIM RECLAIM NODE PATH SIZE USED INODES OPERATION',
+      'pvc-new Pending x/a Delete new /v/pvc-new_x_a 1Gi 2.0KiB 2 Move:Fill',
+      'pvc-old Pending x/a Delete old /v/pvc-old_x_a 1Gi <unknown> <unknown> <none>',
+      '',
+    ]);
+    t.match(warnings, /may not list nodes\n.*on old is unknown: its release does not measure volumes\n$/);
+  },
+);
