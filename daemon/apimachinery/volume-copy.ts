@@ -39,5 +39,4 @@ export interface CopySource {
 /** The input of the job `survey-target`. */
 export interface CopySize {
   readonly usedBytes: number;
-  readonly inodesUsed: number;
 }

@@ -1,5 +1,6 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { persistentvolumes } from '../apimachinery/types/resources.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../apimachinery/types/resources.ts';
+import { selectedNode } from '../apimachinery/volume-match.ts';
 import {
   type OperationType,
   operationOf,
@@ -38,12 +39,22 @@ async function waitForGroup(context: StepContext): Promise<undefined> {
     }
 }
 
+async function pointClaimAtTarget({ client, volume, operation: { target } }: StepContext): Promise<void> {
+  const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
+  if (claim?.metadata.uid !== uid || (claim?.metadata.annotations?.[selectedNode] ?? target.node) === target.node)
+    return;
+  const patch = { metadata: { uid, annotations: { [selectedNode]: target.node } } };
+  await unlessNotFound(client.patch(persistentvolumeclaims, { namespace, name }, patch, { type: 'merge' }));
+}
+
 async function cleanUp(context: StepContext): Promise<undefined> {
   const { type, source, target } = context.operation;
   // It fails unless the new files are there, so the source outlives a target that has lost them.
   await context.runJob(target.node, 'finish');
-  if (type === 'Move') await context.runJob(source.node, 'remove-source');
   await evictStragglers(context);
+  await pointClaimAtTarget(context);
+  if (type === 'Move') await context.runJob(source.node, 'remove-source');
 }
 
 /** A move often leaves a failing machine. If the source is lost meanwhile, the unfinished copy is all that is left. */

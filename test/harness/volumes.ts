@@ -82,7 +82,8 @@ export interface VolumePlace {
 
 /** Waits until the claim is bound, and returns where its PersistentVolume says that the files are. */
 export async function volumeOf(server: TestNode, claimName: string): Promise<VolumePlace> {
-  const bound = () => server.kubectl(['get', 'pvc', claimName, '-o', 'jsonpath={.spec.volumeName}']);
+  const bound = async () =>
+    (await server.kubectl(['get', 'pvc', claimName, '-o', 'jsonpath={.spec.volumeName}'])) || undefined;
   const name = await eventually(`${claimName} is bound`, bound, 120_000, 500);
   const { spec } = JSON.parse(await server.kubectl(['get', 'pv', name, '-o', 'json']));
   const [term] = spec.nodeAffinity.required.nodeSelectorTerms;

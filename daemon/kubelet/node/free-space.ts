@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { amountOf, type EvictionThreshold } from '../../config/kubelet-settings.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 
 const timeoutMs = 10_000;
@@ -8,6 +9,17 @@ export interface FreeSpace {
   readonly disk: string;
   readonly capacityBytes: number;
   readonly availableBytes: number;
+}
+
+/** How much must stay free on a disk, or else pods are evicted. `disks`: those of the node's files and of its images. */
+export function keptBytesOn(
+  { disk, capacityBytes }: FreeSpace,
+  disks: { readonly node: string | undefined; readonly images: string | undefined },
+  thresholds: readonly EvictionThreshold[],
+): number {
+  const signals = [disk === disks.node && 'nodefs.available', disk === disks.images && 'imagefs.available'];
+  const applying = thresholds.filter(({ signal }) => signals.includes(signal));
+  return Math.max(0, ...applying.map(({ amount }) => amountOf(amount, capacityBytes)));
 }
 
 const withParents = (path: string): string[] =>

@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { classPathsOf, type DiskRoom, disksOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { amountOf, type EvictionThreshold } from '../../config/kubelet-settings.ts';
+import type { EvictionThreshold } from '../../config/kubelet-settings.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { defaultVolumesDirectory, isDefaultElsewhere } from '../volumes/local-path-directories.ts';
 import { fileSystemUsage } from '../volumes/volume-usage.ts';
 import type { FileSystems } from './eviction-signals.ts';
-import { type FreeSpace, freeSpaceAt } from './free-space.ts';
+import { type FreeSpace, freeSpaceAt, keptBytesOn } from './free-space.ts';
 
 /** The Node's status waits this long for a measurement, and then has the previous one. */
 const waitMs = 1000;
@@ -81,10 +81,12 @@ export class VolumeRoom {
     for (const path of paths) {
       const { readings = [] } = directories.get(path) ?? {};
       if (readings[0] === undefined) continue;
-      const { disk, capacityBytes } = readings[0];
-      const signals = [disk === diskAt(node) && 'nodefs.available', disk === diskAt(images) && 'imagefs.available'];
-      const thresholds = this.#options.thresholds.filter(({ signal }) => signals.includes(signal));
-      const keptBytes = Math.max(0, ...thresholds.map(({ amount }) => amountOf(amount, capacityBytes)));
+      const { disk } = readings[0];
+      const keptBytes = keptBytesOn(
+        readings[0],
+        { node: diskAt(node), images: diskAt(images) },
+        this.#options.thresholds,
+      );
       const availableBytes = Math.min(...readings.map((reading) => reading.availableBytes));
       const freeBytes = Math.max(0, Math.floor(availableBytes - keptBytes));
       disks.set(disk, { directories: [...(disks.get(disk)?.directories ?? []), path], freeBytes });

@@ -2,10 +2,10 @@
 import { basename, join } from 'node:path';
 import { VolumeOperation as OperationReply } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import { claimsOf, whyPodStays } from '../../../apimachinery/claim-users.ts';
+import { claimsOf } from '../../../apimachinery/claim-users.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
 import { isMissing, type LocalPath, localPathOf, localPathRootOf } from '../../../apimachinery/local-path.ts';
-import { whyNodeTakesNoPart, whyNodeTakesNoVolume, whyPodCannotFollow } from '../../../apimachinery/move-target.ts';
+import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../../../apimachinery/move-target.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
 import {
@@ -16,10 +16,16 @@ import {
   storageclasses,
 } from '../../../apimachinery/types/resources.ts';
 import { classOf, nodeMatchesVolume } from '../../../apimachinery/volume-match.ts';
-import { describeOperation, operationOf } from '../../../apimachinery/volume-operation.ts';
+import {
+  describeOperation,
+  operationOf,
+  outcomesOf,
+  type VolumeOperation,
+} from '../../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
 import { type ClaimName, type LocalClaim, localClaim, requireAllowed } from './claims.ts';
+import { cannotRun, requirePodsFollow } from './move-pods.ts';
 import { replyFor } from './operations.ts';
 
 export interface MoveOptions {
@@ -77,15 +83,8 @@ async function checkedMove(request: Request, found: LocalClaim): Promise<Move> {
   return { ...found, name, target: await targetOf(request, found) };
 }
 
-/** The claims of a pod that have to move with it. Rejects if the pod could not follow them. */
-async function claimsThatFollow({ client, node, force }: Request, pod: Pod): Promise<string[]> {
-  const cannotRun = (why: string): Error =>
-    refusal(`pod ${keyOf(pod)} could not run on node ${node.metadata.name}: ${why}`);
-  const stays = pod.spec.nodeName && !force ? whyPodStays(pod) : undefined;
-  if (stays !== undefined) throw refusal(stays);
-  const isReplaced = pod.metadata.ownerReferences?.some(({ controller }) => controller) || !pod.spec.nodeName;
-  const problem = isReplaced ? whyPodCannotFollow(pod, node) : undefined;
-  if (problem !== undefined) throw cannotRun(problem);
+/** The claims of a pod that have to move with it. */
+async function claimsThatFollow({ client, node }: Request, pod: Pod): Promise<string[]> {
   const following: string[] = [];
   for (const name of claimsOf(pod)) {
     const claim = await unlessNotFound(
@@ -94,7 +93,8 @@ async function claimsThatFollow({ client, node, force }: Request, pod: Pod): Pro
     if (!claim?.spec.volumeName || goesWithPod(claim)) continue;
     const volume = await unlessNotFound(client.get(persistentvolumes, { name: claim.spec.volumeName }));
     if (volume === undefined || nodeMatchesVolume(node, volume)) continue;
-    if (localPathOf(volume) === undefined) throw cannotRun(`its claim ${name} has a volume that cannot move`);
+    if (localPathOf(volume) === undefined)
+      throw cannotRun(pod, node, `its claim ${name} has a volume that cannot move`);
     following.push(name);
   }
   return following;
@@ -102,6 +102,9 @@ async function claimsThatFollow({ client, node, force }: Request, pod: Pod): Pro
 
 const isOrdered = ({ volume }: Move): boolean => operationOf(volume)?.type === 'Move';
 const isThere = (move: Move): boolean => !isOrdered(move) && move.local.node === move.target.node;
+
+const usersOf = ({ pods }: Request, { name }: Move): Pod[] =>
+  pods.filter((pod) => pod.metadata.namespace === name.namespace && claimsOf(pod).includes(name.claim));
 
 /** The claim, and those that pods use together with it. */
 async function groupOf(request: Request, first: ClaimName): Promise<Move[]> {
@@ -120,38 +123,47 @@ async function groupOf(request: Request, first: ClaimName): Promise<Move[]> {
       }
       continue;
     }
-    for (const pod of request.pods)
-      if (pod.metadata.namespace === namespace && claimsOf(pod).includes(claim))
-        for (const other of await claimsThatFollow(request, pod)) names.add(other);
+    for (const pod of usersOf(request, move))
+      for (const other of await claimsThatFollow(request, pod)) names.add(other);
   }
   return group;
+}
+
+/** The ID with which an interrupted order is completed. */
+function idInFlight(group: readonly Move[]): string | undefined {
+  const id = group.flatMap((move) => (isOrdered(move) && operationOf(move.volume)?.id) || [])[0];
+  const ended = group.find(({ volume }) => outcomesOf(volume).some((outcome) => outcome.id === id && outcome.error));
+  if (ended !== undefined)
+    throw apiError(
+      'Conflict',
+      `a move with the claim ${keyOf(ended.claim)} is failing: wait, or balsactl volume cancel`,
+    );
+  return id;
 }
 
 async function orderGroup(
   { client, caller, force, dryRun }: Request,
   group: readonly Move[],
 ): Promise<OperationReply[]> {
-  const moving = group.filter((move) => !isThere(move));
-  // An order that was interrupted is completed.
-  const id = operationOf((moving.find(isOrdered) ?? group[0]!).volume)?.id ?? newOperationId();
+  const moving = group.filter((move) => !isThere(move)).sort((a, b) => (a.local.volume < b.local.volume ? -1 : 1));
   const volumes = moving.map(({ local }) => local.volume);
-  const replies: OperationReply[] = [];
-  for (const move of group) {
-    const { name, local, target } = move;
-    if (isThere(move) || dryRun) {
-      const message = isThere(move) ? `it is on node ${target.node} already` : '';
-      replies.push(OperationReply.create({ ...name, type: 'Move', message }));
-      continue;
-    }
-    const order = { id, type: 'Move', orderedBy: caller.name, target, ...(force && { force }) } as const;
-    replies.push(
-      replyFor(
-        name,
-        await orderOperation(client, local.volume, { ...order, ...(volumes.length > 1 && { group: volumes }) }),
-      ),
-    );
+  const order = { orderedBy: caller.name, ...(force && { force }), ...(volumes.length > 1 && { group: volumes }) };
+  const ordered = new Map<Move, VolumeOperation>();
+  // Callers that order at once begin with the same volume, and so agree on the ID.
+  let id = idInFlight(group) ?? newOperationId();
+  for (const move of dryRun ? [] : moving) {
+    const { local, volume, target } = move;
+    const operation =
+      operationOf(volume) ?? (await orderOperation(client, local.volume, { ...order, id, type: 'Move', target }));
+    ordered.set(move, operation);
+    id = operation.id;
   }
-  return replies;
+  return group.map((move) => {
+    const operation = ordered.get(move);
+    if (operation !== undefined) return replyFor(move.name, operation);
+    const message = isThere(move) ? `it is on node ${move.target.node} already` : '';
+    return OperationReply.create({ ...move.name, type: 'Move', message });
+  });
 }
 
 /**
@@ -181,6 +193,9 @@ export async function orderMoves(
   for (const { namespace, claim } of names)
     if (!groups.flat().some(({ name }) => name.namespace === namespace && name.claim === claim))
       groups.push(await groupOf(request, { namespace, claim }));
+  const unordered = groups.flat().filter((move) => !isThere(move) && !isOrdered(move));
+  const moving = new Set(unordered.flatMap((move) => usersOf(request, move)));
+  await requirePodsFollow(client, { moving, all: unfinished, node, force: options.force === true });
   const replies: OperationReply[] = [];
   for (const group of groups) replies.push(...(await orderGroup(request, group)));
   return replies;

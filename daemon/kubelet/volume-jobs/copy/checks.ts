@@ -1,12 +1,11 @@
 // What two nodes check before a volume is copied between them.
-import { dirname } from 'node:path';
 import type { CopySize, CopySource } from '../../../apimachinery/volume-copy.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../../lib/program-path.ts';
 import { measureLocalPath } from '../../volumes/local-path-measure.ts';
 import type { JobContext } from '../job.ts';
-import { openStaging } from '../staging.ts';
 import { withVolumeView } from '../view/volume-view.ts';
+import { requireRoom } from './room.ts';
 
 /** By statfs(2). These change a file's ctime at the first write to a clean page of a shared mapping; tmpfs and shares need not. */
 const trackingTypes = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, f2fs: 0xf2f52010 };
@@ -30,19 +29,7 @@ export async function surveySource(context: JobContext): Promise<CopySource> {
   return { tracksChanges, ...(size && { size }) };
 }
 
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
-
 export async function surveyTarget(context: JobContext): Promise<void> {
-  const { operation, input, signal } = context;
-  const { usedBytes } = input as CopySize;
   requireRsync();
-  const incoming = await openStaging(context);
-  const staged = await measureLocalPath(incoming, { signal });
-  const directory = dirname(operation.target.path);
-  // An image or a quota has room of its own.
-  const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
-  if (usedBytes - staged.usedBytes > bavail * bsize)
-    throw new Error(
-      `${directory} has room for ${mebibytes(bavail * bsize)}, and the volume needs ${mebibytes(usedBytes)}`,
-    );
+  await requireRoom(context, context.input as CopySize);
 }

@@ -9,6 +9,7 @@ import { closeStaging, openStaging, stagingOf } from '../staging.ts';
 import { withVolumeView } from '../view/volume-view.ts';
 import { Interrupted } from './copy-program.ts';
 import { receivePass } from './receiver.ts';
+import { whileRoomLasts } from './room.ts';
 import { sendPass } from './sender.ts';
 
 /** A node that has restarted is asked after a job that it does not run. */
@@ -50,7 +51,9 @@ export const receive = (context: JobContext): Promise<PassResult> =>
       receivedBytes += bytes;
       report({ doneBytes: Math.min(receivedBytes, totalBytes || receivedBytes), totalBytes });
     };
-    const result = await receivePass({ stream, path, lists, signal, onData }, pass);
+    const run = (signal: AbortSignal): Promise<PassResult> =>
+      receivePass({ stream, path, lists, signal, onData }, pass);
+    const result = await (pass.kind === 'Last' ? run(signal) : whileRoomLasts(context, run));
     if (pass.closes && !result.differs) await closeStaging(context);
     return result;
   });

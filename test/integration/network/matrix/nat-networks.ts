@@ -39,6 +39,14 @@ function cloudServer(topology: Topology): { internet: Switch; server: Machine; j
   return { internet, join, server: { host, flags: [`--node-external-ip=${join}`, '--network-encryption=wireguard'] } };
 }
 
+/** A server in a cloud, and an agent that nothing can dial. */
+export function serverAndHiddenAgent(topology: Topology): Machine[] {
+  const { internet, server, join } = cloudServer(topology);
+  const site = topology.subnet('192.168.1');
+  translate(site, internet, 101);
+  return [server, { host: topology.host(site), join }].map(withWireguard);
+}
+
 /** Networks on which a server cannot dial pods, or nodes cannot dial each other. */
 export const natNetworks: readonly Network[] = [
   {

@@ -1,0 +1,70 @@
+// A copy must neither fill the target's disk nor get the target's pods evicted.
+import { dirname } from 'node:path';
+import { enforcesSize, sizeOf } from '../../../apimachinery/local-path-size.ts';
+import type { CopySize } from '../../../apimachinery/volume-copy.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { every } from '../../../lib/periodic.ts';
+import { ifMissing } from '../../files.ts';
+import { findFileSystems } from '../../node/file-systems.ts';
+import { freeSpaceAt, keptBytesOn } from '../../node/free-space.ts';
+import { measureLocalPath } from '../../volumes/local-path-measure.ts';
+import type { JobContext } from '../job.ts';
+import { openStaging, stagingOf } from '../staging.ts';
+
+const checkIntervalMs = 500;
+
+const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+
+async function spaceAtTarget({ kubelet, operation }: JobContext) {
+  const directory = dirname(operation.target.path);
+  const { node, images = node } = await findFileSystems(kubelet)();
+  const [space, ofNode, ofImages] = await Promise.all([freeSpaceAt(directory), freeSpaceAt(node), freeSpaceAt(images)]);
+  const keptBytes = keptBytesOn(
+    space,
+    { node: ofNode.disk, images: ofImages.disk },
+    kubelet.settings.eviction.thresholds,
+  );
+  return { directory, availableBytes: space.availableBytes, keptBytes };
+}
+
+async function requireOnDisk(context: JobContext, neededBytes: number): Promise<void> {
+  const { directory, availableBytes, keptBytes } = await spaceAtTarget(context);
+  if (neededBytes <= availableBytes - keptBytes) return;
+  const kept = keptBytes > 0 ? `, and pods are evicted below ${mebibytes(keptBytes)}` : '';
+  throw new Error(
+    `too little room: the volume needs ${mebibytes(neededBytes)}, but ${directory} has ${mebibytes(availableBytes)} free${kept}`,
+  );
+}
+
+/** Rejects unless the volume fits, with what an interrupted attempt has left. */
+export async function requireRoom(context: JobContext, { usedBytes }: CopySize): Promise<void> {
+  const { operation, volume, signal } = context;
+  const files = isolatedFiles(operation.target.path, { signal });
+  const isBegun = await files.lstat(stagingOf(operation).incoming).then(() => true, ifMissing(false));
+  if (enforcesSize(volume) && !isBegun) await requireOnDisk(context, sizeOf(volume));
+  const incoming = await openStaging(context);
+  const neededBytes = usedBytes - (await measureLocalPath(incoming, { signal })).usedBytes;
+  if (!enforcesSize(volume)) return requireOnDisk(context, neededBytes);
+  const { bavail, bsize } = await files.statfs(incoming);
+  if (neededBytes > bavail * bsize)
+    throw new Error(
+      `too little room: the files take ${mebibytes(usedBytes)}, more than the enforced size: grow the claim`,
+    );
+}
+
+/** Aborts `work` at the eviction threshold: the volume may grow, and other copies may arrive beside it. */
+export async function whileRoomLasts<T>(context: JobContext, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { kubelet, operation, signal } = context;
+  const { directory, keptBytes } = await spaceAtTarget(context);
+  const full = new AbortController();
+  const checks = every(checkIntervalMs, { logger: kubelet.logger }, async () => {
+    const { bavail, bsize } = await isolatedFiles(operation.target.path).statfs(directory);
+    if (bavail * bsize < keptBytes)
+      full.abort(new Error(`too little room: less than ${mebibytes(keptBytes)} is left in ${directory}`));
+  });
+  try {
+    return await work(AbortSignal.any([signal, full.signal]));
+  } finally {
+    void checks.stop();
+  }
+}
