@@ -86,12 +86,13 @@ export async function backUpDirectory(
   { wrap, ...options }: Omit<ResticOptions, 'onLine'>,
 ): Promise<string> {
   const isJson = (await findRestic(options.signal)).can('errorTexts');
-  let snapshot = '';
+  let [snapshot, doneBytes] = ['', 0];
   const errors = { harmless: 0, serious: 0 };
   const onLine = (line: string, stream: string): void => {
     const report = isJson ? readJson(line) : readText(line, stream);
     const { progress, error } = report;
     snapshot = report.snapshot ?? snapshot;
+    doneBytes = progress?.[0] ?? doneBytes;
     if (progress !== undefined) request.onProgress(...progress);
     if (error === undefined) return;
     errors[harmless.some((pattern) => pattern.test(error)) ? 'harmless' : 'serious']++;
@@ -100,12 +101,14 @@ export async function backUpDirectory(
   };
   const args = ['backup', ...(isJson ? ['--json'] : []), ...tagFlags(request.facts), ...request.flags, request.path];
   try {
-    await runRestic(repository, args, { ...options, ...(wrap && { wrap }), onLine });
+    await runRestic(repository, args, { ...options, ...(wrap && { wrap }), onLine, progress: () => doneBytes });
   } catch (error) {
     if (!isResticError(error, 'Incomplete')) throw error;
     if (errors.serious > 0 || errors.harmless === 0)
       throw await forgetIncomplete(repository, request, options, error.message);
   }
   if (snapshot === '') throw new ResticError('Failed', 'restic backup has named no snapshot');
+  // restic makes the directories that it misses, so it also succeeds below a mount point whose disk has gone.
+  await runRestic(repository, ['cat', 'snapshot', '--no-lock', snapshot], { signal: options.signal });
   return shortId({ id: snapshot });
 }

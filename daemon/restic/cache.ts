@@ -1,4 +1,4 @@
-import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** restic keeps the repository's index and directory listings there, and fetches again what is missing. */
@@ -21,7 +21,14 @@ export async function trimCache(directory: string, maxBytes = maxCacheBytes): Pr
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });
 }
 
-/** `use` gets no directory if none can be made, as on a full disk. The last user trims the cache. */
+/** restic fails if it cannot write its cache. */
+async function hasRoom(directory: string): Promise<boolean> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const { bavail, bsize } = await statfs(directory);
+  return bavail * bsize > maxCacheBytes;
+}
+
+/** `use` gets no directory on a disk that is nearly full or read-only. The last user trims the cache. */
 export async function withCache<T>(
   dataDir: string | undefined,
   use: (directory: string | undefined) => Promise<T>,
@@ -31,8 +38,7 @@ export async function withCache<T>(
   users++;
   try {
     await trimmed;
-    const [made] = await Promise.allSettled([mkdir(directory, { recursive: true, mode: 0o700 })]);
-    return await use(made.status === 'fulfilled' ? directory : undefined);
+    return await use((await hasRoom(directory).catch(() => false)) ? directory : undefined);
   } finally {
     // A failure must not hide restic's result, and the next run trims again.
     if (--users === 0) trimmed = Promise.allSettled([trimCache(directory)]);

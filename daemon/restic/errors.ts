@@ -79,7 +79,10 @@ export function causeOf(stderr: readonly string[], repository: Repository): stri
   const causes = lines.map((line) =>
     redact(line, repository).replace(/^Fatal: | returned error, retrying after [^:]*/, ''),
   );
-  const text = [...new Set(causes.map((cause) => cause.trim()))].filter((cause) => cause !== '').join('; ');
+  const text = [...new Set(causes.map((cause) => cause.trim()))]
+    .filter((cause) => cause !== '')
+    .slice(-3)
+    .join('; ');
   return text.replace(/\p{Cc}/gu, ' ').slice(-maxCauseLength);
 }
 
@@ -103,5 +106,7 @@ export function errorOf(command: string, { exitCode, signal, stderr }: Exit, rep
     NoRepository: `there is no restic repository at ${where}${isDirectory(repository) ? mount : ''}`,
     WrongPassword: `the password does not open the restic repository at ${where}`,
   };
-  return new ResticError(reason, messages[reason] ?? `restic ${command}: ${cause}`);
+  // restic may lose what ssh has said.
+  const remedy = cause.includes('unable to start the sftp session') ? '; check the host, sshKey and knownHosts' : '';
+  return new ResticError(reason, messages[reason] ?? `restic ${command}: ${cause}${remedy}`);
 }

@@ -62,17 +62,21 @@ export async function restoreDirectory(
   const restic = await findRestic(signal);
   const mountPoint = `${target}${resolve('/', backup.path)}`;
   const flags = [restic.can('sparseRestore') ? '--sparse' : [], restic.can('restoreProgress') ? '--json' : []].flat();
+  let doneBytes = 0;
   const restore = (...more: string[]): Promise<string> =>
     runRestic(repository, ['restore', ...flags, ...more, '--target', target, backup.id], {
       ...options,
       keepsLocks: true,
+      progress: () => doneBytes,
       wrap: (program, args) => [
         ...['unshare', '-m', '--propagation', 'slave', '/bin/sh', '-c', mountScript, 'restore'],
         ...[directory, mountPoint, program, ...args],
       ],
       onLine(line) {
         const status = parseMessage<{ bytes_restored: number; total_bytes: number }>(line);
-        if (status?.message_type === 'status') onProgress(status.bytes_restored ?? 0, status.total_bytes ?? 0);
+        if (status?.message_type !== 'status') return;
+        doneBytes = status.bytes_restored ?? 0;
+        onProgress(doneBytes, status.total_bytes ?? 0);
       },
     });
   // A lock keeps a prune away, but a dead node's lock must not hold up a restore. restic checks what it reads.

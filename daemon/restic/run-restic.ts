@@ -5,7 +5,7 @@ import { type Access, withAccess } from './access.ts';
 import { withCache } from './cache.ts';
 import { errorOf, isResticError, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
-import { defaultProbeTimes, type Probe, type ProbeTimes, watchRepository } from './reachability.ts';
+import { defaultProbeTimes, type ProbeTimes, type WatchedRun, watchRepository } from './reachability.ts';
 import { findRestic } from './versions.ts';
 
 export interface ResticOptions {
@@ -29,6 +29,8 @@ export interface ResticOptions {
   readonly keepsLocks?: boolean;
   /** Called before each wait for a lock. */
   onLocked?(): void;
+  /** While it grows, the repository counts as reachable. */
+  progress?(): number;
   readonly probeTimes?: ProbeTimes;
 }
 
@@ -54,27 +56,31 @@ async function runOnce(session: Session, args: readonly string[], options: Resti
   const [name = ''] = args;
   const ending = new AbortController();
   const signal = AbortSignal.any([ending.signal, ...(options.signal ? [options.signal] : [])]);
-  const probe: Probe = (signal, onStderr) =>
+  const probe: WatchedRun['probe'] = (signal, onStderr) =>
     runProcess([program, ...flags, '--no-lock', 'cat', 'config'], {
       env,
       signal,
       onLine: (line, stream) => void (stream === 'stderr' && onStderr(line)),
     });
+  let hasOutput = false;
+  const progress = options.progress ?? (() => Number(hasOutput));
   // Until `init` has ended, there is no repository.
   const isMaking = (error: unknown): boolean => name === 'init' && isResticError(error, 'NoRepository');
-  const watching = watchRepository(repository, probe, probeTimes, signal).catch(
+  const watching = watchRepository({ repository, probe, progress }, probeTimes, signal).catch(
     (error: unknown) => isMaking(error) || ending.abort(error),
   );
   let output = '';
-  const collect = (line: string, stream: string): void => {
-    if (stream === 'stdout') output += `${line}\n`;
+  const read = (line: string, stream: 'stdout' | 'stderr'): void => {
+    hasOutput ||= stream === 'stdout';
+    if (onLine !== undefined) onLine(line, stream);
+    else if (stream === 'stdout') output += `${line}\n`;
     if (output.length > maxOutputLength) throw new ResticError('Failed', `restic ${name} wrote too much`);
   };
   const words = [...flags, ...args];
   const command = [...(options.isLowPriority ? lowPriority : []), ...(wrap?.(program, words) ?? [program, ...words])];
   try {
     const shell = ['/bin/sh', '-c', prelude, 'sh', stdin, stdout];
-    const exit = await runProcess([...shell, ...command], { env, cwd, signal, onLine: onLine ?? collect });
+    const exit = await runProcess([...shell, ...command], { env, cwd, signal, onLine: read });
     if (exit.exitCode !== 0) throw errorOf(name, exit, repository);
     return output;
   } finally {
@@ -103,7 +109,7 @@ async function runPastLocks(session: Session, args: readonly string[], options: 
 
 /**
  * Runs a command of restic, which is the first of `args`, and returns its standard output. Rejects with a `ResticError` or the
- * signal's reason. A repository that does not answer fails it within about half a minute, or five minutes if it has answered before.
+ * signal's reason. A repository that does not answer fails it within about half a minute, or seven minutes if it has answered before.
  */
 export async function runRestic(
   repository: Repository,

@@ -27,7 +27,7 @@ sh('ip link set lo up; mount -t tmpfs -o mode=755 tmpfs /run', '/');
 const scratch = () => mkdtempSync('/run/test-');
 const password = 'correct-horse';
 const at = (location: string, fields = {}) => ({ location, password, env: {}, ...fields });
-const probeTimes = { firstAfterMs: 100, timeoutMs: 10_000, intervalMs: 1000 };
+const probeTimes = { firstAfterMs: 100, timeoutMs: 10_000, busyTimeoutMs: 10_000, intervalMs: 1000 };
 const files = scratch();
 writeOddFiles(files);
 sh('mknod device c 1 3; chown 999:998 .; chmod 2750 .; setfattr -n trusted.root -v 1 .', files);
@@ -47,7 +47,7 @@ async function restoreLatest(repository) {
 }
 
 async function made(repository = at(scratch())) {
-  await t.rejects(listBackups(repository), { reason: 'NoRepository' });
+  await t.rejects(listBackups(repository, {}, { probeTimes }), { reason: 'NoRepository' });
   await runRestic(repository, ['init']);
   return repository;
 }
@@ -149,9 +149,9 @@ await t.test('SFTP', async (t) => {
   const location = `sftp:root@127.0.0.1:${directory}`;
   await roundTrip(t, at(location, keys));
   t.equal((await listBackups(at(`sftp://root@127.0.0.1:2222/${directory}`, keys))).length, 1);
-  await failureOf(t, at(location, { ...keys, knownHosts: hosts('other.pub') }), /Host key verification failed/);
-  await failureOf(t, at(location, { sshKey: keys.sshKey }), /Host key verification failed/);
-  await failureOf(t, at(location, { ...keys, sshKey: key('other') }), /Permission denied/);
+  await failureOf(t, at(location, { ...keys, knownHosts: hosts('other.pub') }), /sshKey and knownHosts$/);
+  await failureOf(t, at(location, { sshKey: keys.sshKey }), /sshKey and knownHosts$/);
+  await failureOf(t, at(location, { ...keys, sshKey: key('other') }), /sshKey and knownHosts$/);
 });
 
 await t.test('a server that refuses, and one that is silent', async (t) => {
@@ -184,6 +184,17 @@ await t.test('a file that cannot be read leaves no snapshot, and one that vanish
   ];
   await t.rejects(backUp(repository, directory, { wrap: late }), { reason: 'Incomplete' });
   t.equal((await listBackups(repository)).length, 1);
+});
+
+await t.test('a backup fails if its directory has gone meanwhile', async (t) => {
+  const [repository, directory] = [await made(), scratch()];
+  sh('truncate -s 1G file', directory);
+  let isGone = false;
+  const lose = (doneBytes: number) => {
+    if (doneBytes > 0 && !isGone) sh(`mv ${repository.location} ${scratch()}`);
+    isGone ||= doneBytes > 0;
+  };
+  await t.rejects(backUp(repository, directory, {}, lose), { reason: 'NoRepository' });
 });
 
 await t.test('locks', async (t) => {
