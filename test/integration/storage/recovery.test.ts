@@ -1,0 +1,121 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { killProcesses, runCommand } from '../../harness/commands.ts';
+import { createTestNodes, eventually, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { claim, deploymentWithClaim, inVolume, volumeOf } from '../../harness/volumes.ts';
+
+/** docs/guide/backup.md: a cluster loses a namespace, its server and its agent, and each time gets its data back. */
+requireRoot();
+t.setTimeout(900_000);
+const options = { timeout: 300_000, skip: onEtcd && 'an external etcd has no snapshots', bail: true };
+
+const [server, agent, spare] = createTestNodes(t, 3);
+const repository = join(spare.directory, 'repository');
+
+async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await node.balsactl(...args);
+  if (code !== 0) throw new Error(`balsactl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}\n${node.tail()}`);
+  return stdout + stderr;
+}
+
+/** Its container records what it has found at its start. */
+const command = ['sh', '-c', 'cd /data; ls >> starts; trap exit TERM; sleep 86400 & wait'];
+const app = (name: string, prefers: TestNode, namespace = 'default') =>
+  [claim(name), deploymentWithClaim(name, { prefers, container: { command } })].map((object) => ({
+    ...object,
+    metadata: { ...object.metadata, namespace },
+  }));
+const inShop = (node: TestNode, script: string) =>
+  eventually(
+    'cart runs',
+    () => node.kubectl(['exec', '-n=shop', 'deploy/cart', '--', 'sh', '-ec', script]),
+    120_000,
+    500,
+  );
+/** A start on an empty directory lists only `starts`. */
+const readData = 'cat /data/data; grep -cx data /data/starts';
+
+await t.test('volumes and the cluster are backed up', options, async () => {
+  const file = join(server.directory, 'backup.yaml');
+  writeFileSync(file, `repository: ${repository}\npassword: secret\nschedule: 1000d\nkeep: 9\n`);
+  server.configure(`--backup-config=${file}`);
+  await server.start();
+  await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await server.kubectl(['create', 'namespace', 'shop']);
+  await server.apply(
+    ...app('db', server),
+    ...app('files', agent),
+    ...app('cache', agent),
+    ...app('cart', server, 'shop'),
+  );
+  await server.kubectl(['annotate', 'pvc', 'cache', 'balsa.io/backup=false']);
+  await Promise.all([
+    ...['db', 'files', 'cache'].map((name) => inVolume(server, name, `echo ${name} > data`)),
+    inShop(server, 'echo cart | tee /data/data'),
+  ]);
+  await succeeds(server, 'volume', 'backup', '--all');
+});
+
+await t.test('undo of a namespace brings its claim back with the last backup', options, async (t) => {
+  await server.kubectl(['delete', 'namespace', 'shop']);
+  t.match(await succeeds(server, 'undo', 'namespace/shop', '--dry-run', '--no-backup'), /its data does not come back/);
+  t.match(
+    await succeeds(server, 'undo', 'namespace/shop', '--yes'),
+    /gets the files of backup \w{8}, which is \w+ old/,
+  );
+  t.equal(await inShop(server, readData), 'cart\n1\n');
+});
+
+await t.test('one command restores the cluster on another machine', options, async (t) => {
+  await server.kill();
+  killProcesses(server.ownProcesses());
+  const restore = (password: string) => {
+    const variables = [`RESTIC_REPOSITORY=${repository}`, `RESTIC_PASSWORD=${password}`];
+    const flags = [`--data-dir=${spare.dataDir}`, `--node-name=${spare.name}`, `--node-ip=${spare.namespace.address}`];
+    const words = ['env', ...variables, ...spare.programs.balsactl, 'snapshot', 'restore', ...flags];
+    return runCommand(...spare.namespace.enter(words), { timeout: 120_000 });
+  };
+  t.match(await restore('wrong'), { code: 1, stderr: /password/ });
+  t.same(readdirSync(spare.dataDir), []);
+  const { code, stdout, stderr } = await restore('secret');
+  t.equal(code, 0, stderr);
+  t.match(
+    stdout,
+    /default.cache +\S+ +none +stays\ndefault.db +\S+ +\w{8} +\w+ +\w+ +restore here\ndefault.files .* stays/,
+  );
+  await spare.start();
+  t.equal(await inVolume(spare, 'db', readData), 'db\n1\n');
+  t.equal(await inShop(spare, readData), 'cart\n1\n');
+  t.equal((await volumeOf(spare, 'files')).node, agent.name);
+});
+
+await t.test("a lost node's volumes are restored, and its copy is kept until it is removed", options, async (t) => {
+  const old = await volumeOf(spare, 'files');
+  const order = ['volume', 'restore', `--from-node=${agent.name}`, `--to=${spare.name}`];
+  const whileReady = await spare.balsactl(
+    'volume',
+    'restore',
+    `--from-node=${spare.name}`,
+    `--to=${agent.name}`,
+    '--yes',
+  );
+  t.match(whileReady, { code: 1, stderr: /is Ready/ });
+  await agent.kill();
+  await spare.kubectl(['delete', 'node', agent.name]);
+  t.match(
+    await succeeds(spare, ...order, '--yes'),
+    /files +\w{8} +\w+ +\w+\n.*cache is not restored: it has no backup/s,
+  );
+  t.equal(await inVolume(spare, 'files', readData), 'files\n1\n');
+
+  await agent.start(90_000, [`--join=${spare.namespace.address}`]);
+  t.equal(await inVolume(spare, 'cache', 'cat data'), 'cache\n', 'the volume without a backup was left alone');
+  const isListed = async () => /Superseded +default.files/.test(await succeeds(spare, 'volume', 'list'));
+  await eventually('the copy is listed', isListed, 120_000, 500);
+  t.equal(readFileSync(join(old.path, 'data'), 'utf8'), 'files\n');
+  const remove = () => succeeds(spare, 'volume', 'remove', old.name, `--node=${agent.name}`);
+  await eventually('the old pod has ended, and its copy is removed', remove, 120_000, 500);
+  t.same([existsSync(old.path), await isListed()], [false, false]);
+  t.equal(await inVolume(spare, 'files', 'cat data'), 'files\n');
+});
