@@ -4,6 +4,7 @@ import { localPathObject, volumeMissing } from '../../apimachinery/local-path.ts
 import { formatTime } from '../../apimachinery/time.ts';
 import { configmaps, nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import {
+  backupSource,
   operationOf,
   outcomesAnnotation,
   outcomesOf,
@@ -20,6 +21,7 @@ import { ResticError } from '../../restic/errors.ts';
 import { BackupController } from './backup-controller.ts';
 import { backupStatuses } from './backup-report.ts';
 import { stateKey } from './backup-state.ts';
+import { backupsInUse } from './repository-actions.ts';
 import { missedRound } from './round-watch.ts';
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000];
@@ -256,6 +258,27 @@ t.test('a backup that hangs becomes overdue, and holds up nothing else', async (
   t.same(lab.events, [`${hung} BackupOverdue`]);
   await lab.finishAll();
   t.equal(lab.problems(), '');
+});
+
+t.test("a user's backup holds up no scheduled one, and stands in for none", async (t) => {
+  const lab = new Lab(t, { a: 'n1', b: 'n1' });
+  await orderOperation(lab.client, 'a', { type: 'Backup', orderedBy: 'user' });
+  await lab.start();
+  t.same(await lab.running(), ['a', 'b']);
+  t.same(await lab.finishAll(), ['a', 'a', 'b']);
+});
+
+t.test('pruning learns of restores, of claims that wait for one, and of last backups', async (t) => {
+  const lab = new Lab(t, { a: 'n1' });
+  await lab.start();
+  const { id } = operationOf(await lab.client.get(persistentvolumes, { name: 'a' }));
+  await lab.finish('a');
+  await orderOperation(lab.client, 'a', { type: 'Restore', orderedBy: 'user', backup: 'in-place' });
+  const spec = { dataSourceRef: { ...backupSource, name: 'new-claim' } };
+  lab.client.seed(persistentvolumeclaims, { metadata: { namespace: 'ns', name: 'new' }, spec });
+  const { beingRestored, lastOperations } = await backupsInUse(lab.client);
+  t.same(beingRestored, ['new-claim', 'in-place']);
+  t.ok(lastOperations.has(id));
 });
 
 t.test('a volume that cannot be written harms only itself', async (t) => {

@@ -131,7 +131,7 @@ export class BackupController {
     this.#state = state;
     opener.startIfRequested();
     if (opener.isFirstAttempt) return pollMs;
-    const { busyNodes, ready, nextRetryMs } = await this.#volumes.plan(state, opener.hasFailed);
+    const { isRunning, ready, nextRetryMs } = await this.#volumes.plan(state, opener.hasFailed);
     this.#volumes.reportOverdue(state);
     const waits = [
       nextRetryMs,
@@ -139,7 +139,7 @@ export class BackupController {
       nextRoundAt(state, config.schedule, clock.now()) - clock.now(),
     ];
     if (opener.isPending || opener.hasFailed || isOutdated()) return Math.min(...waits);
-    const mayOrder = this.#maintenance.startDue(state, { isRunning: busyNodes.size > 0, isWaiting: ready.length > 0 });
+    const mayOrder = this.#maintenance.startDue(state, { isRunning, isWaiting: ready.length > 0 });
     for (const covered of mayOrder ? ready : [])
       if (!(await this.#volumes.order(covered, state.round ?? 0))) waits.push(1000);
     return Math.min(...waits, this.#maintenance.pauseMs || pollMs);

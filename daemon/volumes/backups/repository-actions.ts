@@ -34,7 +34,8 @@ export interface ResticActionsOptions extends Pick<RepositoryActions, 'saveSnaps
 /** A command line has a limit. */
 const maxIdsPerRun = 1000;
 
-async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
+/** Read from the API each time. A new claim names its backup before it has a volume. */
+export async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
   const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
   const { items } = await client.list(persistentvolumes);
   return {

@@ -70,8 +70,8 @@ interface Memory {
 }
 
 export interface Plan {
-  /** The nodes on which a backup runs and gets ahead. */
-  readonly busyNodes: ReadonlySet<string>;
+  /** Some backup runs and gets ahead. */
+  readonly isRunning: boolean;
   /** At most one for each node. */
   readonly ready: readonly Covered[];
   readonly nextRetryMs: number;
@@ -88,7 +88,7 @@ export class VolumeBackups {
   /** Records the outcomes of backups and what prevents them, and returns what can be ordered. */
   async plan(state: BackupState, isRepositoryClosed: boolean): Promise<Plan> {
     const { clock } = this.#options;
-    const busyNodes = this.#observe();
+    const { busyNodes, isRunning } = this.#observe();
     const waiting: Covered[] = [];
     let nextRetryMs = Number.POSITIVE_INFINITY;
     for (const covered of this.#covered(state)) {
@@ -109,7 +109,7 @@ export class VolumeBackups {
     waiting.sort(
       ({ record: a }, { record: b }) => (b.round ?? 0) - (a.round ?? 0) || (b.failures ?? 0) - (a.failures ?? 0),
     );
-    return { busyNodes, ready: [...new Map(waiting.map((each) => [each.node, each])).values()], nextRetryMs };
+    return { isRunning, ready: [...new Map(waiting.map((each) => [each.node, each])).values()], nextRetryMs };
   }
 
   /** Returns whether the backup is in flight. */
@@ -169,11 +169,12 @@ export class VolumeBackups {
     return memory;
   }
 
-  /** Returns the busy nodes. A backup that a user has ordered counts too. */
-  #observe(): Set<string> {
+  /** Only scheduled backups make a node busy, so a namespace's users cannot keep the volumes of others waiting. */
+  #observe(): { busyNodes: Set<string>; isRunning: boolean } {
     const { volumes, clock } = this.#options;
     for (const name of this.#memories.keys()) if (volumes.get(name) === undefined) this.#memories.delete(name);
     const busyNodes = new Set<string>();
+    let isRunning = false;
     for (const volume of volumes.list()) {
       const node = localPathOf(volume)?.node;
       if (node === undefined) continue;
@@ -182,9 +183,11 @@ export class VolumeBackups {
       if (progress !== memory.progress) Object.assign(memory, { progress, progressAt: clock.elapsed() });
       const isStalled = clock.elapsed() - memory.progressAt >= stalledAfterMs;
       if (isStalled || [operation, ...outcomes].some((each) => each?.id === memory.ordered)) memory.ordered = undefined;
-      if (!isStalled && (operation?.type === 'Backup' || memory.ordered !== undefined)) busyNodes.add(node);
+      if (isStalled || (operation?.type !== 'Backup' && memory.ordered === undefined)) continue;
+      isRunning = true;
+      if (memory.ordered !== undefined || operation?.orderedBy === scheduleUser) busyNodes.add(node);
     }
-    return busyNodes;
+    return { busyNodes, isRunning };
   }
 
   /** A volume that is newer than the round waits for the next: it may be half set up, or soon gone. */
