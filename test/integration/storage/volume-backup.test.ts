@@ -10,6 +10,7 @@ import {
   claim,
   deploymentWithClaim,
   inVolume,
+  localPathClass,
   manifestOf,
   mountFileSystem,
   volumeOf,
@@ -22,6 +23,7 @@ t.setTimeout(600_000);
 
 const node = createTestNode(t, '--disable=ingress');
 const disk = mountFileSystem(t, 'ext4', 160, join(node.dataDir, 'local-path'));
+const xfs = mountFileSystem(t, 'xfs', 300);
 const [repository, password] = [join(node.directory, 'repository'), 'correct-horse'];
 const env = { ...process.env, RESTIC_REPOSITORY: repository, RESTIC_PASSWORD: password };
 const restic = (...args: string[]) => execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8' });
@@ -130,4 +132,21 @@ await t.test("a namespace's user reaches only its backups", async (t) => {
   const own = await eventually('eve backs up', async () => (await asEve('backup', '--all', '-n', 'shop')).stdout);
   t.match(own, /^shop\/old: backup \w{8} /);
   t.notMatch(readFileSync(node.log, 'utf8'), password);
+});
+
+await t.test("a backup on XFS is of one instant, between the pod's hooks", async (t) => {
+  const hook = (word: string) => JSON.stringify(['sh', '-c', `echo ${word} >>/data/log`]);
+  const podAnnotations = {
+    'pre.hook.backup.velero.io/command': hook('pre'),
+    'post.hook.backup.velero.io/command': hook('post'),
+  };
+  await node.apply(
+    localPathClass('xfs', { path: xfs }),
+    claim('hooked', { annotations, storageClassName: 'xfs' }),
+    deploymentWithClaim('hooked', { podAnnotations }),
+  );
+  await inVolume(node, 'hooked', 'true');
+  const { id, consistency } = await volume('backup', 'hooked');
+  const saved = restic('dump', '--no-lock', id, '/run/balsa-volumes/default/hooked/log');
+  t.same([consistency, saved, await inVolume(node, 'hooked', 'cat log')], ['Instant', 'pre\n', 'pre\npost\n']);
 });

@@ -176,6 +176,8 @@ await t.test('without snapshots the hooks are around the whole copy, however it 
   const failure = 'the pre hook of the pod db failed: exit status 3: "locked"';
   await t.rejects(viewOf(rig, t.fail, context), { message: failure });
   t.same([logOf(rig), context.events], ['post', [`FailedBackupHook: ${failure}`]]);
+  context.workers.get().state.ending.abort();
+  t.match(await viewOf(rig, idle, context), { consistency: 'Live' }, 'a pod that ends fails no backup');
   rig.annotations['pre.hook.backup.velero.io/on-error'] = 'Continue';
   t.match(await viewOf(rig, idle), { consistency: 'Live', notes: [failure] });
 

@@ -56,7 +56,9 @@ class HookRun {
 
   #fail(podHook: PodHook, failure: string, isExcused = false): void {
     const message = reportFailure(this.#context, podHook, failure);
-    if (podHook.hook.onError === 'Fail' && !isExcused) throw new Error(message);
+    // The containers of a pod that is told to end may stop under its hook.
+    const isEnding = this.#context.workers.get(podHook.pod.uid)?.state.ending.signal.aborted;
+    if (podHook.hook.onError === 'Fail' && !isExcused && !isEnding) throw new Error(message);
     this.#options.notes.push(message);
   }
 

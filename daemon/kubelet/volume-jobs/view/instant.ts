@@ -1,4 +1,5 @@
 // Takes the snapshot of one instant, and keeps it from filling the disk.
+import { dirname } from 'node:path';
 import { errorMessage } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { every } from '../../../lib/periodic.ts';
@@ -40,8 +41,8 @@ export function watchRoom({ kubelet: { logger } }: JobContext, place: Place, onF
   return () => void timer.stop();
 }
 
-const makeScratch = ({ scratch, signal }: Place): Promise<unknown> =>
-  isolatedFiles(scratch, { signal }).mkdir(scratch, { recursive: true, mode: 0o700 });
+const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
+  isolatedFiles(path, { signal }).mkdir(path, { recursive: true, mode: 0o700 });
 
 /** Does all that needs no freeze. Returns the methods to try, and notes why there is none on a file system that has some. */
 export async function prepareInstant({ place, record, notes }: InstantOptions): Promise<Method[]> {
@@ -49,8 +50,9 @@ export async function prepareInstant({ place, record, notes }: InstantOptions): 
   const methods = await methodsFor(place);
   try {
     if (methods.length === 0) return [];
+    await makeDirectory(dirname(scratch), signal);
     await record.owe({ scratch });
-    await makeScratch(place);
+    await makeDirectory(scratch, signal);
     if (!(await hasRoom(place, 2))) throw new Error('its disk is nearly full');
     await firstThatPasses(methods, signal);
     // What is written now need not be written during the freeze.
@@ -64,12 +66,11 @@ export async function prepareInstant({ place, record, notes }: InstantOptions): 
 }
 
 /** Drops methods from the front until one passes its check. Rejects with the last one's reason. */
-async function firstThatPasses(methods: Method[], signal: AbortSignal): Promise<Method> {
+async function firstThatPasses(methods: Method[], signal: AbortSignal): Promise<void> {
   for (;;) {
     const [method] = methods as [Method];
     try {
-      await method.check();
-      return method;
+      return await method.check();
     } catch (error) {
       if (methods.length === 1 || signal.aborted) throw error;
       methods.shift();
@@ -119,7 +120,7 @@ export async function takeInstant(
       await removeScratch(place.scratch, place.signal);
       // btrfs refuses the snapshot of a subvolume that has a swap file. A freeze that ran out is not repeated.
       if (others.length === 0 || (error as Error).cause === undefined) throw error;
-      await makeScratch(place);
+      await makeDirectory(place.scratch, place.signal);
       await firstThatPasses(others, place.signal);
     } catch {
       place.signal.throwIfAborted();

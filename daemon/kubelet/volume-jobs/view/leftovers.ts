@@ -1,6 +1,7 @@
 // Undoes what a view has left behind, after a crash or an error.
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../lib/backoff.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { Mutex } from '../../../lib/mutex.ts';
 import { podDirectory } from '../../paths.ts';
@@ -11,7 +12,7 @@ import { removeScratch } from './snapshots.ts';
 import { ViewRecord } from './view-record.ts';
 import { runningContainers } from './volume-users.ts';
 
-const retryMs = 10_000;
+const retryLimits = { initialMs: 2000, maxMs: 300_000 };
 /** After a reboot, a post hook waits so long for its container. */
 const containerTimeoutMs = 600_000;
 
@@ -80,10 +81,10 @@ export async function undoLeftovers(host: JobHost, signal?: AbortSignal): Promis
     if (!signal?.aborted) host.kubelet.logger.warn({ err }, 'cannot clean up after an interrupted backup; retrying');
   };
   const deadline = performance.now() + containerTimeoutMs;
-  while (!signal?.aborted) {
+  for (let failures = 0; !signal?.aborted; failures++) {
     await releasePods(host, { waitsForContainers: performance.now() < deadline }).catch(warn);
     await removeSnapshots(host.dataDir, signal).catch(warn);
     if ((await ViewRecord.leftovers(host.dataDir).catch(warn))?.length === 0) return;
-    await sleep(retryMs, undefined, { ref: false });
+    await sleep(backoffMs(failures, retryLimits), undefined, { ref: false });
   }
 }

@@ -5,6 +5,7 @@ import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { ifMissing } from '../../files.ts';
 import { isBelow, mountOf } from '../../mount-table.ts';
 import { removeDirectory } from '../../volumes/local-path-backing.ts';
+import { identitiesDirectory } from '../../volumes/local-path-identity.ts';
 import { runBriefly, type ViewSource, viewsDirectory, wrapperFor } from './view-mount.ts';
 import { snapshotsName } from './view-paths.ts';
 
@@ -151,7 +152,7 @@ export async function hasOwnFileSystem({ directory, image }: Place, dataDir: str
 /** Rejects while the disk is not mounted, so that the snapshot is not forgotten. */
 export async function removeScratch(scratch: string, signal?: AbortSignal): Promise<void> {
   const files = isolatedFiles(scratch, { signal });
-  await files.stat(dirname(dirname(scratch)));
+  await files.stat(dirname(scratch)).catch(() => files.stat(identitiesDirectory(dirname(scratch))));
   const snapshot = await files.lstat(snapshotIn(scratch)).catch(ifMissing(undefined));
   // Much faster than `rm`, which would go through all files of the subvolume.
   if (snapshot?.ino === subvolumeInode && (await files.statfs(scratch)).type >>> 0 === fileSystems.btrfs)

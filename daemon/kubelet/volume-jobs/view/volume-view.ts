@@ -143,16 +143,16 @@ async function read<T>(context: JobContext, options: InstantOptions, use: Use<T>
 }
 
 /** What fails here is tried again later, and takes nothing from the backup. */
-async function cleanUp(context: JobContext, record: ViewRecord): Promise<void> {
+async function cleanUp({ kubelet, workers, nodeName, dataDir }: JobContext, record: ViewRecord): Promise<void> {
   const { scratch } = record.debts;
   try {
     if (scratch !== undefined) await removeScratch(scratch);
     await record.settle('scratch');
   } catch (err) {
-    context.kubelet.logger.warn({ err, path: scratch }, 'cannot remove the snapshot of a volume; retrying');
+    kubelet.logger.warn({ err, path: scratch }, 'cannot remove the snapshot of a volume; retrying');
   }
   record.close();
-  if (Object.keys(record.debts).length > 0) void undoLeftovers(context);
+  if (Object.keys(record.debts).length > 0) void undoLeftovers({ kubelet, workers, nodeName, dataDir });
 }
 
 /** Lets `use` read the operation's source. With `steady: false` there is no hook, freeze or snapshot. */
