@@ -2,7 +2,13 @@ import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { localPathObject, volumeMissing } from '../../apimachinery/local-path.ts';
 import { formatTime } from '../../apimachinery/time.ts';
-import { configmaps, nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import {
+  configmaps,
+  nodes,
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+} from '../../apimachinery/types/resources.ts';
 import {
   backupSource,
   operationOf,
@@ -194,6 +200,11 @@ t.test('claims opt out, and a new one waits for the next round', async (t) => {
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'p', controller: true }];
   lab.addVolume('annotated', 'n1', { annotations: { 'balsa.io/backup': 'false' } });
   lab.addVolume('velero', 'n1', { labels: { 'velero.io/exclude-from-backup': 'true' } });
+  lab.addVolume('cache', 'n1');
+  lab.client.seed(pods, {
+    metadata: { name: 'web', namespace: 'ns', annotations: { 'backup.velero.io/backup-volumes-excludes': 'tmp' } },
+    spec: { volumes: [{ name: 'tmp', persistentVolumeClaim: { claimName: 'cache' } }] },
+  });
   lab.addVolume('ephemeral', 'n1', { ownerReferences });
   lab.addVolume('opted-in', 'n1', { ownerReferences, labels: { 'balsa.io/backup': 'true' } });
   await lab.start();

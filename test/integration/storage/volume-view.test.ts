@@ -209,13 +209,12 @@ await t.test("a hook's fsfreeze holds only on a file system of the volume's own"
 });
 
 await t.test('a disk that is full, or fills, has a live copy', async (t) => {
-  const rig = createRig(t, disks.xfs);
+  const rig = createRig(t, mountFileSystem(t, 'xfs', 300));
   await startPod(t, rig);
   const { bavail, bsize } = fs.statfsSync(rig.path);
-  t.teardown(() => sh('rm filler', rig.path));
   const filled = await viewOf(rig, async ({ expected, signal }) => {
     if (expected !== 'Instant') return leftovers(rig).length;
-    sh(`fallocate -l ${bavail * bsize - 8 * 2 ** 20} filler`, rig.path);
+    sh(`fallocate -l ${bavail * bsize - 3 * 2 ** 20} filler`, rig.path);
     await soon('the snapshot is given up', () => signal.aborted);
     throw signal.reason;
   });
