@@ -2,6 +2,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
+import { cloneSteps } from '../volumes/copy/clone-steps.ts';
 import { moveSteps } from '../volumes/copy/move-steps.ts';
 import { VolumeOperationController } from '../volumes/operation-controller.ts';
 import { secondCopySteps } from '../volumes/second-copies.ts';
@@ -36,7 +37,7 @@ export async function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer },
-    dataSteps: { ...moveSteps, ...secondCopySteps, ...backups },
+    dataSteps: { ...moveSteps, ...cloneSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

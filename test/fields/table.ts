@@ -399,7 +399,7 @@ const storageRows: readonly Row[] = [
     PersistentVolumeSpec: inTreeVolumes,
   }),
   refused(
-    'by local-path, as is `volumeMode: Block`: the event `ProvisioningFailed`. A CSI provisioner reads them',
+    'by local-path, as is `volumeMode: Block`, unless the source is a claim or a backup: the event `ProvisioningFailed`. A CSI provisioner reads them',
     binder,
     {
       PersistentVolumeClaimSpec: 'dataSource dataSourceRef selector volumeAttributesClassName',

@@ -5,12 +5,14 @@ import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimac
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
 import { backupNamedBy, runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
+import { clonedClaimOf } from './local-path-source.ts';
 
 /** What a claim asks for that an empty directory is not; undefined if nothing. */
 export function unsupportedByLocalPath(claim: PersistentVolumeClaim): string | undefined {
   const { spec } = claim;
   if (spec.volumeMode === 'Block') return 'volumeMode: Block';
-  const sources = backupNamedBy(claim) === undefined ? (['dataSource', 'dataSourceRef'] as const) : [];
+  const sources =
+    (backupNamedBy(claim) ?? clonedClaimOf(claim)) === undefined ? (['dataSource', 'dataSourceRef'] as const) : [];
   return [...sources, ...(['selector', 'volumeAttributesClassName'] as const)].find((name) => spec[name]);
 }
 

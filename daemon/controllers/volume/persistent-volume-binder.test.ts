@@ -25,7 +25,7 @@ import {
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
+import { operationOf, volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [
@@ -338,6 +338,32 @@ t.test('local-path gives no empty directory to a claim that asks for something e
   const [made, ...others] = await cluster.all(persistentvolumes);
   t.match(made?.spec, { claimRef: { name: 'plain' }, hostPath: { path: /^\/disk\// }, mountOptions: ['noexec'] });
   t.same(others, []);
+  await cluster.stop();
+});
+
+t.test("a clone waits for its original, and never gets another namespace's volume", async (t) => {
+  const spec = (name: string, more: object) => claim(name, '1Gi', { storageClassName: 'local', ...more }).spec;
+  const placed = (name: string, more: object = {}, namespace = 'default') => ({
+    spec: spec(name, more),
+    metadata: { name, namespace, annotations: { [selectedNode]: 'n' } },
+  });
+  const cloneOf = (name: string) => ({ dataSource: { kind: 'PersistentVolumeClaim', name } });
+  const cluster = await started(({ client }) => {
+    client.seed(storageclasses, { metadata: { name: 'local' }, provisioner: 'balsa.io/local-path' });
+    client.seed(persistentvolumeclaims, placed('copy', cloneOf('original')));
+  });
+  t.match((await cluster.eventTexts()).join(), /the claim original to clone does not exist/);
+  await cluster.client.create(persistentvolumeclaims, placed('original'));
+  await cluster.settle();
+  const { volumeName } = (await cluster.get(persistentvolumeclaims, 'default/original')).spec;
+  await cluster.client.create(persistentvolumeclaims, placed('bait', { volumeName }, 'other'));
+  await cluster.client.create(persistentvolumeclaims, placed('stolen', cloneOf('bait'), 'other'));
+  await cluster.settle();
+  const clones = (await cluster.all(persistentvolumes)).filter(operationOf);
+  t.same(
+    clones.map((volume) => [volume.spec.claimRef.name, operationOf(volume).source.volume]),
+    [['copy', volumeName]],
+  );
   await cluster.stop();
 });
 

@@ -33,6 +33,7 @@ import { joinKey, objectKey } from '../object-key.ts';
 import { bindClaim, setClaimPhase, setVolumePhase, unbindVolume } from './binding-writes.ts';
 import { tellClassPaths } from './local-path-classes.ts';
 import { LocalPathReclaimer } from './local-path-reclaimer.ts';
+import { clonedClaimOf } from './local-path-source.ts';
 import { provision } from './provision.ts';
 import { claimKeys } from './volume-protection.ts';
 
@@ -66,6 +67,7 @@ class PersistentVolumeBinder {
     const claimChanged = (claim: PersistentVolumeClaim): void => {
       this.#claimQueue.add(keyOf(claim));
       for (const volume of this.#volumes.lister.byIndex('claim', keyOf(claim))) this.#volumeQueue.add(keyOf(volume));
+      for (const clone of this.#claims.lister.byIndex('cloned', keyOf(claim))) this.#claimQueue.add(keyOf(clone));
     };
     this.#claims = context.watch(persistentvolumeclaims, {
       onAdd: claimChanged,
@@ -95,6 +97,10 @@ class PersistentVolumeBinder {
     });
     this.#pods.addIndex('claim', claimKeys);
     this.#claims.addIndex('volume', ({ spec }) => [spec.volumeName ?? '']);
+    this.#claims.addIndex('cloned', (claim) => {
+      const name = claim.spec.volumeName ? undefined : clonedClaimOf(claim);
+      return name === undefined ? [] : [joinKey(claim.metadata.namespace, name)];
+    });
     this.#volumes.addIndex('claim', ({ spec: { claimRef } }) =>
       claimRef ? [joinKey(claimRef.namespace, claimRef.name ?? '')] : [],
     );

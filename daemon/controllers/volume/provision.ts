@@ -76,7 +76,7 @@ async function provisionLocalPath(
   }
   const unsupported = unsupportedByLocalPath(claim);
   if (unsupported !== undefined) {
-    const message = `${localPathProvisioner} makes empty directories and does not support ${unsupported}: use the class of a CSI driver`;
+    const message = `${localPathProvisioner} does not support ${unsupported}: it makes directories that are empty, clones of a claim, or from a backup. Use the class of a CSI driver`;
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
   const wanted = volumeTypeOf(claim, storageClass);
@@ -101,7 +101,7 @@ async function provisionLocalPath(
     if ((freeBytesOf(node, directory) ?? Number.POSITIVE_INFINITY) < sizeOf(volume))
       return reschedule(context, claim, `node ${node.metadata.name} has too little room in ${directory}`);
   }
-  const { operation, problem } = firstFillOf(claim, localPathOf(volume)!, node);
+  const { operation, problem } = await firstFillOf(context.client, claim, localPathOf(volume)!, node);
   if (problem !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', problem);
   const order = node?.metadata.annotations?.[identitiesAnnotation] && {

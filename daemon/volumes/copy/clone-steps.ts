@@ -1,0 +1,40 @@
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
+import { generationOf, isMissing, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
+import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { describeOperation, holdOf, operationOf } from '../../apimachinery/volume-operation.ts';
+import { changeVolume, withOperation } from '../../client/volume-operations.ts';
+import { StepFailed } from '../node-jobs.ts';
+import type { StepContext } from '../step-context.ts';
+import type { DataSteps } from '../steps.ts';
+import { copyVolume } from './copy-volume.ts';
+
+/** Where the files to clone are now. Rejects while they may be deleted or replaced. */
+async function originalOf({ client, operation }: StepContext): Promise<{ source: LocalPath; generation: number }> {
+  const volume = await unlessNotFound(client.get(persistentvolumes, { name: operation.source.volume }));
+  const source = volume?.status?.phase === 'Bound' ? localPathOf(volume) : undefined;
+  if (volume === undefined || source === undefined)
+    throw new StepFailed('the claim to clone has been deleted: delete this claim too');
+  if (isMissing(volume)) throw new StepFailed(`the claim to clone has no files: ${volume.status?.message}`);
+  const hold = holdOf(volume);
+  if (hold !== undefined) throw new Error(`the claim to clone ${describeOperation(hold)}`);
+  return { source, generation: generationOf(volume) };
+}
+
+async function fill(context: StepContext): Promise<undefined> {
+  const before = await originalOf(context);
+  const { source } = before;
+  const operation = { ...context.operation, source };
+  // It may have moved since the order. Its node reads this volume to learn that it may send.
+  await changeVolume(context.client, operation.target.volume, (volume) => {
+    const now = operationOf(volume);
+    return now?.id === operation.id && !equalJson(now.source, source)
+      ? withOperation(volume, { ...now, source })
+      : undefined;
+  });
+  await copyVolume({ ...context, operation }, { isFinal: true });
+  // The copy takes files that vanish for a pod's work, also those that a deletion, move or restore has removed.
+  if (!equalJson(await originalOf(context), before)) throw new Error('the claim to clone has changed during the copy');
+}
+
+export const cloneSteps: DataSteps = { 'Clone/Fill': fill };
