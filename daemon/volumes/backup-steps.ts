@@ -60,5 +60,8 @@ async function fill(options: BackupStepOptions, context: StepContext): Promise<u
 
 export const backupSteps = (options: BackupStepOptions): DataSteps => ({
   'Backup/BackUp': (context) => backUp(options, context),
+  // This only ends restic. A node that does not answer ends it by itself, and must not keep the volume from a restore.
+  'Backup/Undo': async ({ runJob, operation }) =>
+    void (await Promise.allSettled([runJob(operation.target.node, 'undo')])),
   'Restore/Fill': (context) => fill(options, context),
 });

@@ -1,7 +1,6 @@
 // `balsactl volume move` beside rsync over ssh: the same files between the same two hosts, a server and an agent.
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
 import { createTestNodes, eventually, type TestNode } from '../harness/test-node.ts';
@@ -11,14 +10,12 @@ import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
 import { anonymousMebibytes, cpuSeconds, machineCpuSeconds, startServer, versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
+import { volumeLoads } from './common/volume-loads.ts';
 
 const options = new Options(['percent', 'only']);
 /** Of the full size. */
 const percent = options.count('percent', sized(100, 1));
-const segmentMiB = Math.ceil(10.24 * percent);
-const logFiles = Math.ceil(0.64 * percent);
-const smallFiles = 2000 * percent;
-const largeMiB = 4 * segmentMiB + 16 * logFiles;
+const { large, small, segmentMiB, largeMiB } = volumeLoads(percent);
 
 interface Load {
   readonly title: string;
@@ -27,22 +24,11 @@ interface Load {
   readonly changes: Readonly<Record<string, string>>;
 }
 
-function writeRandom(path: string, mebibytes: number): void {
-  const file = openSync(path, 'w');
-  for (let written = 0; written < mebibytes; written++) writeSync(file, randomBytes(1 << 20));
-  closeSync(file);
-}
-
 const overwrite = 'dd if=/dev/urandom conv=notrunc status=none bs=8192';
 const changedPages = Math.ceil(largeMiB * 1.28);
 const loads = {
   large: {
-    title: `${figure(largeMiB / 1024)} GiB`,
-    // As PostgreSQL has them: a table's segments, and its log.
-    fill(directory) {
-      for (let index = 0; index < 4; index++) writeRandom(join(directory, `table.${index}`), segmentMiB);
-      for (let index = 0; index < logFiles; index++) writeRandom(join(directory, `log.${index}`), 16);
-    },
+    ...large,
     changes: {
       'in the log': `left=${changedPages}; i=0
         while [ $left -gt 0 ]; do ${overwrite} of=log.$i count=$((left > 2048 ? 2048 : left)); left=$((left - 2048)); i=$((i + 1)); done`,
@@ -51,14 +37,7 @@ const loads = {
     },
   },
   small: {
-    title: `${figure(smallFiles)} files`,
-    fill(directory) {
-      for (let index = 0; index < smallFiles; index++) {
-        const folder = join(directory, String(Math.floor(index / 100)));
-        if (index % 100 === 0) mkdirSync(folder);
-        writeFileSync(join(folder, String(index % 100)), randomBytes(512 + ((index * 7919) % 7680)));
-      }
-    },
+    ...small,
     changes: { 'one in each directory': 'for folder in */; do echo changed >> "$folder"0; done' },
   },
 } satisfies Record<string, Load>;

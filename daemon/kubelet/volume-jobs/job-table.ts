@@ -13,7 +13,8 @@ export const jobs: Readonly<Record<string, Job>> = {
   'survey-target': { steps: ['Fill'], on: 'target', run: surveyTarget },
   send: { steps: ['Fill', 'Sync'], on: 'source', run: send },
   receive: { steps: ['Fill', 'Sync'], on: 'target', run: receive },
-  'back-up': { steps: ['BackUp'], on: 'source', run: backUp },
+  // A backup's target is its source. As the target's job, `undo` ends it.
+  'back-up': { steps: ['BackUp'], on: 'target', run: backUp },
   restore: { steps: ['Fill'], on: 'target', run: restore },
   fence: { steps: ['Stop'], on: 'source', run: fenceSource },
   install: { steps: ['Install'], on: 'target', run: install },

@@ -1,0 +1,110 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { backUpDirectory } from './back-up.ts';
+import { trimCache } from './cache.ts';
+import { runRestic } from './run-restic.ts';
+
+// test/stacks/restic.test.ts has the real program.
+const repository = {
+  location: 'rest:https://u:url/secret@host/',
+  password: 'hunter2',
+  env: { AWS_SECRET_ACCESS_KEY: 'cloud-key' },
+};
+const { PATH } = process.env;
+
+/** Puts a script first on the PATH. `$command` is restic's command, and `calls` lists them. */
+function installRestic(t, script: string, version = '0.19.1') {
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-restic-'));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const start = `#!/bin/sh\n[ $1 != version ] || exec echo restic ${version}\ncd ${directory}
+    for command; do case $command in -*|/*) ;; *) break;; esac; done; echo $command >> calls\n`;
+  writeFileSync(join(directory, 'restic'), start + script, { mode: 0o755 });
+  process.env.PATH = `${directory}:${PATH}`;
+  return { directory, calls: () => readFileSync(join(directory, 'calls'), 'utf8').trim().split('\n') };
+}
+
+t.test('an old restic is refused', async (t) => {
+  installRestic(t, '', '0.9.6');
+  await t.rejects(runRestic(repository, ['list']), { reason: 'NotInstalled', message: /0.9.6: install restic 0.14/ });
+});
+
+t.test('secrets are in the environment only, which has the proxy and none of the options of balsad', async (t) => {
+  Object.assign(process.env, {
+    BALSA_TOKEN: 'join',
+    AWS_PROFILE: 'other',
+    https_proxy: 'http://proxy:1',
+    HTTPS_PROXY: '',
+  });
+  installRestic(t, '[ $command = env ] && exec env; cat $3; echo "$@"');
+  const env = await runRestic(repository, ['env']);
+  t.match(env, /^RESTIC_PASSWORD=hunter2$/m);
+  t.match(env, /^HTTPS_PROXY=http:..proxy:1$/m);
+  t.notMatch(env, /BALSA_|AWS_PROFILE/);
+  t.match(
+    await runRestic({ ...repository, caCert: 'PEM\n' }, ['list']),
+    /^PEM\n--no-cache --cacert .proc.\d+.fd.\d+ list\n$/,
+  );
+});
+
+t.test('an error has a reason and no secret', async (t) => {
+  installRestic(
+    t,
+    'echo "Fatal: $RESTIC_REPOSITORY $RESTIC_PASSWORD $AWS_SECRET_ACCESS_KEY port secret" >&2; exit $command',
+  );
+  const message = 'restic 1: rest:https://u:***@host/ *** *** port ***';
+  await t.rejects(runRestic(repository, ['1']), { reason: 'Failed', message });
+  await t.rejects(runRestic(repository, ['10']), {
+    reason: 'NoRepository',
+    message: /at rest:https:..u:\*\*\*@host.$/,
+  });
+  await t.rejects(runRestic({ ...repository, location: '/mnt' }, ['10']), /mount the same directory on every node/);
+  await t.rejects(runRestic(repository, ['12']), { reason: 'WrongPassword' });
+});
+
+t.test('a stale lock is removed, unless locks are to be kept', async (t) => {
+  const { calls } = installRestic(t, '[ $command != unlock ] || : > free; [ -e free ] || exit 11');
+  await t.rejects(runRestic(repository, ['backup'], { keepsLocks: true }), { reason: 'Locked' });
+  await runRestic(repository, ['backup']);
+  t.strictSame(calls(), ['backup', 'backup', 'backup', 'unlock', 'backup']);
+});
+
+t.test('a repository that does not answer ends the run', async (t) => {
+  const { directory } = installRestic(t, '[ $command = cat ] || echo $$ > pid; exec sleep 1000');
+  const probeTimes = { firstAfterMs: 0, timeoutMs: 50, busyTimeoutMs: 50, intervalMs: 1 };
+  let hasBegun = 0;
+  const progress = () => (hasBegun += Number(!existsSync(join(directory, 'pid'))));
+  await t.rejects(runRestic(repository, ['backup'], { probeTimes, progress }), { reason: 'Unreachable' });
+  t.notOk(existsSync(`/proc/${readFileSync(join(directory, 'pid'), 'utf8').trim()}/exe`));
+});
+
+const errorLines = {
+  '0.19.1': (text: string) => JSON.stringify({ message_type: 'error', during: 'archival', error: { message: text } }),
+  '0.16.4': (text: string) => `error: ${text}`,
+};
+for (const [version, lineOf] of Object.entries(errorLines))
+  t.test(`restic ${version}: exit status 3 passes only if files have vanished`, async (t) => {
+    const backUp = (...errors: string[]) => {
+      const script = `case $command in
+        backup) ${errors.map((text) => `echo '${lineOf(text)}' >&2;`).join('')}
+          echo '{"snapshot_id":"0123456789"}'; echo 'snapshot 01234567 saved'; exit 3;;
+        snapshots) echo '[{"id":"0123456789","tags":["balsa=volume"]}]';; esac`;
+      const { calls } = installRestic(t, script, version);
+      const request = { path: '/data', facts: { operation: '1' }, flags: [], onProgress() {} };
+      return backUpDirectory(repository, request, {}).catch(({ reason }) => `${reason}, ${calls().at(-1)}`);
+    };
+    const vanished = 'lstat /data/a: no such file or directory';
+    t.equal(await backUp(vanished), '01234567');
+    t.equal(await backUp(vanished, 'read /data/b: input/output error'), 'Incomplete, forget');
+    t.equal(await backUp(), 'Incomplete, forget');
+  });
+
+t.test('the cache is emptied when it is too large', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-restic-'));
+  writeFileSync(join(directory, 'pack'), 'four');
+  await trimCache(directory, 4);
+  t.ok(existsSync(directory));
+  await trimCache(directory, 3);
+  t.notOk(existsSync(directory));
+});
