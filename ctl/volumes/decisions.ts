@@ -11,7 +11,9 @@ export interface Decision {
   readonly isFault: boolean;
 }
 
-function messageFor({ volume, node, status, isNodeGone }: VolumeRow): string | undefined {
+function messageFor({ volume, node, path, status, isNodeGone }: VolumeRow): string | undefined {
+  if (status === 'Leftover')
+    return `an interrupted move or restore has left files in ${path} on node ${node}. Delete that directory unless you need them`;
   if (status === 'Diverged')
     return `node ${node} has a copy that may be newer, from a move or restore that the cluster does not remember. Use it: balsactl volume accept ${volume} --node ${node}. Or delete it: balsactl volume remove ${volume} --node ${node}`;
   return isNodeGone && ['Bound', 'Missing'].includes(status)
@@ -39,4 +41,6 @@ export async function openDecisions(client: ControlClient): Promise<Decision[]> 
 }
 
 export const printDecisions = (decisions: readonly Decision[]): string =>
-  decisions.map(({ claim, message }) => `\nThe volume of ${claim}: ${message}\n`).join('');
+  decisions
+    .map(({ volume, claim, message }) => `\nThe volume ${claim ? `of ${claim}` : volume}: ${message}\n`)
+    .join('');

@@ -62,7 +62,7 @@ export async function remove(
   flags: OutputFlags & { node?: string },
 ): Promise<void> {
   const volumes = await listVolumes(client);
-  const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name);
+  const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name && one.status !== 'Leftover');
   const [row, second] = rows.filter(({ node }) => node === (flags.node ?? node));
   if (row === undefined) return notFound(name);
   if (second !== undefined) throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);

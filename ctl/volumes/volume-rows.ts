@@ -10,7 +10,7 @@ import {
 } from '../../daemon/apimachinery/local-path.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
-import { operationOf } from '../../daemon/apimachinery/volume-operation.ts';
+import { leftoversAnnotation, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';
@@ -35,6 +35,12 @@ function reportedOrphans(node: Node): Orphan[] {
     return [];
   }
 }
+
+/** The names are `<volume>.<operation>`. */
+const leftoversOf = ({ metadata }: Node): Orphan[] =>
+  [...(metadata.annotations?.[leftoversAnnotation] ?? '').matchAll(/"([^"]*\/(pvc-[a-z0-9-]+)\.[a-z0-9-]+)"/g)].map(
+    ([, path = '', volume = '']) => ({ volume, node: metadata.name ?? '', path }),
+  );
 
 /** Of a directory that is not its PersistentVolume's. */
 function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVolume | undefined): string {
@@ -77,7 +83,11 @@ export function rowsOf(volumes: readonly PersistentVolume[], nodes: readonly Nod
       );
       return { ...local, status, claim: `${claim?.namespace}/${claim?.name}`, reclaimPolicy: '' };
     });
-  return [...owned, ...orphans];
+  const leftovers = (nodes ?? []).flatMap(leftoversOf).map((local) => {
+    const claim = owned.find(({ volume }) => volume === local.volume)?.claim ?? '';
+    return { ...local, status: 'Leftover', claim, reclaimPolicy: '' };
+  });
+  return [...owned, ...orphans, ...leftovers];
 }
 
 export function notFound(name: string): void {

@@ -7,6 +7,8 @@ import type { Node, PersistentVolume, PersistentVolumeClaim } from './types/core
 export const operationAnnotation = 'balsa.io/volume-operation';
 /** Annotation of a volume: its latest `Outcome`s, newest first, as JSON. */
 export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
+/** Annotation of a Node: a JSON list of the directories that ended operations have left on it. */
+export const leftoversAnnotation = 'balsa.io/volume-leftovers';
 /** Annotation of a Node whose release runs the jobs of operations. */
 export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
 

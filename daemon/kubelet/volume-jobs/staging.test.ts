@@ -18,6 +18,7 @@ import { FakeClient } from '../../client/testing/fake-client.ts';
 import { changeVolume, finished, orderOperation, withOperation } from '../../client/volume-operations.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { LocalPathGuard } from '../volumes/local-path-guard.ts';
+import { leftoverDirectories } from '../volumes/local-path-leftovers.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
 import { closeStaging, finish, install, openStaging, undo } from './staging.ts';
 
@@ -166,6 +167,17 @@ t.test('a restore that is undone does not make an empty directory the volume', a
   await t.rejects(a.run(checkSource), /replaced by an empty directory/);
   await end();
   await t.rejects(a.admit(), /the volume is missing/);
+});
+
+t.test("a failed move's copy is reported, and goes when the volume is moved there again", async (t) => {
+  const { b, end } = await staged(t, 'Move');
+  const { client, dataDir } = b.options;
+  t.same(await leftoverDirectories(client, dataDir), []);
+  await end();
+  t.match(await leftoverDirectories(client, dataDir), [/\.balsa-operations\/pvc-1\./]);
+  const { id } = await orderOperation(client, name, { type: 'Move', orderedBy: 'test', target: b.local });
+  await b.run(openStaging);
+  t.same(b.leftovers(), [`pvc-1.${id}`]);
 });
 
 t.test('nothing is staged over an earlier copy, or for an order that the disk has passed', async (t) => {

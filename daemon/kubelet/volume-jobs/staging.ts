@@ -1,5 +1,5 @@
 // New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
@@ -22,6 +22,7 @@ import {
   whyMissing,
   writeIdentity,
 } from '../volumes/local-path-identity.ts';
+import { stagingDirectoriesIn } from '../volumes/local-path-leftovers.ts';
 import type { JobContext } from './job.ts';
 
 const syncTimeoutMs = 3_600_000;
@@ -52,6 +53,17 @@ async function renameIfThere(context: JobContext, from: string, to: string): Pro
 
 const replacesFiles = (operation: VolumeOperation): boolean => isInPlace(operation) && !operation.isRecovery;
 
+/** A move begins with a check of its source, so what earlier moves have left is not the last copy. It would take the room. */
+async function removeEarlierCopies(context: JobContext): Promise<void> {
+  const { target } = context.operation;
+  for (const directory of await stagingDirectoriesIn(dirname(target.path))) {
+    const id = basename(directory).slice(`${target.volume}.`.length);
+    const earlier = { ...context, operation: { ...context.operation, id } };
+    const { directory: own, replaced } = stagingOf(earlier.operation);
+    if (own === directory && !(await exists(context, replaced))) await removeStaging(earlier);
+  }
+}
+
 /** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
 export async function openStaging(context: JobContext): Promise<string> {
   const { operation, volume, dataDir, signal } = context;
@@ -65,6 +77,7 @@ export async function openStaging(context: JobContext): Promise<string> {
     throw new Error(`${path} is newer than this order`);
   const problem = await whyNotRenamed(path);
   if (problem !== undefined) throw new Error(`${path} cannot be replaced: ${problem}`);
+  if (operation.type === 'Move' && !(await exists(context, directory))) await removeEarlierCopies(context);
   await filesOf(context).mkdir(dirname(path), { recursive: true });
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);

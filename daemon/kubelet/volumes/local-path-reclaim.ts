@@ -17,6 +17,7 @@ import {
 } from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { leftoversAnnotation } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -27,6 +28,7 @@ import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './l
 import { removeFence } from './local-path-fence.ts';
 import { isAbsent, isNew } from './local-path-guard.ts';
 import { inspectVolume, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { leftoverDirectories } from './local-path-leftovers.ts';
 import { findVolume } from './local-path-moved.ts';
 
 /** Keeps the annotation well below the API's limit; the log names them all. */
@@ -163,7 +165,9 @@ export class LocalPathVolumes {
       const found = await inspectVolume({ path }, this.#options.signal).catch(ifHung(undefined));
       if (found?.generation) generations.push([path, found.generation]);
     }
+    const leftovers = (await leftoverDirectories(client, dataDir)).slice(0, maxReportedGenerations);
     const annotations = {
+      [leftoversAnnotation]: leftovers.length === 0 ? null : JSON.stringify(leftovers),
       [orphansAnnotation]: reported.length === 0 ? null : JSON.stringify(reported),
       [orphanGenerationsAnnotation]: generations.length === 0 ? null : JSON.stringify(Object.fromEntries(generations)),
     };
