@@ -4,9 +4,10 @@ import { createLogger } from '../../lib/logger.ts';
 import { componentOf, problemRow } from '../../plugins/status.ts';
 import { NodeUpgrader } from './node-upgrader.ts';
 
-t.test("a node's health leaves out users' failing charts, manifests, images and reconciles", async (t) => {
+t.test("a node's health leaves out users' failing charts, manifests, images, backups and reconciles", async (t) => {
   const own = ['helm', 'kubelet', 'api/listener', 'plugins/policy', 'settings/restart'];
-  const names = [...own, 'helm/default/shop', 'manifests/shop.yaml', 'kubelet/images/shop.tar'];
+  const backups = ['volume-backups/default/data', 'backup-rounds'];
+  const names = [...own, ...backups, 'helm/default/shop', 'manifests/shop.yaml', 'kubelet/images/shop.tar'];
   const upgrader = new NodeUpgrader({
     config: { nodeName: 'n', remoteUpgrade: true },
     components: () => [

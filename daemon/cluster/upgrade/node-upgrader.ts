@@ -36,8 +36,8 @@ const slowStepTimeoutMs = 900_000;
 export const stepTimeoutMs = ({ action }: UpgradeStep): number =>
   action === Action.DESCRIBE || action === Action.CONFIRM ? 10_000 : slowStepTimeoutMs;
 
-/** Rows for a HelmChart, a manifest or an image archive. Like a failing pod, they say nothing about the node or its release. */
-const workloadRow = /^(helm|manifests|kubelet)\//;
+/** Rows for a HelmChart, a manifest, an image archive or a backup. Like a failing pod, they say nothing about the node or its release. */
+const workloadRow = /^(helm|manifests|kubelet|volume-backups)\/|^backup-rounds$/;
 /** Nor does a plug-in that runs: one bad object can make it fail. */
 const isFailingPlugin = (name: string, message: string): boolean =>
   name.startsWith('plugins/') && message.startsWith('failing:');
