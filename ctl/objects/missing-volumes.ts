@@ -1,8 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { isMissing, type LocalPath, localPathOf } from '../../daemon/apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { describeOperation, operationOf, outcomesOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { formatColumns } from '../output/columns.ts';
+import { formatBytes, formatColumns } from '../output/columns.ts';
 import { list } from './objects.ts';
 
 export interface MissingVolume extends LocalPath {
@@ -10,16 +11,35 @@ export interface MissingVolume extends LocalPath {
   readonly message: string;
 }
 
-/** The local-path volumes that their nodes do not find; none for a user who may not list volumes. */
+/** A sentence on the volume's last restore, if that has failed. */
+export function failedRestoreOf(volume: PersistentVolume): string | undefined {
+  const { error } = outcomesOf(volume).find(({ type }) => type === 'Restore' || type === 'Adopt') ?? {};
+  return error && `The last restore failed: ${error}`;
+}
+
+function messageOf(volume: PersistentVolume): string {
+  const operation = operationOf(volume);
+  if (operation === undefined || operation.type === 'Backup' || operation.step === 'Undo')
+    return [volume.status?.message ?? '', failedRestoreOf(volume) ?? []].flat().join('. ');
+  const { progress, waitingFor, target } = operation;
+  const done = progress?.totalBytes
+    ? `, ${formatBytes(progress.doneBytes)} of ${formatBytes(progress.totalBytes)}`
+    : '';
+  return `the volume ${describeOperation(operation)} on node ${target.node}${done}${waitingFor ? ` (waiting: ${waitingFor})` : ''}`;
+}
+
+const isLost = (volume: PersistentVolume): boolean => isMissing(volume) || operationOf(volume)?.isRecovery === true;
+
+/** The local-path volumes that their nodes do not find, or that are being recovered; none for a user who may not list volumes. */
 export async function missingVolumes(client: ControlClient): Promise<MissingVolume[]> {
   const volumes = await list<PersistentVolume>(client, { resource: 'persistentvolumes' }).catch((error) => {
     if (error.code === status.PERMISSION_DENIED) return [];
     throw error;
   });
-  return volumes.filter(isMissing).map((volume) => ({
+  return volumes.filter(isLost).map((volume) => ({
     ...localPathOf(volume)!,
     claim: `${volume.spec.claimRef?.namespace}/${volume.spec.claimRef?.name}`,
-    message: volume.status?.message ?? '',
+    message: messageOf(volume),
   }));
 }
 

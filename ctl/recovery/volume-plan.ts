@@ -122,7 +122,7 @@ export async function planVolumes(options: PlanOptions): Promise<VolumePlan[]> {
   const known = new Set(objects.volumes.map(({ metadata }) => metadata.name));
   for (const backup of backups.filter(({ volume, time }) => !known.has(volume) && time > snapshot.time)) {
     const { namespace = '', claim = '', node = '' } = backup;
-    const note = `its volume is newer than the snapshot. Before you apply its workload: balsactl volume restore ${claim} -n ${namespace}`;
+    const note = `its volume is newer than the snapshot. If node ${node} still has its files, balsactl volume list shows them. Else, before you apply its workload: balsactl volume restore ${claim} -n ${namespace} --into ${claim}`;
     plans.push({ namespace, claim, node, backup, action: 'wait', note });
   }
   return plans.sort((a, b) => `${a.namespace}/${a.claim}`.localeCompare(`${b.namespace}/${b.claim}`));

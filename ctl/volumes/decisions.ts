@@ -1,6 +1,8 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
 import { status } from '@grpc/grpc-js';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';
 
 export interface Decision {
@@ -21,19 +23,20 @@ function messageFor({ volume, node, path, status, isNodeGone }: VolumeRow): stri
     : undefined;
 }
 
-export const decisionsOf = (rows: readonly VolumeRow[]): Decision[] =>
+export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly PersistentVolume[]): Decision[] =>
   rows.flatMap((row) => {
-    const message = messageFor(row);
-    return message === undefined
-      ? []
-      : { volume: row.volume, claim: row.claim, message, isFault: row.status === 'Diverged' };
+    const advice = messageFor(row);
+    if (advice === undefined) return [];
+    const volume = volumes.find(({ metadata }) => metadata.name === row.volume);
+    const message = [advice, (volume && failedRestoreOf(volume)) ?? []].flat().join('. ');
+    return { volume: row.volume, claim: row.claim, message, isFault: row.status === 'Diverged' };
   });
 
 /** None for a user who may not list volumes and nodes. */
 export async function openDecisions(client: ControlClient): Promise<Decision[]> {
   try {
     const volumes = await listVolumes(client);
-    return volumes.length === 0 ? [] : decisionsOf(await volumeRows(client, volumes));
+    return volumes.length === 0 ? [] : decisionsOf(await volumeRows(client, volumes), volumes);
   } catch (error) {
     if ((error as { code?: status }).code === status.PERMISSION_DENIED) return [];
     throw error;

@@ -60,5 +60,5 @@ export async function printVolumes(client: ControlClient, flags: OutputFlags): P
     operation === undefined ? '<none>' : `${operation.type}:${operation.step}`,
   ]);
   process.stdout.write(formatColumns(headings, cells));
-  process.stderr.write(printDecisions(decisionsOf(rows)));
+  process.stderr.write(printDecisions(decisionsOf(rows, volumes)));
 }

@@ -72,7 +72,9 @@ export async function openStaging(context: JobContext): Promise<string> {
   const unmounted = await whyNotMounted(dataDir, operation.target);
   if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
   if (!replacesFiles(operation) && (await exists(context, path)))
-    throw new Error(`${path} holds an earlier copy of the volume: delete it, or move it away`);
+    throw new Error(
+      `${path} holds an earlier copy of the volume: delete it, or move it away. See balsactl volume list`,
+    );
   if (isInPlace(operation) && (await inspectVolume(operation.target, signal)).generation >= operation.generation)
     throw new Error(`${path} is newer than this order`);
   const problem = await whyNotRenamed(path);
