@@ -8,6 +8,7 @@ import {
   localPathOf,
   makeOrderAnnotation,
 } from '../../daemon/apimachinery/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/local-path-size.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ManagedFieldsEntry } from '../../daemon/apimachinery/types/meta-v1.ts';
 import {
@@ -81,7 +82,7 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   PersistentVolume: (_old, present) => [
     ...(present ? [['spec', 'claimRef']] : ['uid', 'resourceVersion'].map((field) => ['spec', 'claimRef', field])),
     ...annotations(boundByController, deleteOrderAnnotation, makeOrderAnnotation),
-    ...annotations(operationAnnotation, outcomesAnnotation),
+    ...annotations(operationAnnotation, outcomesAnnotation, growOrderAnnotation, grownAnnotation),
     // A move has changed them, and only a move can.
     ...(present && localPathOf(present as PersistentVolume) ? below('spec', 'nodeAffinity', 'local', 'hostPath') : []),
     ...(present ? annotations(generationAnnotation) : []),

@@ -65,7 +65,7 @@ async function removeEarlierCopies(context: JobContext): Promise<void> {
 }
 
 /** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
-export async function openStaging(context: JobContext): Promise<string> {
+export async function openStaging(context: JobContext, neededBytes = 0): Promise<string> {
   const { operation, volume, dataDir, signal } = context;
   const { path } = operation.target;
   const { directory, incoming, filled } = stagingOf(operation);
@@ -83,7 +83,7 @@ export async function openStaging(context: JobContext): Promise<string> {
   await filesOf(context).mkdir(dirname(path), { recursive: true });
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);
-  await makeDirectory(incoming, volume, signal);
+  await makeDirectory(incoming, volume, signal, neededBytes);
   return filesOf(context).realpath(incoming);
 }
 

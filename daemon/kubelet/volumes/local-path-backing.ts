@@ -63,17 +63,34 @@ async function makeWithQuota(path: string, bytes: number, signal?: AbortSignal):
   });
 }
 
-/** Makes a directory for the volume's files unless it exists, and opens it. The path may then be a symbolic link. */
-export async function makeDirectory(path: string, volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+/** An image holds a little more than its size, so the files of a full one need a little more in their next place. */
+function sizeToHold(size: number, neededBytes: number): number {
+  const slackBytes = 2 * 2 ** 20;
+  return neededBytes < size * 0.9
+    ? size
+    : Math.ceil(Math.max(size, Math.min(neededBytes * 1.02, size * 1.15) + slackBytes));
+}
+
+/**
+ * Makes a directory for the volume's files unless it exists, and opens it. The path may then be a symbolic link.
+ * `neededBytes`: what is about to be copied into it.
+ */
+export async function makeDirectory(
+  path: string,
+  volume: PersistentVolume,
+  signal?: AbortSignal,
+  neededBytes = 0,
+): Promise<void> {
   const files = isolatedFiles(path, { signal });
+  const bytes = sizeToHold(sizeOf(volume), neededBytes);
   if (enforcesSize(volume) && (await imageOf(path, signal)) === undefined) {
     await files.mkdir(dirname(path), { recursive: true });
-    if (await hasProjectQuotas(rootOf(path), signal)) return makeWithQuota(path, sizeOf(volume), signal);
+    if (await hasProjectQuotas(rootOf(path), signal)) return makeWithQuota(path, bytes, signal);
     if (await removeIfEmpty(path, signal)) await linkNewImage(path, rootOf(path), volume.metadata.name ?? '', signal);
   }
   const image = await imageOf(path, signal);
   if (image === undefined) await files.mkdir(path, { recursive: true });
-  else await makeImage(path, image, sizeOf(volume), { replacesDamaged: isAccepted(volume), signal });
+  else await makeImage(path, image, bytes, { replacesDamaged: isAccepted(volume), signal });
 }
 
 /** Limits an open directory to `bytes`, unless it has more. Runs no program if all is as it should be. */

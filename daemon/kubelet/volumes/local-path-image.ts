@@ -150,6 +150,7 @@ export function makeImage(path: string, image: VolumeImage, bytes: number, optio
     await files.mkdir(image.files, { recursive: true });
     await files.sync(image.mountPoint);
     await keepReserved(image, signal);
+    await growImage(image, bytes, signal);
   });
 }
 

@@ -11,7 +11,12 @@ import {
   removeDirectory,
   renameDirectory,
 } from '../../../daemon/kubelet/volumes/local-path-backing.ts';
-import { imageOf, mountImageOf, unmountImages } from '../../../daemon/kubelet/volumes/local-path-image.ts';
+import {
+  imageOf,
+  linkNewImage,
+  mountImageOf,
+  unmountImages,
+} from '../../../daemon/kubelet/volumes/local-path-image.ts';
 import { fill, MiB, sh, sizedVolumes } from '../../harness/sized-volumes.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';
@@ -84,6 +89,26 @@ await t.test('a volume grows while it is open, but only as far as the disk allow
   t.same([sizeOf(await read()), (await read()).status], [90 * MiB, { phase: 'Bound' }]);
   holds(t, roomIn(path), 90);
   t.same([rowsIn(path), isReserved(image.file)], ['rows', true]);
+});
+
+await t.test('the files of a full volume fit into its copy', async (t) => {
+  const { disk, used } = setUp(t, 'ext4', 200);
+  const { path, grow } = await used('8Mi');
+  const volume = await grow('64Mi');
+  const incoming = join(disk, '.balsa-operations/pvc-1.a/incoming');
+  await makeDirectory(incoming, volume, undefined, fill(join(path, 'all')));
+  t.equal(sh('cp -a "$1/." "$2"', path, incoming), '');
+  t.ok(roomIn(incoming) < 8 * MiB, 'with little to spare');
+});
+
+await t.test('an image that was interrupted before it was formatted is finished', async (t) => {
+  const { disk, provision } = setUp(t);
+  const { path, admit } = provision('pvc-1', '8Mi');
+  await linkNewImage(path, disk, 'pvc-1');
+  const { directory } = await imageOf(path);
+  sh('mkdir "$1"; echo half > "$1/image.new"', directory);
+  await admit();
+  t.same([readdirSync(path), readdirSync(directory).sort()], [[], ['image', 'mount']]);
 });
 
 await t.test('a growth waits for a move', async (t) => {

@@ -10,11 +10,11 @@ import { closeStaging, openStaging } from '../staging.ts';
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** restic takes what an interrupted attempt has left for files of the user's. */
-async function openEmptyStaging(context: JobContext): Promise<string> {
-  const incoming = await openStaging(context);
+async function openEmptyStaging(context: JobContext, neededBytes: number): Promise<string> {
+  const incoming = await openStaging(context, neededBytes);
   if ((await isolatedFiles(incoming, context).readdir(incoming, 'latin1')).length === 0) return incoming;
   await removeDirectory(incoming, context.signal);
-  return openStaging(context);
+  return openStaging(context, neededBytes);
 }
 
 /** Fills the operation's staging directory from the backup of the job's input. */
@@ -23,7 +23,7 @@ export async function restore(context: JobContext): Promise<void> {
   const { repository, backup } = context.input as RestoreInput;
   const restic = await findRestic(signal);
   const neededBytes = await bytesToRestore(repository, backup, { signal, dataDir });
-  const incoming = await openEmptyStaging(context);
+  const incoming = await openEmptyStaging(context, neededBytes);
   const freeBytes = async (): Promise<number> => {
     const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
     return bavail * bsize;

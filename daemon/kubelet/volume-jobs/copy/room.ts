@@ -42,7 +42,7 @@ export async function requireRoom(context: JobContext, { usedBytes }: CopySize):
   const files = isolatedFiles(operation.target.path, { signal });
   const isBegun = await files.lstat(stagingOf(operation).incoming).then(() => true, ifMissing(false));
   if (enforcesSize(volume) && !isBegun) await requireOnDisk(context, sizeOf(volume));
-  const incoming = await openStaging(context);
+  const incoming = await openStaging(context, usedBytes);
   const neededBytes = usedBytes - (await measureLocalPath(incoming, { signal })).usedBytes;
   if (!enforcesSize(volume)) return requireOnDisk(context, neededBytes);
   const { bavail, bsize } = await files.statfs(incoming);
