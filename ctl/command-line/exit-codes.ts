@@ -67,6 +67,8 @@ export function explainFailure(error: unknown): number {
   }
   const row = rows[failure.code] ?? { exit: exitCodes.refused };
   process.stderr.write(`balsactl: ${plainly(failure.details)}\n`);
-  if (row.hint !== undefined) process.stderr.write(`hint: ${row.hint}\n`);
+  const hasOwnRemedy =
+    [status.NOT_FOUND, status.ABORTED].includes(failure.code) && / balsactl volume /.test(failure.details);
+  if (row.hint !== undefined && !hasOwnRemedy) process.stderr.write(`hint: ${row.hint}\n`);
   return row.exit;
 }

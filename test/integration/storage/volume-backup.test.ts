@@ -1,10 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readPair } from '../../../daemon/cluster/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
-import { runCommand } from '../../harness/commands.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
   claim,
@@ -39,6 +38,18 @@ async function volume(...args: string[]) {
   return JSON.parse(stdout);
 }
 const podUid = () => node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[*].metadata.uid}']);
+const failuresIn = (namespace: string) =>
+  node.kubectl(['get', 'events', '-n', namespace, '--field-selector=reason=RestoreFailed']);
+
+/** Saves a snapshot with these tags, and returns its ID. */
+const forge = (tags: string): string =>
+  /snapshot (\w+) saved/.exec(restic('backup', '--tag', `balsa=volume,${tags}`, join(path, 'deep')))[1];
+
+/** A claim that needs no pod to be filled. */
+const claimFrom = (name: string, id: string) => ({
+  ...claim(name, { dataSourceRef: { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: id } }),
+  metadata: { name, annotations: { ...annotations, 'volume.kubernetes.io/selected-node': node.name } },
+});
 
 await node.apply(claim('db', { annotations }), deploymentWithClaim('db'));
 await inVolume(node, 'db', 'true');
@@ -61,10 +72,13 @@ await t.test('a restore in place is refused without --yes or without room, and s
   const pod = await podUid();
   const unasked = await node.balsactl('volume', 'restore', 'db');
   t.match(unasked, { code: 1, stderr: /all files of default\/db with backup \w{8} of db \(\d+[sm] old.*--yes/s });
-  const filler = join(disk, 'filler');
-  t.teardown(() => rmSync(filler));
-  await runCommand('dd', ['if=/dev/zero', `of=${filler}`, 'bs=64k'], {});
-  t.match(await node.balsactl('volume', 'restore', 'db', '--yes'), { code: 1, stderr: /room for|ENOSPC/ });
+  const uid = await node.kubectl(['get', 'namespace', 'default', '-o', 'jsonpath={.metadata.uid}']);
+  const huge = forge(`namespace=default,namespace-uid=${uid},claim=huge,used-bytes=${2 ** 30}`);
+  const tooSmall = /room for \d+ MiB, and the backup needs 1024 MiB/;
+  t.match(await node.balsactl('volume', 'restore', 'db', '--backup', huge, '--yes'), { code: 1, stderr: tooSmall });
+  await node.apply(claimFrom('huge', huge));
+  await eventually('the node refuses it too', async () => tooSmall.test(await failuresIn('default')), 120_000, 500);
+  await node.kubectl(['delete', 'pvc', 'huge', '--wait=false']);
   t.equal(await podUid(), pod);
   t.strictSame(manifestOf(path), original);
 });
@@ -72,8 +86,7 @@ await t.test('a restore in place is refused without --yes or without room, and s
 await t.test('a missing volume is not backed up, and its restore brings all back', async (t) => {
   renameSync(path, join(disk, 'away'));
   t.match(await node.balsactl('volume', 'backup', 'db'), { code: 1, stderr: /the volume is missing/ });
-  // The node may still report the full disk.
-  await eventually('the restore is accepted', () => volume('restore', 'db', '--yes'), 120_000, 1000);
+  await volume('restore', 'db', '--yes');
   t.strictSame(manifestOf(path), original);
   t.equal(statSync(join(path, 'device')).rdev, 259);
   t.equal(await inVolume(node, 'db', 'cat plain'), 'plain\n');
@@ -102,9 +115,7 @@ await t.test("a namespace's user reaches only its backups", async (t) => {
   const asEve = (...args: string[]) => node.balsactl(`--kubeconfig=${kubeconfig}`, 'volume', ...args);
   await node.kubectl(['create', 'namespace', 'shop']);
   await node.kubectl(['create', 'rolebinding', 'eve', '-n', 'shop', '--clusterrole=admin', '--user=eve']);
-  const tags = 'balsa=volume,namespace=shop,namespace-uid=earlier,claim=old,class=local-path,size=1Mi';
-  restic('backup', '--tag', `${tags},node=${node.name}`, join(path, 'deep'));
-  const [earlier] = await volume('backups', 'old', '-n', 'shop');
+  const earlier = forge(`namespace=shop,namespace-uid=earlier,claim=old,class=local-path,size=1Mi,node=${node.name}`);
 
   const listed = await eventually(
     'eve may list',
@@ -113,23 +124,21 @@ await t.test("a namespace's user reaches only its backups", async (t) => {
   t.strictSame(JSON.parse(listed), []);
   for (const args of [['backups', '-A'], ['backups'], ['backup', 'db'], ['restore', 'db', '--yes']])
     t.match((await asEve(...args)).stderr, /User "eve" cannot/, args.join(' '));
-  const guesses = { other: backup.id, earlier: earlier.id };
+  const guesses = { other: backup.id, earlier };
   for (const [name, id] of Object.entries(guesses)) {
     t.match((await asEve('restore', 'x', '-n', 'shop', '--into', 'x', '--backup', id)).stderr, /shop has no backup/);
-    const dataSourceRef = { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: id };
-    const metadata = { name, annotations: { 'volume.kubernetes.io/selected-node': node.name } };
-    const input = JSON.stringify({ ...claim(name, { dataSourceRef }), metadata });
+    const input = JSON.stringify(claimFrom(name, id));
     await node.kubectl([`--kubeconfig=${kubeconfig}`, 'create', '-n', 'shop', '-f', '-'], { input });
   }
   const refusals = async () => {
-    const events = await node.kubectl(['get', 'events', '-n', 'shop', '--field-selector=reason=RestoreFailed']);
+    const events = await failuresIn('shop');
     return Object.values(guesses).every((id) => events.includes(`shop has no backup ${id}`));
   };
   await eventually('both guesses are refused', refusals, 120_000, 500);
-  await node.kubectl(['delete', 'pvc', '--all', '-n', 'shop']);
+  await node.kubectl(['delete', 'pvc', '--all', '-n', 'shop', '--wait=false']);
 
-  t.match(await volume('restore', 'old', '-n', 'shop', '--into', 'old', '--backup', earlier.id), { restored: true });
-  const own = await eventually('eve backs up', async () => (await asEve('backup', '--all', '-n', 'shop')).stdout);
+  t.match(await volume('restore', 'old', '-n', 'shop', '--into', 'old', '--backup', earlier), { restored: true });
+  const own = await eventually('eve backs up', async () => (await asEve('backup', 'old', '-n', 'shop')).stdout);
   t.match(own, /^shop\/old: backup \w{8} /);
   t.notMatch(readFileSync(node.log, 'utf8'), password);
 });

@@ -7,7 +7,7 @@ import type {
   RestoreBackupResponse,
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
-import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { apiError, isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
 import { type LocalPath, localPathProvisioner, localPathRootOf } from '../../../apimachinery/local-path.ts';
@@ -160,7 +160,11 @@ async function restoreInto(
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
   const create = (query = {}): Promise<unknown> =>
     caller.json({ method: 'POST', path, query, body: JSON.stringify(claim) });
-  await create({ dryRun: 'All' });
+  await create({ dryRun: 'All' }).catch((error: unknown) => {
+    throw isApiError(error, 'AlreadyExists')
+      ? apiError('BadRequest', `the claim ${namespace}/${into} exists: give --into a new name`)
+      : error;
+  });
   if (dryRun) return undefined;
   await allowDataSource(client, caller.identity, backup);
   await create();
@@ -180,6 +184,9 @@ export async function restoreBackup(
   if (into !== '')
     return { backup: backupReply(backup), operation: await restoreInto(client, caller, backup, request), pods: [] };
   if ((await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: claim }))) === undefined)
-    throw apiError('NotFound', `there is no claim ${namespace}/${claim}: add --into ${claim} to create it`);
+    throw apiError(
+      'NotFound',
+      `there is no claim ${namespace}/${claim}: balsactl volume restore ${claim} --into ${claim} creates it`,
+    );
   return orderRestore(client, caller.identity, { namespace, claim, backup, force, dryRun });
 }

@@ -39,6 +39,8 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
   const onLocked = (): void =>
     report(undefined, 'a prune or a check has locked the repository; a dead one, for 30 minutes');
   const options = { signal, dataDir, lockTimeoutMs, onLocked, keepsLocks: Date.now() - now > maxClockLeadMs };
+  // An attempt that was killed has left its lock, which would hold up a prune.
+  if (operation.progress !== undefined && !options.keepsLocks) await runRestic(repository, ['unlock'], options);
   // This takes a lock, so that no hook runs while the repository is out of reach or locked.
   const listing = listBackups(repository, { kind: 'volume', volume: given.volume }, { ...options, takesLock: true });
   // The view says why a volume cannot be read.
