@@ -2,8 +2,10 @@
 import type { CopySize, CopySource } from '../../../apimachinery/volume-copy.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../../lib/program-path.ts';
+import { mountsBelow } from '../../mount-table.ts';
 import { measureLocalPath } from '../../volumes/local-path-measure.ts';
 import type { JobContext } from '../job.ts';
+import { usersOf } from '../view/volume-users.ts';
 import { withVolumeView } from '../view/volume-view.ts';
 import { requireRoom } from './room.ts';
 
@@ -14,6 +16,19 @@ function requireRsync(): void {
   if (!isInstalled('rsync')) throw new Error('rsync is not installed: install the package rsync');
 }
 
+/** Rejects if the target would lack files that the pods have, or writes that they make. */
+async function requireMovable(context: JobContext): Promise<void> {
+  const { operation, signal } = context;
+  const { source, step } = operation;
+  const files = isolatedFiles(source.path, { signal });
+  const directory = await files.realpath(source.path);
+  const mounted = (await mountsBelow(directory, files)).find((point) => point !== directory);
+  if (mounted !== undefined) throw new Error(`what is mounted on ${mounted} would be left behind: unmount it`);
+  // An earlier release, as after a rollback, knows no fence.
+  const [user] = step === 'Sync' ? await usersOf(context, source) : [];
+  if (user !== undefined) throw new Error(`the pod ${user.pod.metadata.name} uses the volume again`);
+}
+
 export async function surveySource(context: JobContext): Promise<CopySource> {
   const { operation, input, signal } = context;
   const { path } = operation.source;
@@ -22,6 +37,7 @@ export async function surveySource(context: JobContext): Promise<CopySource> {
   const size = measures
     ? (await withVolumeView(context, { steady: false }, () => measureLocalPath(path, { signal }))).value
     : undefined;
+  if (operation.type === 'Move') await requireMovable(context);
   const files = isolatedFiles(path, { signal });
   const isTrackingType = Object.values(trackingTypes).includes((await files.statfs(path)).type >>> 0);
   // ext4 with small inodes counts whole seconds.
