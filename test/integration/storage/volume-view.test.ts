@@ -4,8 +4,10 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
+import { surveySource } from '../../../daemon/kubelet/volume-jobs/copy/checks.ts';
 import { freezeOfPods, whileFrozen } from '../../../daemon/kubelet/volume-jobs/view/freezer.ts';
 import { undoLeftovers } from '../../../daemon/kubelet/volume-jobs/view/leftovers.ts';
+import { ViewRecord } from '../../../daemon/kubelet/volume-jobs/view/view-record.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { makeFileSystem, manifestOf, mountFileSystem, writeOddFiles } from '../../harness/volumes.ts';
 import {
@@ -157,6 +159,54 @@ await t.test('the view follows no link, shows no other mount, and leaves none', 
   const context = contextOf(rig);
   const startContainer = () => context.kubelet.freezes.start(new Map([['data', { path: rig.path }]]), idle);
   t.match(await viewOf(rig, startContainer, context), { consistency: 'Live' }, 'a pod came and went');
+});
+
+await t.test('a move is refused if it would leave a mount, or the writes of a running pod, behind', async (t) => {
+  const rig = createRig(t, disks.ext4);
+  const survey = (type: string, step: string) => {
+    const context = contextOf(rig);
+    return surveySource({ ...context, operation: { ...context.operation, type, step } });
+  };
+  await t.resolves(survey('Move', 'Sync'));
+  rig.isRunning = true;
+  await t.resolves(survey('Move', 'Fill'));
+  await t.rejects(survey('Move', 'Sync'), /the pod db uses the volume again/);
+  rig.isRunning = false;
+  mountFileSystem(t, 'ext4', 4, rig.path);
+  await t.resolves(survey('Move', 'Fill'), 'a disk of its own is copied');
+  mountFileSystem(t, 'ext4', 4, join(rig.path, 'lost+found'));
+  await t.resolves(survey('Clone', 'Fill'));
+  for (const step of ['Fill', 'Sync']) await t.rejects(survey('Move', step), /mounted on .*found would be left behind/);
+});
+
+await t.test("an interrupted backup's post hook that hangs holds up no other namespace", async (t) => {
+  const rig = { ...createRig(t, disks.ext4), isRunning: true };
+  for (const [name, script] of Object.entries({ a: 'cat gate', b: 'echo post >>log' })) {
+    const record = ViewRecord.open(rig.dataDir, name);
+    const hook = { phase: 'post', container: 'db', command: ['sh', '-c', script], timeoutMs: 0 };
+    await record.owe({ postHooks: [{ pod: { name, namespace: name, uid: rig.uid }, hook }] });
+    record.close();
+  }
+  sh('mkfifo gate', rig.dataDir);
+  const undone = undoLeftovers(contextOf(rig));
+  let result: unknown;
+  const viewed = viewOf(rig, idle).then((seen) => {
+    result = seen;
+  });
+  await t.resolves(soon('the others go on', () => result && logOf(rig) === 'post'));
+  await fs.promises.writeFile(join(rig.dataDir, 'gate'), '');
+  await Promise.all([undone, viewed]);
+  t.same(leftovers(rig), []);
+});
+
+await t.test('a post hook that hangs holds up no cancellation, and is run again', async (t) => {
+  const post = 'echo post >>log; if mkdir once; then exec sleep 600; fi';
+  const rig = { ...createRig(t, disks.ext4), isRunning: true, annotations: hooks('true', post) };
+  const cancel = new AbortController();
+  const viewed = viewOf(rig, async () => cancel.abort(new Error('cancelled')), contextOf(rig, cancel.signal));
+  await t.rejects(viewed, /cancelled/);
+  await soon('nothing is owed', () => leftovers(rig).length === 0);
+  t.equal(logOf(rig), 'post post');
 });
 
 await t.test('without snapshots the hooks are around the whole copy, however it ends', async (t) => {

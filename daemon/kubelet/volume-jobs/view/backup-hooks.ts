@@ -4,13 +4,16 @@ import type { JobContext } from '../job.ts';
 import { undoingFreezes } from './freezer.ts';
 import { type HookPhase, hookOf } from './hook-annotations.ts';
 import { thawFileSystem } from './leftovers.ts';
-import { lock } from './locks.ts';
+import { lock, unlessAborted, within } from './locks.ts';
 import { type PodHook, reportFailure, reportHook, runHook } from './run-hook.ts';
 import type { ViewRecord } from './view-record.ts';
 import { runningContainers, type VolumeUser } from './volume-users.ts';
 
 /** For a hook without a timeout, and for the runtime to answer. */
 const unfreezeLimitMs = { unbounded: 86_400_000, extra: 10_000 };
+
+/** How long a post hook may keep a cancellation, or the kubelet's stop, waiting. It is then run again as a leftover. */
+const postHookGraceMs = 10_000;
 
 export interface HookOptions {
   readonly users: readonly VolumeUser[];
@@ -98,17 +101,21 @@ class HookRun {
   async end(): Promise<unknown[]> {
     const { record } = this.#options;
     const errors: unknown[] = [];
+    const overdue = new AbortController();
     const runs = (record.debts.postHooks ?? []).map(async (podHook) => {
       const running = await runningContainers(this.#context, podHook.pod.uid);
       if (running.length === 0) return;
-      const failure = await runHook(this.#context, podHook.hook, running);
+      const failure = await runHook(this.#context, podHook.hook, running, overdue.signal);
       try {
         if (failure !== undefined) this.#fail(podHook, failure, this.#unfrozen.has(podHook.pod.uid));
       } catch (error) {
         errors.push(error);
       }
     });
-    const unreached = (await Promise.allSettled(runs)).flatMap((run) => (run.status === 'rejected' ? run.reason : []));
+    const ended = Promise.allSettled(runs);
+    await unlessAborted(ended, this.#context.signal).catch(() => within(postHookGraceMs, ended));
+    overdue.abort(this.#context.signal.reason);
+    const unreached = (await ended).flatMap((run) => (run.status === 'rejected' ? run.reason : []));
     await thawFileSystem(record.debts.hookMayFreeze);
     // Without the runtime, the hooks stay in the record.
     if (unreached.length === 0) await record.settle('postHooks', 'hookMayFreeze');

@@ -1,12 +1,14 @@
 // Undoes what a view has left behind, after a crash or an error.
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseDirectoryName } from '../../../apimachinery/local-path.ts';
 import { backoffMs } from '../../../lib/backoff.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { Mutex } from '../../../lib/mutex.ts';
+import { KeyedMutex } from '../../../lib/mutex.ts';
 import { podDirectory } from '../../paths.ts';
-import type { JobHost } from '../job.ts';
+import type { JobContext, JobHost } from '../job.ts';
 import { thaw } from './freezer.ts';
+import { unlessAborted } from './locks.ts';
 import { type PodHook, reportFailure, runHook } from './run-hook.ts';
 import { removeScratch } from './snapshots.ts';
 import { ViewRecord } from './view-record.ts';
@@ -16,7 +18,8 @@ const retryLimits = { initialMs: 2000, maxMs: 300_000 };
 /** After a reboot, a post hook waits so long for its container. */
 const containerTimeoutMs = 600_000;
 
-const releases = new Mutex();
+/** By the record's name: a post hook may never end. */
+const releases = new KeyedMutex();
 
 export const thawFileSystem = (directory: string | undefined): Promise<void> =>
   thaw({ kind: 'file-system', paths: directory === undefined ? [] : [directory] });
@@ -44,47 +47,66 @@ async function release(host: JobHost, record: ViewRecord, waitsForContainers: bo
   await record.owe({ freeze: undefined, hookMayFreeze: undefined, postHooks: waiting });
 }
 
-/** Thaws what interrupted views have frozen, and runs their post hooks. */
-export const releasePods = (host: JobHost, { waitsForContainers = false } = {}): Promise<void> =>
-  releases.run(async () => {
-    for (const record of await ViewRecord.leftovers(host.dataDir))
-      await release(host, record, waitsForContainers).catch((err: unknown) =>
-        host.kubelet.logger.warn({ err, record: record.name }, 'cannot release the pods of an interrupted backup'),
-      );
+const leftoverNamed = async (dataDir: string, name: string): Promise<ViewRecord | undefined> =>
+  (await ViewRecord.leftovers(dataDir)).find((record) => record.name === name);
+
+/** Runs `task` with the record as it is by then, unless that has gone. */
+const withLeftover = (dataDir: string, name: string, task: (record: ViewRecord) => Promise<void>): Promise<void> =>
+  releases.run(name, async () => {
+    const record = await leftoverNamed(dataDir, name);
+    if (record !== undefined) await task(record);
   });
+
+/** Thaws what interrupted views have frozen, and runs their post hooks, except those of other namespaces. */
+export async function releasePods(context: JobContext): Promise<void> {
+  const { kubelet, dataDir, operation, signal } = context;
+  const { volume, path } = operation.source;
+  const namespace = parseDirectoryName(path)?.claim?.namespace;
+  for (const { name, debts } of await ViewRecord.leftovers(dataDir)) {
+    if (!name.startsWith(`${volume}.`) && debts.postHooks?.every(({ pod }) => pod.namespace !== namespace)) continue;
+    const released = withLeftover(dataDir, name, (record) => release(context, record, false)).catch((err: unknown) =>
+      kubelet.logger.warn({ err, record: name }, 'cannot release the pods of an interrupted backup'),
+    );
+    await unlessAborted(released, signal);
+  }
+}
+
+async function removeSnapshot(dataDir: string, { name, debts: { scratch } }: ViewRecord, signal?: AbortSignal) {
+  if (scratch === undefined) return;
+  await removeScratch(scratch, signal);
+  await withLeftover(dataDir, name, (record) => record.settle('scratch'));
+}
 
 /** For `--stop-all` and `--clean`: a frozen pod cannot end, and no kubelet may come to remove a snapshot. */
 export async function undoWithoutRuntime(dataDir: string, logger: Logger): Promise<void> {
-  for (const { debts } of await ViewRecord.leftovers(dataDir)) {
+  const records = await ViewRecord.leftovers(dataDir);
+  for (const { debts } of records) {
     if (debts.freeze !== undefined) await thaw(debts.freeze);
     await thawFileSystem(debts.hookMayFreeze);
   }
-  await removeSnapshots(dataDir).catch((err: unknown) =>
-    logger.warn({ err }, 'cannot remove the snapshot of a volume'),
-  );
-}
-
-async function removeSnapshots(dataDir: string, signal?: AbortSignal): Promise<void> {
-  const removals = (await ViewRecord.leftovers(dataDir)).map(async ({ name, debts: { scratch } }) => {
-    if (scratch === undefined) return;
-    await removeScratch(scratch, signal);
-    await releases.run(async () =>
-      (await ViewRecord.leftovers(dataDir)).find((record) => record.name === name)?.settle('scratch'),
-    );
-  });
-  for (const result of await Promise.allSettled(removals)) if (result.status === 'rejected') throw result.reason;
+  const warn = (err: unknown): void => logger.warn({ err }, 'cannot remove the snapshot of a volume');
+  await Promise.all(records.map((record) => removeSnapshot(dataDir, record).catch(warn)));
 }
 
 /** Tries until no leftover remains. Never rejects. */
 export async function undoLeftovers(host: JobHost, signal?: AbortSignal): Promise<void> {
+  const { kubelet, dataDir } = host;
   const warn = (err: unknown): void => {
-    if (!signal?.aborted) host.kubelet.logger.warn({ err }, 'cannot clean up after an interrupted backup; retrying');
+    if (!signal?.aborted) kubelet.logger.warn({ err }, 'cannot clean up after an interrupted backup; retrying');
   };
   const deadline = performance.now() + containerTimeoutMs;
-  for (let failures = 0; !signal?.aborted; failures++) {
-    await releasePods(host, { waitsForContainers: performance.now() < deadline }).catch(warn);
-    await removeSnapshots(host.dataDir, signal).catch(warn);
-    if ((await ViewRecord.leftovers(host.dataDir).catch(warn))?.length === 0) return;
-    await sleep(backoffMs(failures, retryLimits), undefined, { ref: false });
-  }
+  const untilDone = async (attempt: () => Promise<boolean>): Promise<void> => {
+    for (let failures = 0; !signal?.aborted && !(await attempt().catch(warn)); failures++)
+      await sleep(backoffMs(failures, retryLimits), undefined, { ref: false });
+  };
+  const undo = async ({ name }: ViewRecord): Promise<boolean> => {
+    await withLeftover(dataDir, name, (record) => release(host, record, performance.now() < deadline)).catch(warn);
+    const released = await leftoverNamed(dataDir, name);
+    if (released !== undefined) await removeSnapshot(dataDir, released, signal);
+    return (await leftoverNamed(dataDir, name)) === undefined;
+  };
+  await untilDone(async () => {
+    await Promise.all((await ViewRecord.leftovers(dataDir)).map((record) => untilDone(() => undo(record))));
+    return true;
+  });
 }
