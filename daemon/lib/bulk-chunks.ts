@@ -1,5 +1,5 @@
 // For streams of hundreds of megabytes. V8 collects the whole heap for every 64 MiB of new buffers, unless they are freed first.
-import { Transform } from 'node:stream';
+import { finished, type Readable, Transform, type Writable } from 'node:stream';
 
 const coalescedBytes = 512 * 1024;
 const coalescedChunks = new WeakSet<Buffer>();
@@ -52,4 +52,28 @@ export function coalesce(): Transform {
     },
   });
   return stream;
+}
+
+/**
+ * As `pipe`, with joined chunks that are freed once written. Resolves when `from` has ended or broken, and all that it gave is
+ * written. It does not end `to`, and drops the rest once `to` has closed.
+ */
+export function relay(from: Readable, to: Writable, onData?: (bytes: number) => void): Promise<void> {
+  const chunks = from.pipe(coalesce(), { end: false });
+  finished(from, { writable: false }, () => {
+    from.unpipe(chunks);
+    chunks.end();
+  });
+  const resume = (): void => void chunks.resume();
+  to.on('drain', resume).on('close', resume).on('finish', resume);
+  chunks.on('data', (chunk: Buffer) => {
+    onData?.(chunk.length);
+    if (to.writable && !to.write(chunk, (error) => error ?? freeCoalesced(chunk))) chunks.pause();
+  });
+  return new Promise((resolve) =>
+    chunks.once('end', () => {
+      to.off('drain', resume).off('close', resume).off('finish', resume);
+      resolve();
+    }),
+  );
 }

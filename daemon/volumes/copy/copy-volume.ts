@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CopyPass, CopySource, PassResult } from '../../apimachinery/volume-copy.ts';
 import { backoffMs } from '../../lib/backoff.ts';
+import { relay } from '../../lib/bulk-chunks.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';
 import { openJobStream } from './job-stream.ts';
@@ -36,12 +37,8 @@ async function runPass(context: StepContext, input: CopyPass, onData: (bytes: nu
   try {
     for (const one of opened) if (one.status === 'rejected') throw one.reason;
     const [sender, receiver] = streams as [Duplex, Duplex];
-    sender.pipe(receiver).pipe(sender);
-    sender.on('data', (chunk: Buffer) => onData(chunk.length));
-    // What one end has sent last is still delivered.
-    sender.once('close', () => receiver.unpipe(sender).resume().end());
-    receiver.once('close', () => sender.unpipe(receiver).resume().end());
-    if (sender.destroyed || receiver.destroyed) close();
+    void relay(sender, receiver, onData).then(() => receiver.end());
+    void relay(receiver, sender).then(() => sender.end());
     const results = await Promise.allSettled(
       ends.map(({ node, job }) =>
         (runJob(node, job, input) as Promise<PassResult>).catch((error: unknown) => {

@@ -54,7 +54,7 @@ export async function runCopyProgram(
     connecting.catch(kill);
     const code = await closed;
     signal.throwIfAborted();
-    if (code === null) await connecting;
+    await connecting;
     return { code, ...output };
   } finally {
     signal.removeEventListener('abort', kill);

@@ -1,8 +1,9 @@
 // The writing end of a pass: it compares the sender's listing with the copy, and then is rsync's client.
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { type Duplex, finished } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import type { CopyPass, PassResult } from '../../../apimachinery/volume-copy.ts';
+import { relay } from '../../../lib/bulk-chunks.ts';
 import { checkRsync, Interrupted, printable, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';
 import { endOfListing, fields, printRecord } from './listing.ts';
 import * as scripts from './staged-copy.ts';
@@ -73,9 +74,8 @@ async function transfer(receiver: Receiver, scope: keyof typeof scopes, tolerate
     ['unshare', '-m', '--propagation', 'slave', ...shell(confined, path, ...args)],
     signal,
     (socket) => {
-      stream.pipe(socket).pipe(stream, { end: false });
-      finished(stream, { writable: false }, () => socket.unpipe().resume().end());
-      stream.on('data', (chunk: Buffer) => onData(chunk.length));
+      void relay(stream, socket, onData).then(() => socket.end());
+      void relay(socket, stream);
     },
   );
   checkRsync(exit, tolerated);

@@ -1,6 +1,7 @@
 // The reading end of a pass: it sends a listing, reads a line with rsync's options, and then is rsync's server.
 import { type Duplex, finished } from 'node:stream';
 import type { CopyPass } from '../../../apimachinery/volume-copy.ts';
+import { relay } from '../../../lib/bulk-chunks.ts';
 import type { CommandLine, Wrap } from '../view/view-mount.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';
 import { printRecord } from './listing.ts';
@@ -60,7 +61,7 @@ export async function sendPass(sender: Sender, { kind }: CopyPass): Promise<void
   const broken = new AbortController();
   finished(stream, { readable: false }, () => broken.abort(new Interrupted('the connection has ended')));
   const signal = AbortSignal.any([sender.signal, broken.signal]);
-  const send = (socket: Duplex): unknown => socket.pipe(stream, { end: false });
+  const send = (socket: Duplex): Promise<void> => relay(socket, stream);
   if (kind !== 'Bulk') {
     const list = wrapped(wrap, shell(kind === 'Last' ? listStopped : listLive, path));
     succeeded('cannot list the files', await runCopyProgram(list, signal, send));
