@@ -26,6 +26,7 @@ export interface PassResult {
   readonly differs?: boolean;
   /** How long rsync ran. */
   readonly transferMs?: number;
+  readonly receivedBytes?: number;
 }
 
 /** The result of the job `survey-source`. */

@@ -1,4 +1,5 @@
 // The bodies of `POST /volume-jobs`, with which the leader has a kubelet do its part of a volume operation.
+import type { Duplex } from 'node:stream';
 import type { Progress } from './volume-operation.ts';
 
 export const volumeJobsPath = '/volume-jobs';
@@ -19,3 +20,9 @@ export type JobReply =
   | { readonly state: 'Running'; readonly progress?: Progress | undefined; readonly waitingFor?: string | undefined }
   | { readonly state: 'Done'; readonly result?: unknown }
   | { readonly state: 'Failed'; readonly error: string };
+
+/** What a kubelet offers to a leader in its own process. */
+export interface StreamJobs {
+  /** Rejects if the volume does not order the job. */
+  startWithStream(request: JobRequest, stream: Duplex): Promise<void>;
+}

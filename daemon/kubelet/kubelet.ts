@@ -1,4 +1,5 @@
 import type { Pod, Taint } from '../apimachinery/types/core-v1.ts';
+import type { StreamJobs } from '../apimachinery/volume-job.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import { measuredClient } from '../client/measured-client.ts';
@@ -87,6 +88,8 @@ export interface Kubelet {
   readonly port: number;
   /** The pods that are bound to this node. */
   readonly pods: Informer<Pod>;
+  /** Absent while the container runtime is awaited. */
+  readonly volumeJobs?: StreamJobs;
   /** Why the container runtime cannot be used, or a shutdown would not be graceful. */
   problem(): string | undefined;
   /** A row for `balsactl status` for each archive that cannot be imported. */
@@ -133,6 +136,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   return {
     port,
     pods,
+    volumeJobs: parts.get('volume-jobs'),
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     failedImports: () => parts.get('image-directory')?.failures('images/') ?? [],
     stop,

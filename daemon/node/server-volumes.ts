@@ -1,3 +1,4 @@
+import type { StreamJobs } from '../apimachinery/volume-job.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
@@ -33,10 +34,18 @@ export async function startVolumeOperations(
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
   const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
   onStop(() => agent.destroy());
+  const kubelet = context.later('kubelet');
+  const ownJobs = (node: string): StreamJobs | undefined => {
+    try {
+      return node === config.nodeName ? kubelet().volumeJobs : undefined;
+    } catch {
+      return undefined; // The kubelet is down, which the request to it reports.
+    }
+  };
   const controller = new VolumeOperationController({
     client,
     informers,
-    kubelets: { client, agent, dialerFor: api.kubeletDialer },
+    kubelets: { client, agent, dialerFor: api.kubeletDialer, ownJobs },
     dataSteps: { ...moveSteps, ...cloneSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,

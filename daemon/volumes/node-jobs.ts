@@ -3,7 +3,7 @@ import type { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
-import { type JobReply, type JobRequest, volumeJobsPath } from '../apimachinery/volume-job.ts';
+import { type JobReply, type JobRequest, type StreamJobs, volumeJobsPath } from '../apimachinery/volume-job.ts';
 import type { Progress } from '../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -23,6 +23,8 @@ export interface Kubelets {
   /** Shows the administrator's certificate. */
   readonly agent: Agent;
   dialerFor(node: string, address: { host: string; port: number }): Dialer;
+  /** The jobs of the kubelet in this process, if it is that node's and runs. */
+  readonly ownJobs?: (node: string) => StreamJobs | undefined;
   /** In place of the request, for nodes in this process. */
   readonly poll?: (node: string, request: JobRequest) => Promise<JobReply>;
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
-import { type JobReply, jobStreamProtocol } from '../../apimachinery/volume-job.ts';
+import { type JobReply, type JobRequest, jobStreamProtocol, type StreamJobs } from '../../apimachinery/volume-job.ts';
 import { textChunks } from '../../transport/http/client.ts';
 import { urlOf } from '../server/access.ts';
 import { HttpError } from '../server/http-error.ts';
@@ -16,7 +16,7 @@ function admit(request: IncomingMessage, caller: Identity): void {
 }
 
 /** Serves `POST /volume-jobs`. The jobs' code is loaded for the first request. */
-export class VolumeJobsRoute {
+export class VolumeJobsRoute implements StreamJobs {
   readonly #host: JobHost;
   #runner: Promise<JobRunner> | undefined;
 
@@ -42,6 +42,10 @@ export class VolumeJobsRoute {
       socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${jobStreamProtocol}\r\n\r\n`);
       return socket;
     });
+  }
+
+  async startWithStream(request: JobRequest, stream: Duplex): Promise<void> {
+    await (await this.#load()).startWithStream(request, () => stream);
   }
 
   #load(): Promise<JobRunner> {

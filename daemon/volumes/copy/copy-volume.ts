@@ -1,12 +1,10 @@
-// The leader's part in a copy: it orders the passes, and carries each one's stream from the source's kubelet to the target's.
-import type { Duplex } from 'node:stream';
+// The leader's part in a copy: it orders the passes, each of which joins a job on the source to one on the target.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CopyPass, CopySource, PassResult } from '../../apimachinery/volume-copy.ts';
 import { backoffMs } from '../../lib/backoff.ts';
-import { relay } from '../../lib/bulk-chunks.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';
-import { openJobStream } from './job-stream.ts';
+import { type JobEnd, joinJobs } from './job-stream.ts';
 
 /** Of one pass, in a row, although both nodes answer. */
 const maxInterruptions = 5;
@@ -18,42 +16,31 @@ const longPassMs = 1000;
 const maxCatchUps = 5;
 
 /** Returns the receiver's result, with either end's interruption. */
-async function runPass(context: StepContext, input: CopyPass, onData: (bytes: number) => void): Promise<PassResult> {
+async function runPass(context: StepContext, input: CopyPass): Promise<PassResult> {
   const { kubelets, operation, runJob, signal } = context;
   const { source, target, id } = operation;
-  const ends = [
-    { node: source.node, job: 'send' },
-    { node: target.node, job: 'receive' },
-  ];
-  const opened = await Promise.allSettled(
-    ends.map(({ node, job }) =>
-      openJobStream(kubelets, node, { volume: target.volume, operation: id, job, input }, signal),
-    ),
-  );
-  const streams = opened.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-  const close = (): void => {
-    for (const stream of streams) stream.destroy();
-  };
+  const endOn = (node: string, job: string): JobEnd => ({
+    node,
+    request: { volume: target.volume, operation: id, job, input },
+  });
+  const ends = [endOn(target.node, 'receive'), endOn(source.node, 'send')] as const;
+  const close = await joinJobs(kubelets, ends, signal);
   try {
-    for (const one of opened) if (one.status === 'rejected') throw one.reason;
-    const [sender, receiver] = streams as [Duplex, Duplex];
-    void relay(sender, receiver, onData).then(() => receiver.end());
-    void relay(receiver, sender).then(() => sender.end());
     const results = await Promise.allSettled(
-      ends.map(({ node, job }) =>
-        (runJob(node, job, input) as Promise<PassResult>).catch((error: unknown) => {
+      ends.map(({ node, request }) =>
+        (runJob(node, request.job, input) as Promise<PassResult>).catch((error: unknown) => {
           close();
           throw error;
         }),
       ),
     );
     const errors = results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
-    if (errors.length > 0) throw errors.findLast((error) => error instanceof StepFailed) ?? errors[0];
+    if (errors.length > 0) throw errors.find((error) => error instanceof StepFailed) ?? errors[0];
     const values = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     const causes = values.flatMap(({ interruption }, index) =>
       interruption === undefined ? [] : [`on node ${ends[index]?.node}: ${interruption}`],
     );
-    return causes.length > 0 ? { interruption: causes.reverse().join('; ') } : values[1]!;
+    return { ...values[0], ...(causes.length > 0 && { interruption: causes.join('; ') }) };
   } finally {
     close();
   }
@@ -61,12 +48,9 @@ async function runPass(context: StepContext, input: CopyPass, onData: (bytes: nu
 
 async function completePass(context: StepContext, pass: CopyPass): Promise<PassResult> {
   for (let interruptions = 1; ; interruptions++) {
-    let carriedBytes = 0;
-    const result = await runPass(context, pass, (bytes) => {
-      carriedBytes += bytes;
-    });
+    const result = await runPass(context, pass);
     if (result.interruption === undefined) return result;
-    if (pass.kind === 'Bulk' && carriedBytes > progressBytes) interruptions = 0;
+    if (pass.kind === 'Bulk' && Number(result.receivedBytes) > progressBytes) interruptions = 0;
     if (interruptions === maxInterruptions) throw new StepFailed(result.interruption);
     await sleep(backoffMs(interruptions, retryLimits), undefined, { signal: context.signal });
   }
@@ -80,7 +64,9 @@ async function checkNodes({ operation: { source, target }, runJob }: StepContext
 }
 
 async function copyLive(context: StepContext): Promise<void> {
-  await completePass(context, { kind: 'Bulk', totalBytes: await checkNodes(context) });
+  const totalBytes = await checkNodes(context);
+  await completePass(context, { kind: 'Bulk', totalBytes });
+  await context.report({ progress: { doneBytes: totalBytes, totalBytes } });
   let previousMs = Number.POSITIVE_INFINITY;
   for (let catchUps = 0; catchUps <= maxCatchUps; catchUps++) {
     const { transferMs = 0 } = await completePass(context, { kind: 'Live' });

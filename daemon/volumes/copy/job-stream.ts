@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../apimachinery/volume-job.ts';
+import { relay } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { openRequest, textChunks } from '../../transport/http/client.ts';
 import { DialingAgent } from '../../transport/http/dialer.ts';
@@ -28,6 +29,7 @@ function upgrade(
     request.on('error', reject);
     request.on('upgrade', (_, socket, head) => {
       signal.removeEventListener('abort', abort);
+      socket.allowHalfOpen = true;
       socket.on('error', () => socket.destroy()).unshift(head);
       resolve(socket);
     });
@@ -44,13 +46,7 @@ function upgrade(
   });
 }
 
-/** Starts a job on a node, in place of one that runs, and returns the job's stream. `runJob` then tells its result. */
-export async function openJobStream(
-  kubelets: Kubelets,
-  node: string,
-  job: JobRequest,
-  signal: AbortSignal,
-): Promise<Duplex> {
+async function openJobStream(kubelets: Kubelets, node: string, job: JobRequest, signal: AbortSignal): Promise<Duplex> {
   const ending = new AbortController();
   const timer = setTimeout(() => ending.abort(new Error('timeout')), connectTimeoutMs);
   try {
@@ -62,5 +58,43 @@ export async function openJobStream(
     throw new Error(`node ${node} does not answer: ${errorMessage(cause)}`, { cause });
   } finally {
     clearTimeout(timer);
+  }
+}
+
+export interface JobEnd {
+  readonly node: string;
+  readonly request: JobRequest;
+}
+
+/**
+ * Starts two jobs, in place of any that run, with a stream between them. `runJob` then tells their results. Returns a function that
+ * closes the stream.
+ */
+export async function joinJobs(
+  kubelets: Kubelets,
+  ends: readonly [JobEnd, JobEnd],
+  signal: AbortSignal,
+): Promise<() => void> {
+  const streams: Duplex[] = [];
+  const close = (): void => {
+    for (const stream of streams) stream.destroy();
+  };
+  // A job on this server takes the other node's connection as it is, which halves the server's work.
+  const [far, near] = kubelets.ownJobs?.(ends[1].node) ? ends : [ends[1], ends[0]];
+  try {
+    const farStream = await openJobStream(kubelets, far.node, far.request, signal);
+    streams.push(farStream);
+    const ownJobs = kubelets.ownJobs?.(near.node);
+    if (ownJobs !== undefined) await ownJobs.startWithStream(near.request, farStream);
+    else {
+      const nearStream = await openJobStream(kubelets, near.node, near.request, signal);
+      streams.push(nearStream);
+      void relay(farStream, nearStream).then(() => nearStream.end());
+      void relay(nearStream, farStream).then(() => farStream.end());
+    }
+    return close;
+  } catch (error) {
+    close();
+    throw error;
   }
 }

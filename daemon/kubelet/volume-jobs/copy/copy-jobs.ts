@@ -39,21 +39,23 @@ export const send = (context: JobContext): Promise<PassResult> =>
     return {};
   });
 
-export const receive = (context: JobContext): Promise<PassResult> =>
-  overStream(context, async (stream) => {
-    const { operation, signal, report } = context;
-    const pass = context.input as CopyPass;
-    const { totalBytes = 0 } = pass;
+export async function receive(context: JobContext): Promise<PassResult> {
+  const { operation, signal, report } = context;
+  const pass = context.input as CopyPass;
+  const { totalBytes = 0 } = pass;
+  let receivedBytes = 0;
+  const onData = (bytes: number): void => {
+    receivedBytes += bytes;
+    if (totalBytes > 0) report({ doneBytes: Math.min(receivedBytes, totalBytes), totalBytes });
+  };
+  const result = await overStream(context, async (stream) => {
     const path = await openStaging(context);
     const lists = join(stagingOf(operation).directory, 'lists');
-    let receivedBytes = 0;
-    const onData = (bytes: number): void => {
-      receivedBytes += bytes;
-      report({ doneBytes: Math.min(receivedBytes, totalBytes || receivedBytes), totalBytes });
-    };
     const run = (signal: AbortSignal): Promise<PassResult> =>
       receivePass({ stream, path, lists, signal, onData }, pass);
-    const result = await (pass.kind === 'Last' ? run(signal) : whileRoomLasts(context, run));
-    if (pass.closes && !result.differs) await closeStaging(context);
-    return result;
+    const received = await (pass.kind === 'Last' ? run(signal) : whileRoomLasts(context, run));
+    if (pass.closes && !received.differs) await closeStaging(context);
+    return received;
   });
+  return { ...result, receivedBytes };
+}
