@@ -3,8 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { runProgram } from '../../lib/run-program.ts';
 import { labels } from '../container/labels.ts';
 import { ifMissing } from '../files.ts';
+import { refuseMountsBelow } from '../mount-table.ts';
 import { isRuntimeError } from '../runtime.ts';
 import { removeDirectory } from '../volumes/local-path-backing.ts';
 import { removeRecord } from '../volumes/local-path-directories.ts';
@@ -14,6 +16,7 @@ import { podsUsingDirectory } from '../volumes/local-path-users.ts';
 import type { JobContext } from './job.ts';
 
 const pollIntervalMs = 50;
+const unlinkTimeoutMs = 3_600_000;
 /** Pods that the API no longer has, as after a forced deletion, end within their grace period. */
 const stopTimeoutMs = 120_000;
 
@@ -55,6 +58,13 @@ export async function checkSource({ volume, operation: { source }, signal }: Job
   if (problem !== undefined) throw new Error(`${source.path} ${problem}`);
 }
 
+/** Where each unlink waits for the disk, as on a share or with `discard`, one `rm` takes longer than the copy. `rm -r` gets what this leaves. */
+async function unlinkInParallel(path: string, signal: AbortSignal): Promise<void> {
+  await refuseMountsBelow(path, isolatedFiles(path, { signal }));
+  const script = 'find "$1" -xdev -mindepth 1 -type f -print0 | xargs -0r -P 16 -n 256 rm -f -- 2>/dev/null || true';
+  await runProgram('/bin/sh', ['-c', script, 'sh', path], { signal, isTethered: true, timeoutMs: unlinkTimeoutMs });
+}
+
 /** Removes the files of a volume that has moved. Only those that this operation has fenced, and so copied, go. */
 export async function removeSource(context: JobContext): Promise<void> {
   const { kubelet, dataDir, volume, operation, signal } = context;
@@ -68,6 +78,7 @@ export async function removeSource(context: JobContext): Promise<void> {
     if (!isCopied) throw new Error(`${source.path} is kept: it may have changed since it was copied`);
     const user = await userOf(context);
     if (user !== undefined) throw new Error(`${source.path} is kept: the pod ${user} uses it`);
+    await unlinkInParallel(source.path, signal);
     await removeDirectory(source.path, signal);
     kubelet.logger.info({ ...source, to: target.node }, 'removed the directory of a volume that has moved');
   }

@@ -60,8 +60,8 @@ function copier(t: Test, targetType?: string) {
         { stream: near, path: target, lists: join(root, 'lists'), signal, onData },
         { kind, ...fields },
       ).finally(() => near.unpipe().resume().end()),
-      sendPass({ stream: far, path: view, wrap: wrapperFor(source, view), signal }, { kind }).finally(() =>
-        far.unpipe().resume().end(),
+      sendPass({ stream: far, path: view, wrap: wrapperFor({ directory: source }, view), signal }, { kind }).finally(
+        () => far.unpipe().resume().end(),
       ),
     ]);
     for (const socket of [near, far]) socket.destroy();

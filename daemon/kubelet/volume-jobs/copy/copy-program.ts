@@ -15,11 +15,11 @@ export interface Exit {
   readonly stderr: string;
 }
 
-/** The arguments are `$1` and so on. Names are sorted and compared as bytes. */
+/** The arguments are `$1` and so on. Names are sorted and compared as bytes. Without TZ, `find` looks at /etc/localtime for each time. */
 export const shell = (script: string, ...args: string[]): CommandLine => [
   '/bin/sh',
   '-ec',
-  `export LC_ALL=C\n${script}`,
+  `export LC_ALL=C TZ=UTC0\n${script}`,
   'balsa-copy',
   ...args,
 ];
