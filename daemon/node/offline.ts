@@ -10,36 +10,14 @@ import type { Containerd } from '../kubelet/containerd.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { hostOf } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
-import { dialTcp } from '../transport/dial.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
+import { whileServerListens } from './listening-servers.ts';
 import { offlineComponents } from './offline-components.ts';
 
 /** How long a starting node waits for a server, or a server for its quorum, before it starts from its checkpoint. */
 const serverTimeoutMs = 5000;
 const serverCheckMs = 1000;
-/** The timeout of a node with volumes while a server listens. That server may know that they were restored on another node. */
-const listeningServerTimeoutMs = 60_000;
-
-async function isListening(server: string, signal: AbortSignal): Promise<boolean> {
-  const address = { host: hostOf(server), port: Number(new URL(server).port || 443) };
-  const attempt = new AbortController();
-  const timer = setTimeout(() => attempt.abort(), serverCheckMs);
-  const socket = await dialTcp(address, AbortSignal.any([signal, attempt.signal])).catch(() => undefined);
-  clearTimeout(timer);
-  socket?.destroy();
-  return socket !== undefined;
-}
-
-/** Resolves when no server accepts connections, or at the timeout. A server's answer ends offline mode, which aborts `signal`. */
-async function whileServerListens(servers: readonly string[], signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + listeningServerTimeoutMs;
-  while (performance.now() < deadline) {
-    if (!(await Promise.all(servers.map((server) => isListening(server, signal)))).includes(true)) return;
-    await delay(serverCheckMs, undefined, { signal });
-  }
-}
 
 /**
  * Runs the node's pods from the checkpoint while its start waits for a server. These components stop before the regular ones start,
@@ -102,6 +80,7 @@ export class OfflineMode {
     if (!this.#isPossible) return undefined;
     await delay(Math.max(0, this.#startsAt - performance.now()), undefined, { signal });
     const client = await openCheckpoint(config.dataDir, config.nodeName);
+    // That server may know that a volume was restored on another node. Its answer aborts this wait.
     if (client.ownPods.some((pod) => claimsOf(pod).length > 0)) await whileServerListens(servers, signal);
     signal.throwIfAborted();
     this.status = `no server answers: the node runs from its checkpoint of ${client.writtenAt}`;

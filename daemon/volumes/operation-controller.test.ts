@@ -2,7 +2,13 @@ import t, { type Test } from 'tap';
 import { startTestingServer } from '../api/testing/server.ts';
 import { generationOf, localPathObject, localPathOf } from '../apimachinery/local-path.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
-import { persistentvolumes, poddisruptionbudgets, pods, serviceaccounts } from '../apimachinery/types/resources.ts';
+import {
+  nodes,
+  persistentvolumes,
+  poddisruptionbudgets,
+  pods,
+  serviceaccounts,
+} from '../apimachinery/types/resources.ts';
 import { holdOf, operationOf, outcomesOf } from '../apimachinery/volume-operation.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { changeVolume, failed, orderOperation, withOperation } from '../client/volume-operations.ts';
@@ -51,7 +57,7 @@ async function lead(t: Test, answer: (call: string, volume: string) => object | 
     clock,
     logger,
     events: { event() {} },
-    dataSteps: { 'Move/Fill': copy, 'Move/Sync': copy },
+    dataSteps: { 'Move/Fill': copy, 'Move/Sync': copy, 'Restore/Fill': copy },
     kubelets: {
       async poll(node, { job, volume }) {
         if (!calls.includes(`${node}:${job}`)) calls.push(`${node}:${job}`);
@@ -186,4 +192,28 @@ await t.test('a node reads a volume only while it takes part, and cannot write a
   await t.rejects(node.patch(persistentvolumes, { name: 'moved' }, { metadata: { annotations } }, asStatus), {
     code: 403,
   });
+});
+
+await t.test('a node that was given up keeps its volume only if it answers', async (t) => {
+  await boundVolume('given-up');
+  await user('given-up', false);
+  await client.create(nodes, {
+    metadata: { name: 'a' },
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+  let source = () => ({ state: 'Failed', error: 'has the volume' });
+  const { outcome } = await lead(t, (call, volume) =>
+    volume === 'given-up' && call.startsWith('a:') ? source() : undefined,
+  );
+  const recover = () => move('given-up', { type: 'Restore', isRecovery: true });
+  const hasPod = async () => (await client.list(pods)).items.some(({ metadata }) => metadata.name === 'given-up');
+  await recover();
+  t.match(await outcome('given-up'), { error: /has the volume/ });
+  t.same([localPathOf(await read('given-up')).node, await hasPod()], ['a', true]);
+  source = down;
+  await recover();
+  await eventually('the node is asked', async () => operationOf(await read('given-up'))?.waitingFor);
+  await client.delete(nodes, { name: 'a' });
+  t.notOk((await outcome('given-up', 500)).error);
+  t.same([localPathOf(await read('given-up')).node, await hasPod()], ['b', false]);
 });

@@ -1,6 +1,9 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { localPathObject } from '../../apimachinery/local-path.ts';
+import { operationOf } from '../../apimachinery/volume-operation.ts';
+import { withOperation } from '../../client/volume-operations.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
@@ -12,6 +15,7 @@ import { resetCluster } from './cluster-reset.ts';
 import { succeeds } from './former-servers.ts';
 import { parseLabel } from './label.ts';
 import { restoreCluster } from './restore-cluster.ts';
+import { putVolume } from './snapshot-objects.ts';
 
 t.setTimeout(300_000);
 const logger = createLogger('test', 'fatal');
@@ -41,7 +45,23 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   const native = openStore(join(dataDir, 'store/db'));
   const { lastIndex, hardState } = native.logState();
   const data = encodeCommand('put', encodePut({ key, value: Buffer.from('acknowledged') }));
-  await native.appendLog([{ index: lastIndex + 1, term: hardState.term, type: 0, data }]);
+  const place = { volume: 'pvc-1', node: 'n1', path: '/volumes/pvc-1_default_data' };
+  const volume = localPathObject(place, {});
+  volume.metadata.uid = 'uid';
+  const order = {
+    id: 'x',
+    type: 'Restore',
+    step: 'Fill',
+    volumeUid: 'uid',
+    source: place,
+    target: place,
+    generation: 2,
+  };
+  const restoring = putVolume(withOperation(volume, order));
+  const commands = [data, encodeCommand('put', encodePut(restoring))];
+  await native.appendLog(
+    commands.map((data, i) => ({ index: lastIndex + 1 + i, term: hardState.term, type: 0, data })),
+  );
   native.close();
   await t.rejects(resetCluster({ ...survivor, nodeName: 'n2' }, logger), /say --node-name n1/);
   const identity = readFileSync(join(dataDir, 'store/member.json'), 'utf8');
@@ -50,6 +70,8 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   t.equal(readFileSync(join(keptIn!, 'store/member.json'), 'utf8'), identity);
   const reset = await open(dataDir);
   t.equal((await reset.store.range({ key })).kvs[0]?.value.toString(), 'acknowledged');
+  const [remembered] = (await reset.store.range({ key: restoring.key })).kvs;
+  t.equal(operationOf(JSON.parse(remembered.value.toString())).step, 'Undo', 'a restore in flight is void');
   t.equal((await reset.store.members()).length, 1);
   t.ok(await succeeds(reset, old.clusterId));
   t.notOk(await succeeds(reset, reset.clusterId));

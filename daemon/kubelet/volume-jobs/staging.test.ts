@@ -19,6 +19,7 @@ import { changeVolume, finished, orderOperation, withOperation } from '../../cli
 import { createLogger } from '../../lib/logger.ts';
 import { LocalPathGuard } from '../volumes/local-path-guard.ts';
 import { leftoverDirectories } from '../volumes/local-path-leftovers.ts';
+import { confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
 import { closeStaging, finish, install, openStaging, undo } from './staging.ts';
 
@@ -94,7 +95,17 @@ async function staged(t: Test, type: 'Move' | 'Restore') {
   await a.run(fenceSource);
   await goTo('Install');
   const commit = () => change(committed).then(() => goTo('CleanUp'));
-  return { a, b, target, before, goTo, commit, end: () => change((volume, operation) => finished(volume, operation)) };
+  const amend = (fields: object) => change((volume, operation) => withOperation(volume, { ...operation, ...fields }));
+  return {
+    a,
+    b,
+    target,
+    before,
+    goTo,
+    amend,
+    commit,
+    end: () => change((volume, operation) => finished(volume, operation)),
+  };
 }
 
 for (const type of ['Move', 'Restore'] as const) {
@@ -190,4 +201,38 @@ t.test('nothing is staged over an earlier copy, or for an order that the disk ha
     await goTo('Fill');
     await t.rejects(target.run(openStaging), refusal);
   }
+});
+
+t.test('the undo of a remembered operation leaves the files that it has installed', async (t) => {
+  for (const type of ['Move', 'Restore'] as const) {
+    const { target, amend } = await staged(t, type);
+    await target.run(install);
+    await amend({ step: 'Undo', keepsInstalled: true });
+    await target.run(undo);
+    t.equal(target.text(), 'new');
+  }
+});
+
+t.test('a recovery replaces no files that have turned up', async (t) => {
+  const { a, amend } = await staged(t, 'Restore');
+  await amend({ isRecovery: true });
+  await t.rejects(a.run(confirmLoss), /has the volume/);
+  await t.rejects(a.run(install), /is kept/);
+  await t.rejects(a.run(openStaging), /holds an earlier copy/);
+  t.equal(a.text(), 'old');
+});
+
+t.test('a second copy is deleted only while the volume is there, in another directory', async (t) => {
+  const { a, b, commit, amend } = await staged(t, 'Move');
+  await b.run(install);
+  await commit();
+  const input = await b.run(identifyVolume);
+  const discard = () => a.run((context) => discardCopy({ ...context, input }));
+  await amend({ type: 'Discard', step: 'Discard', source: { ...b.local, node: 'a' } });
+  await t.rejects(discard(), /it is the volume itself/);
+  await amend({ source: a.local });
+  await discard();
+  t.same([existsSync(a.local.path), b.text()], [false, 'new']);
+  rmSync(b.local.path, { recursive: true });
+  await t.rejects(b.run(identifyVolume), /the copy is kept/);
 });
