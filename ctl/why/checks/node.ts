@@ -8,6 +8,7 @@ import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { age, commandFor, count, editCommand, shortName, some } from '../words.ts';
+import { withLargestVolumes } from './largest-volumes.ts';
 import { followPods } from './pod.ts';
 import { checkNodePaths } from './pod-network.ts';
 
@@ -49,11 +50,13 @@ const pressures: Readonly<Record<string, { summary: string; next: string; comman
   },
 };
 
-const underPressure: Check<Node> = ({ status }, { facts }) =>
+const underPressure: Check<Node> = ({ metadata: { name = '' }, status }, { facts }) =>
   status?.conditions?.flatMap(({ type, status: holds, message, lastTransitionTime }): Finding[] => {
     const row = holds === 'True' ? own(pressures, type) : undefined;
     const evidence = [`for ${age(lastTransitionTime, facts)}: ${message ?? type}`];
-    return row ? [{ id: 'NodePressure', severity: 'fault', evidence, ...row }] : [];
+    if (row === undefined) return [];
+    const finding: Finding = { id: 'NodePressure', severity: 'fault', evidence, ...row };
+    return [type === 'DiskPressure' ? withLargestVolumes(finding, name, facts) : finding];
   });
 
 const cordoned: Check<Node> = (node) =>
