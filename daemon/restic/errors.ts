@@ -86,6 +86,12 @@ export function causeOf(stderr: readonly string[], repository: Repository): stri
   return text.replace(/\p{Cc}/gu, ' ').slice(-maxCauseLength);
 }
 
+/** restic retries that for 15 minutes, and gives it no code. */
+export function missingBucketIn(stderrLine: string, repository: Repository): ResticError | undefined {
+  if (!/ returned error, retrying after .*The specified bucket does not exist\.?$/.test(stderrLine)) return undefined;
+  return new ResticError('NoRepository', `the bucket of ${displayLocation(repository)} does not exist`);
+}
+
 export const isDirectory = ({ location }: Repository): boolean => /^(\/|local:)/.test(location);
 
 export interface Exit {

@@ -26,9 +26,10 @@ async function problemOf({ repository, probe }: WatchedRun, timeoutMs: number, s
   } catch (error) {
     if (!timeout.aborted) throw error;
     const cause = causeOf(stderr.slice(-2), repository) || `no answer within ${timeoutMs / 1000} s`;
-    // restic retries that too, and gives it no code. `restic init` makes the bucket.
-    const reason = cause.endsWith('The specified bucket does not exist') ? 'NoRepository' : 'Unreachable';
-    return new ResticError(reason, `cannot reach the restic repository at ${displayLocation(repository)}: ${cause}`);
+    return new ResticError(
+      'Unreachable',
+      `cannot reach the restic repository at ${displayLocation(repository)}: ${cause}`,
+    );
   }
 }
 

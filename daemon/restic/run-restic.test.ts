@@ -79,6 +79,14 @@ t.test('a repository that does not answer ends the run', async (t) => {
   t.notOk(existsSync(`/proc/${readFileSync(join(directory, 'pid'), 'utf8').trim()}/exe`));
 });
 
+t.test('a missing bucket ends a run without a probe, but not the run that makes it', async (t) => {
+  const retry = 'Stat(<config/>) returned error, retrying after 1.2s: Stat: The specified bucket does not exist';
+  const { calls } = installRestic(t, `echo '${retry}' >&2; [ $command = init ] || exec sleep 1000`);
+  await t.rejects(runRestic(repository, ['list']), { reason: 'NoRepository', message: /bucket of .* does not exist/ });
+  await runRestic(repository, ['init']);
+  t.strictSame(calls(), ['list', 'init']);
+});
+
 const errorLines = {
   '0.19.1': (text: string) => JSON.stringify({ message_type: 'error', during: 'archival', error: { message: text } }),
   '0.16.4': (text: string) => `error: ${text}`,

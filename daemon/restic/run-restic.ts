@@ -3,7 +3,7 @@ import type { Repository } from '../config/backup-config.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import { type Access, withAccess } from './access.ts';
 import { withCache } from './cache.ts';
-import { errorOf, isResticError, ResticError } from './errors.ts';
+import { errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
 import { defaultProbeTimes, type ProbeTimes, type WatchedRun, watchRepository } from './reachability.ts';
 import { findRestic } from './versions.ts';
@@ -72,6 +72,8 @@ async function runOnce(session: Session, args: readonly string[], options: Resti
   let output = '';
   const read = (line: string, stream: 'stdout' | 'stderr'): void => {
     hasOutput ||= stream === 'stdout';
+    const missingBucket = stream === 'stderr' ? missingBucketIn(line, repository) : undefined;
+    if (missingBucket !== undefined && !isMaking(missingBucket)) throw missingBucket;
     if (onLine !== undefined) onLine(line, stream);
     else if (stream === 'stdout') output += `${line}\n`;
     if (output.length > maxOutputLength) throw new ResticError('Failed', `restic ${name} wrote too much`);
