@@ -76,11 +76,15 @@ export async function keepReserved({ file, mountPoint }: MountedImage, signal?: 
 
 /** A file system that has shut down is unmounted too. */
 export async function unmountImage(mountPoint: string): Promise<void> {
-  if (!(await isMountPoint(mountPoint, isolatedFiles(dirname(mountPoint))))) return;
+  const files = isolatedFiles(dirname(mountPoint));
+  if (!(await isMountPoint(mountPoint, files))) return;
   const isAlive = await isolatedFiles(mountPoint).stat(mountPoint).catch(ifShutDown);
-  // Another mount namespace may keep the file system, and its cache.
+  // A container may keep the file system, and its cache.
   if (isAlive) await runProgram('sync', ['-f', mountPoint], { timeoutMs: syncTimeoutMs });
   await unmountBelow(mountPoint);
+  // This ends the copies of the mount in other mount namespaces, which would keep the loop device.
+  await files.rmdir(mountPoint);
+  await files.mkdir(mountPoint);
 }
 
 /** For `catch`: XFS answers every call with EIO once it has met damage. */

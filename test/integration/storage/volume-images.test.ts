@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -149,6 +151,16 @@ await t.test('an image is mounted again, and nothing starts on its path before',
   t.equal(rowsIn(path), 'rows');
   await guard.checkAll();
   t.ok(isReserved(image.file), 'the holes of a copy are filled');
+});
+
+await t.test('another mount namespace does not keep the loop device', async (t) => {
+  const { dataDir, used } = setUp(t);
+  const { image } = await used('8Mi');
+  const other = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat']);
+  t.teardown(() => void other.kill());
+  await once(other.stdout, 'data');
+  await unmountImages(dataDir);
+  t.ok(await eventually('the loop device is free', () => sh('losetup -j "$1"', image.file) === ''));
 });
 
 await t.test('a file system that has shut down is mounted again', async (t) => {
