@@ -1,8 +1,10 @@
 // Runs `restic backup` on a directory whose files may change, and leaves no snapshot that lacks files.
+import { join } from 'node:path';
 import type { Repository } from '../config/backup-config.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { runProgram } from '../lib/run-program.ts';
 import { type BackupFacts, listBackups, shortId, tagFlags } from './backups.ts';
-import { causeOf, isResticError, parseMessage, ResticError } from './errors.ts';
+import { causeOf, isDirectory, isResticError, parseMessage, ResticError } from './errors.ts';
 import { type ResticOptions, runRestic } from './run-restic.ts';
 import { findRestic } from './versions.ts';
 
@@ -79,6 +81,16 @@ async function forgetIncomplete(
   }
 }
 
+/** restic makes the directories that it misses, so it also succeeds below a mount point whose disk has gone. */
+async function confirmStored(repository: Repository, snapshot: string, signal: AbortSignal | undefined): Promise<void> {
+  const { location } = repository;
+  // Opening the repository takes half a second.
+  const hasConfig = (): Promise<unknown> =>
+    runProgram('test', ['-f', join(location.replace(/^local:/, ''), 'config')], { signal }).catch(() => false);
+  if (isDirectory(repository) ? !(await hasConfig()) : location.startsWith('sftp:'))
+    await runRestic(repository, ['cat', 'snapshot', '--no-lock', snapshot], { signal });
+}
+
 /** Returns the snapshot's short ID. Ends restic at the first file that it cannot read, usually before it has saved a snapshot. */
 export async function backUpDirectory(
   repository: Repository,
@@ -108,7 +120,6 @@ export async function backUpDirectory(
       throw await forgetIncomplete(repository, request, options, error.message);
   }
   if (snapshot === '') throw new ResticError('Failed', 'restic backup has named no snapshot');
-  // restic makes the directories that it misses, so it also succeeds below a mount point whose disk has gone.
-  await runRestic(repository, ['cat', 'snapshot', '--no-lock', snapshot], { signal: options.signal });
+  await confirmStored(repository, snapshot, options.signal);
   return shortId({ id: snapshot });
 }

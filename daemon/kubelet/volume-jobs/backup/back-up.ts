@@ -4,7 +4,7 @@ import { backUpDirectory } from '../../../restic/back-up.ts';
 import { type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
 import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
 import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
-import { measureLocalPath } from '../../volumes/local-path-measure.ts';
+import { countLocalPath } from '../../volumes/local-path-measure.ts';
 import type { JobContext } from '../job.ts';
 import { type Comparison, withVolumeView } from '../view/volume-view.ts';
 
@@ -44,9 +44,11 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
   // This takes a lock, so that no hook runs while the repository is out of reach or locked.
   const listing = listBackups(repository, { kind: 'volume', volume: given.volume }, { ...options, takesLock: true });
   // The view says why a volume cannot be read.
-  const measuring = measureLocalPath(operation.source.path, { signal, isLowPriority: true }).catch(() => undefined);
-  const [[parent], size] = await Promise.all([listing, measuring]);
-  const facts = { ...given, operation: operation.id, usedBytes: size && String(size.usedBytes) };
+  const measuring = countLocalPath(operation.source.path, 'bytes', { signal, isLowPriority: true }).catch(
+    () => undefined,
+  );
+  const [[parent], usedBytes] = await Promise.all([listing, measuring]);
+  const facts = { ...given, operation: operation.id, usedBytes: usedBytes?.toString() };
   const { value, consistency, notes } = await withVolumeView(context, { steady: true }, async (view) => {
     const { path, wrap, expected } = view;
     const comparison = parent === undefined ? 'Content' : await view.comparisonWith(shortId(parent));
