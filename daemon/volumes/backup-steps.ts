@@ -2,6 +2,7 @@
 import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../client/volume-backups.ts';
 import type { Repository } from '../config/backup-config.ts';
+import { Mutex } from '../lib/mutex.ts';
 import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups.ts';
 import { ResticError } from '../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../restic/job-messages.ts';
@@ -14,6 +15,9 @@ export interface BackupStepOptions {
   readonly dataDir: string;
   readonly store: StoreIdentity;
 }
+
+/** Each claim that names a backup makes the leader run restic, and any user can make many. */
+const oneAtATime = new Mutex();
 
 async function backUp({ repository, store }: BackupStepOptions, context: StepContext): Promise<string> {
   const { client, volume, operation } = context;
@@ -42,8 +46,9 @@ async function backUp({ repository, store }: BackupStepOptions, context: StepCon
 async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
   const { client, volume, operation, signal } = context;
   const { namespace = '' } = volume.spec.claimRef ?? {};
-  const backups = await listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir }).catch(
-    (error: unknown) => Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
+  const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
+  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(list) : list()).catch((error: unknown) =>
+    Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
   );
   const uid = await namespaceUidOf(client, namespace);
   for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))

@@ -6,8 +6,8 @@ import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type RunOptions, runStep, stepKeyOf, wait } from './operation-run.ts';
 
-/** A worker mostly waits for its node. */
-const workers = 1000;
+/** A worker mostly waits. A new volume that cannot be filled keeps its own, so any limit would let such claims stop all others. */
+const workers = Number.POSITIVE_INFINITY;
 const recheckMs = 1000;
 
 export type OperationControllerOptions = Omit<RunOptions, 'followChanges'> & {
