@@ -22,6 +22,8 @@ export interface CopyPass {
 export interface PassResult {
   /** Why the pass has to be repeated. */
   readonly interruption?: string;
+  /** The sender's, on its view of the source. */
+  readonly notes?: readonly string[];
   /** Of a `Last` pass: the copy is not yet equal to its source. */
   readonly differs?: boolean;
   /** How long rsync ran. */

@@ -63,6 +63,8 @@ export interface VolumeOperation {
   readonly progress?: Progress | undefined;
   /** Why the step does not advance. */
   readonly waitingFor?: string | undefined;
+  /** What an earlier step has to say in the outcome of a success. */
+  readonly note?: string | undefined;
   /** The cause of the step `Undo`. */
   readonly error?: string;
   readonly isCancelled?: boolean;

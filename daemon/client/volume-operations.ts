@@ -20,7 +20,7 @@ import type { ApiClient } from './api-client.ts';
 
 /** Enough for a client that polls to find its own, although scheduled backups follow. */
 const keptOutcomes = 3;
-const maxMessageLength = 1000;
+export const maxMessageLength = 1000;
 
 export const newOperationId = (): string => randomBytes(6).toString('hex');
 
@@ -37,6 +37,7 @@ export const failed = (operation: VolumeOperation, error: string): VolumeOperati
   ...operation,
   step: 'Undo',
   error: error.slice(0, maxMessageLength),
+  note: undefined,
   progress: undefined,
   waitingFor: undefined,
 });

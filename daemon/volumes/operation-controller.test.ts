@@ -15,6 +15,7 @@ import { changeVolume, failed, orderOperation, withOperation } from '../client/v
 import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
+import { cloneSteps } from './copy/clone-steps.ts';
 import { VolumeOperationController } from './operation-controller.ts';
 
 const server = await startTestingServer();
@@ -46,6 +47,8 @@ async function user(name: string, isOwned: boolean) {
   await client.create(pods, object);
 }
 
+const note = 'a note of the first step';
+
 /** A leader whose nodes do every job at once, unless `answer` says otherwise. */
 async function lead(t: Test, answer: (call: string, volume: string) => object | undefined = () => undefined) {
   const [calls, clock] = [[] as string[], new ManualClock()];
@@ -57,7 +60,7 @@ async function lead(t: Test, answer: (call: string, volume: string) => object | 
     clock,
     logger,
     events: { event() {} },
-    dataSteps: { 'Move/Fill': copy, 'Move/Sync': copy, 'Restore/Fill': copy },
+    dataSteps: { 'Move/Fill': (context) => copy(context).then(() => note), 'Move/Sync': copy, 'Restore/Fill': copy },
     kubelets: {
       async poll(node, { job, volume }) {
         if (!calls.includes(`${node}:${job}`)) calls.push(`${node}:${job}`);
@@ -99,7 +102,7 @@ await t.test('a move stops the pods, commits in one write, and only then removes
   await t.rejects(move('moved', { target: place('moved', 'c') }), /is being moved/);
   await first.stop();
   const next = await lead(t);
-  t.notOk((await next.outcome('moved')).error);
+  t.match(await next.outcome('moved'), { error: undefined, message: note });
   t.same(first.calls.slice(0, 2), ['b:Fill', 'a:fence']);
   t.same(next.calls, ['b:Sync', 'b:install', 'b:finish', 'a:remove-source']);
   t.same([localPathOf(await read('moved')), generationOf(await read('moved'))], [place('moved', 'b'), 2]);
@@ -179,6 +182,13 @@ await t.test('a pod without a controller, or one that its budget protects, keeps
   await move('protected');
   t.match((await outcome('protected', 60_000)).error, /PodDisruptionBudget/);
   t.equal((await client.list(pods)).items.length, 2);
+});
+
+await t.test('a clone does not follow its original to another namespace', async (t) => {
+  await boundVolume('rebound');
+  const volume = { spec: { claimRef: { namespace: 'other' } } };
+  const operation = { source: place('rebound', 'a'), target: place('clone', 'a') };
+  await t.rejects(cloneSteps['Clone/Fill']({ client, volume, operation }), /the claim to clone has been deleted/);
 });
 
 await t.test('a node reads a volume only while it takes part, and cannot write an order', async (t) => {

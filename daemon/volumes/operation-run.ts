@@ -15,7 +15,7 @@ import {
 } from '../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
-import { changeVolume, failed, finished, withOperation } from '../client/volume-operations.ts';
+import { changeVolume, failed, finished, maxMessageLength, withOperation } from '../client/volume-operations.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -156,9 +156,10 @@ class StepRun {
     const { type, step } = this.#operation;
     const steps: readonly Step[] = stepsOf[type];
     const next = step === 'Undo' ? undefined : steps[steps.indexOf(step) + 1];
-    if (next === undefined) return this.#finish(message);
+    if (next === undefined) return this.#finish(message ?? this.#operation.note);
     await this.#write((volume, now) => {
-      const advanced = withOperation(volume, { ...now, step: next, progress: undefined, waitingFor: undefined });
+      const note = message?.slice(0, maxMessageLength) ?? now.note;
+      const advanced = withOperation(volume, { ...now, step: next, note, progress: undefined, waitingFor: undefined });
       if (step !== 'Commit') return advanced;
       // It is from before these files, and would replace them.
       delete advanced.metadata.annotations?.[makeOrderAnnotation];

@@ -20,5 +20,5 @@ export interface StepContext {
   nextChange(): Promise<void>;
 }
 
-/** Does a step, which may have been begun or even completed before. Returns a message for the outcome, if it is the last. */
+/** Does a step, which may have been begun or even completed before. Returns a message for the outcome. */
 export type StepAction = (context: StepContext) => Promise<string | undefined>;

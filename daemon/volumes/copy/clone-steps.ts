@@ -2,6 +2,7 @@ import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { generationOf, isMissing, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { PassResult } from '../../apimachinery/volume-copy.ts';
 import { describeOperation, holdOf, operationOf } from '../../apimachinery/volume-operation.ts';
 import { changeVolume, withOperation } from '../../client/volume-operations.ts';
 import { StepFailed } from '../node-jobs.ts';
@@ -10,9 +11,12 @@ import type { DataSteps } from '../steps.ts';
 import { copyVolume } from './copy-volume.ts';
 
 /** Where the files to clone are now. Rejects while they may be deleted or replaced. */
-async function originalOf({ client, operation }: StepContext): Promise<{ source: LocalPath; generation: number }> {
+async function originalOf(context: StepContext): Promise<{ source: LocalPath; generation: number }> {
+  const { client, operation, volume: clone } = context;
   const volume = await unlessNotFound(client.get(persistentvolumes, { name: operation.source.volume }));
-  const source = volume?.status?.phase === 'Bound' ? localPathOf(volume) : undefined;
+  // A retained volume may have been given to another namespace.
+  const isOwn = volume?.status?.phase === 'Bound' && volume.spec.claimRef?.namespace === clone.spec.claimRef?.namespace;
+  const source = isOwn ? localPathOf(volume) : undefined;
   if (volume === undefined || source === undefined)
     throw new StepFailed('the claim to clone has been deleted: delete this claim too');
   if (isMissing(volume)) throw new StepFailed(`the claim to clone has no files: ${volume.status?.message}`);
@@ -21,7 +25,7 @@ async function originalOf({ client, operation }: StepContext): Promise<{ source:
   return { source, generation: generationOf(volume) };
 }
 
-async function fill(context: StepContext): Promise<undefined> {
+async function fill(context: StepContext): Promise<string | undefined> {
   const before = await originalOf(context);
   const { source } = before;
   const operation = { ...context.operation, source };
@@ -32,9 +36,16 @@ async function fill(context: StepContext): Promise<undefined> {
       ? withOperation(volume, { ...now, source })
       : undefined;
   });
-  await copyVolume({ ...context, operation }, { isFinal: true });
+  let notes: PassResult['notes'];
+  const runJob: StepContext['runJob'] = async (node, job, input) => {
+    const result = await context.runJob(node, job, input);
+    if (job === 'send') ({ notes } = result as PassResult);
+    return result;
+  };
+  await copyVolume({ ...context, operation, runJob }, { isFinal: true });
   // The copy takes files that vanish for a pod's work, also those that a deletion, move or restore has removed.
   if (!equalJson(await originalOf(context), before)) throw new Error('the claim to clone has changed during the copy');
+  return notes?.join('; ');
 }
 
 export const cloneSteps: DataSteps = { 'Clone/Fill': fill };

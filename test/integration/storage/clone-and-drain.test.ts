@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
+import { createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, manifestOf, volumeOf, writeOddFiles } from '../../harness/volumes.ts';
 
 requireRoot();
@@ -37,6 +37,9 @@ await t.test('a clone has all files before its pod starts, and is a volume of it
     writeFileSync(join(path, 'table'), 'changed');
   }
   t.equal(readFileSync(join(db.path, 'table'), 'utf8'), 'rows\n');
+  await eventually('an event tells the consistency', async () =>
+    /has been cloned; consistency: (Live|Instant)/.test(await server.kubectl(['get', 'events'])),
+  );
 });
 
 const isCordoned = async () =>

@@ -2,9 +2,11 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { Duplex } from 'node:stream';
 import t from 'tap';
 import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
 import { surveySource } from '../../../daemon/kubelet/volume-jobs/copy/checks.ts';
+import { send } from '../../../daemon/kubelet/volume-jobs/copy/copy-jobs.ts';
 import { freezeOfPods, whileFrozen } from '../../../daemon/kubelet/volume-jobs/view/freezer.ts';
 import { undoLeftovers } from '../../../daemon/kubelet/volume-jobs/view/leftovers.ts';
 import { ViewRecord } from '../../../daemon/kubelet/volume-jobs/view/view-record.ts';
@@ -270,6 +272,23 @@ await t.test('a disk that is full, or fills, has a live copy', async (t) => {
   });
   t.match(filled, { value: 1, consistency: 'Live', notes: [/would have filled the disk/] });
   t.match(await viewOf(rig, idle), { consistency: 'Live', notes: [/its disk is nearly full/] });
+});
+
+await t.test('a clone tells how consistent it is, and its snapshot fills no disk', async (t) => {
+  const rig = createRig(t, mountFileSystem(t, 'xfs', 300));
+  await startPod(t, rig);
+  const clone = (options: string, onListing = () => {}) => {
+    const context = contextOf(rig);
+    const stream = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done(onListing()) });
+    t.teardown(() => stream.destroy());
+    stream.push(`${options}\n`);
+    return send({ ...context, stream, input: { kind: 'Live' }, operation: { ...context.operation, type: 'Clone' } });
+  };
+  t.same(await clone(''), { notes: ['consistency: Instant'] });
+  const { bavail, bsize } = fs.statfsSync(rig.path);
+  const fill = () => void sh(`[ -e filler ] || fallocate -l ${bavail * bsize - 3 * 2 ** 20} filler`, rig.path);
+  t.match(await clone('source rsync --server --sender -re.iLs . ./', fill), { interruption: /filled the disk/ });
+  t.match(await clone(''), { notes: ['consistency: Live', /its disk is nearly full/] });
 });
 
 const hierarchies = [

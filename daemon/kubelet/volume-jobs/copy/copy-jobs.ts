@@ -29,14 +29,19 @@ const isPrematureClose = (error: unknown): boolean =>
 
 export const send = (context: JobContext): Promise<PassResult> =>
   overStream(context, async (stream) => {
-    const { operation, dataDir, signal } = context;
+    const { operation, dataDir } = context;
     const pass = context.input as CopyPass;
     if (pass.kind === 'Last' && (await fenceOf(dataDir, operation.source.volume)) !== operation.id)
       throw new Error('the volume has lost its fence, so a pod may be writing to it');
-    await withVolumeView(context, { steady: operation.type === 'Clone' }, ({ path, wrap }) =>
-      sendPass({ stream, path, wrap, signal }, pass),
-    );
-    return {};
+    let isBegun = false;
+    const steady = operation.type === 'Clone';
+    const { consistency, notes } = await withVolumeView(context, { steady }, ({ path, wrap, signal }) => {
+      // A stream serves one view.
+      if (isBegun) throw new Interrupted('the snapshot of the volume would have filled the disk');
+      isBegun = true;
+      return sendPass({ stream, path, wrap, signal }, pass);
+    });
+    return { notes: [`consistency: ${consistency}`, ...notes] };
   });
 
 export async function receive(context: JobContext): Promise<PassResult> {
