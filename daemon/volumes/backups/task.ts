@@ -40,10 +40,6 @@ export class Task {
     return !this.isRunning && this.pauseMs === 0 && !this.#isStopped;
   }
 
-  endPause(): void {
-    this.#retryAt = Number.NEGATIVE_INFINITY;
-  }
-
   /** `onFailure` must not reject. It gets the number of failures in a row, and is not called for a run that `stop` ends. */
   start(
     work: (signal: AbortSignal) => Promise<void>,

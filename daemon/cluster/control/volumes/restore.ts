@@ -1,4 +1,5 @@
 // Checks and orders the restore of a backup: in place, on another node, or into a new claim.
+
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type {
@@ -26,6 +27,7 @@ import { backupSource, operationOf, outcomesOf } from '../../../apimachinery/vol
 import type { ApiClient } from '../../../client/api-client.ts';
 import { grantBackup } from '../../../client/volume-backups.ts';
 import { type Order, operationFor, orderOperation } from '../../../client/volume-operations.ts';
+import { mebibytes } from '../../../lib/mebibytes.ts';
 import { type Backup, hasId, shortId } from '../../../restic/backups.ts';
 import type { RestCaller } from '../rest-caller.ts';
 import { type BackupServer, backupReply, isForeign, type VisibleBackup, visibleBackups } from './backups.ts';
@@ -64,8 +66,6 @@ export async function chooseBackup(
     id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
   throw apiError('NotFound', `${problem}: see balsactl volume backups -n ${namespace}`);
 }
-
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** Orders the restore of a claim's own volume. Returns no operation for a dry run. */
 export async function orderRestore(

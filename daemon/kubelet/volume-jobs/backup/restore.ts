@@ -1,4 +1,5 @@
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { mebibytes } from '../../../lib/mebibytes.ts';
 import { repeat } from '../../../lib/periodic.ts';
 import type { RestoreInput } from '../../../restic/job-messages.ts';
 import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';
@@ -6,8 +7,6 @@ import { findRestic } from '../../../restic/versions.ts';
 import { removeDirectory } from '../../volumes/local-path-backing.ts';
 import type { JobContext } from '../job.ts';
 import { closeStaging, openStaging } from '../staging.ts';
-
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** restic takes what an interrupted attempt has left for files of the user's. */
 async function openEmptyStaging(context: JobContext, neededBytes: number): Promise<string> {

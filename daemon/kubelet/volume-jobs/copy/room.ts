@@ -1,8 +1,10 @@
 // A copy must neither fill the target's disk nor get the target's pods evicted.
+
 import { dirname } from 'node:path';
 import { enforcesSize, sizeOf } from '../../../apimachinery/local-path-size.ts';
 import type { CopySize } from '../../../apimachinery/volume-copy.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { mebibytes } from '../../../lib/mebibytes.ts';
 import { every } from '../../../lib/periodic.ts';
 import { ifMissing } from '../../files.ts';
 import { findFileSystems } from '../../node/file-systems.ts';
@@ -12,8 +14,6 @@ import type { JobContext } from '../job.ts';
 import { openStaging, stagingOf } from '../staging.ts';
 
 const checkIntervalMs = 500;
-
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 async function spaceAtTarget({ kubelet, operation }: JobContext) {
   const directory = dirname(operation.target.path);
