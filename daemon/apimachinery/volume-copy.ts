@@ -1,4 +1,5 @@
 // What the leader and two nodes say to each other while a volume is copied. docs/internals/volume-operations.md has the passes.
+import type { Progress } from './volume-operation.ts';
 
 /** The input of the jobs `send` and `receive`: one pass over one stream. */
 export interface CopyPass {
@@ -14,8 +15,8 @@ export interface CopyPass {
   readonly closes?: boolean;
   /** A difference in link counts or times is accepted, and any other fails the pass. */
   readonly isRepeated?: boolean;
-  /** For the progress. */
-  readonly totalBytes?: number;
+  /** At the start of the pass. Without it the pass reports none. */
+  readonly progress?: Progress;
 }
 
 /** The result of those jobs. What no repetition would mend fails the job instead. */

@@ -17,7 +17,7 @@ import {
 } from '../../apimachinery/local-path.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { leftoversAnnotation } from '../../apimachinery/volume-operation.ts';
+import { leftoversAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -137,11 +137,14 @@ export class LocalPathVolumes {
     return removed;
   }
 
-  /** A directory whose volume is on another node counts even while a pod uses it. */
+  /** A directory whose volume is on another node counts even while a pod uses it, but not while it moves. */
   async #isOrphan(path: string): Promise<boolean> {
     const { client, nodeName, userOf } = this.#options;
     try {
       const volume = await client.get(persistentvolumes, { name: parseDirectoryName(path)?.volume ?? '' });
+      const operation = operationOf(volume);
+      const places = operation?.type === 'Move' ? [operation.source, operation.target] : [];
+      if (places.some((place) => place.node === nodeName && place.path === path)) return false;
       if (directoryOf(volume) === path) return (localPathOf(volume)?.node ?? nodeName) !== nodeName;
     } catch (error) {
       if (!isAbsent(error)) throw error;

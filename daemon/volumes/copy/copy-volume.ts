@@ -1,6 +1,7 @@
 // The leader's part in a copy: it orders the passes, each of which joins a job on the source to one on the target.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CopyPass, CopySource, PassResult } from '../../apimachinery/volume-copy.ts';
+import type { Progress } from '../../apimachinery/volume-operation.ts';
 import { backoffMs } from '../../lib/backoff.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';
@@ -56,17 +57,17 @@ async function completePass(context: StepContext, pass: CopyPass): Promise<PassR
   }
 }
 
-/** Refuses a copy that cannot succeed. Returns the volume's size. */
-async function checkNodes({ operation: { source, target }, runJob }: StepContext): Promise<number> {
+/** Refuses a copy that cannot succeed. */
+async function checkNodes({ operation: { source, target }, runJob }: StepContext): Promise<Progress> {
   const { size } = (await runJob(source.node, 'survey-source', { measures: true })) as CopySource;
-  await runJob(target.node, 'survey-target', size);
-  return Number(size?.usedBytes) || 0;
+  const staged = await runJob(target.node, 'survey-target', size);
+  return { doneBytes: Number(staged) || 0, totalBytes: Number(size?.usedBytes) || 0 };
 }
 
 async function copyLive(context: StepContext): Promise<void> {
-  const totalBytes = await checkNodes(context);
-  await completePass(context, { kind: 'Bulk', totalBytes });
-  await context.report({ progress: { doneBytes: totalBytes, totalBytes } });
+  const progress = await checkNodes(context);
+  await completePass(context, { kind: 'Bulk', progress });
+  await context.report({ progress: { ...progress, doneBytes: progress.totalBytes } });
   let previousMs = Number.POSITIVE_INFINITY;
   for (let catchUps = 0; catchUps <= maxCatchUps; catchUps++) {
     const { transferMs = 0 } = await completePass(context, { kind: 'Live' });
@@ -95,6 +96,6 @@ export async function copyVolume(context: StepContext, { isFinal }: { readonly i
       kind: 'Live',
       closes: true,
       comparesAll: true,
-      totalBytes: await checkNodes(context),
+      progress: await checkNodes(context),
     });
 }

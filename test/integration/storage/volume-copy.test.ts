@@ -115,7 +115,8 @@ await t.test('odd files survive, and the last pass finds each kind of change', a
 });
 
 await t.test('a write through a mapping that was dirty before the pass is not missed', async (t) => {
-  const { source, pass, last, assertEqual } = copier(t);
+  // On the same file system, the target's sync would do the source's too.
+  const { source, pass, last, assertEqual } = copier(t, 'tmpfs');
   sh(source, 'head -c 8192 /dev/urandom > mapped');
   const program = `import mmap, sys
 file = open('mapped', 'r+b'); pages = mmap.mmap(file.fileno(), 0)
@@ -152,6 +153,8 @@ await t.test('a target that cannot hold the files fails the copy', async (t) => 
   const plain = copier(t, 'ramfs');
   sh(plain.source, 'echo > file; setfattr -n user.a -v b file');
   await t.rejects(plain.pass('Live'), /user\.a.*not supported/);
+  sh(plain.source, 'setfattr -x user.a file; setfacl -m u:9:r file');
+  await t.rejects(plain.pass('Live'), /acl.*not supported/i);
   const small = copier(t, 'tmpfs -o size=1m');
   sh(small.source, 'head -c 4M /dev/urandom > file');
   t.match(await small.pass('Bulk').catch((error) => [error instanceof Interrupted, error.message]), [

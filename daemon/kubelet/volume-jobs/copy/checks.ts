@@ -45,7 +45,8 @@ export async function surveySource(context: JobContext): Promise<CopySource> {
   return { tracksChanges, ...(size && { size }) };
 }
 
-export async function surveyTarget(context: JobContext): Promise<void> {
+/** Returns the bytes that are there already. */
+export async function surveyTarget(context: JobContext): Promise<number> {
   requireRsync();
-  await requireRoom(context, context.input as CopySize);
+  return requireRoom(context, context.input as CopySize);
 }

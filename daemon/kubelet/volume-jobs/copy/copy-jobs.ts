@@ -47,11 +47,11 @@ export const send = (context: JobContext): Promise<PassResult> =>
 export async function receive(context: JobContext): Promise<PassResult> {
   const { operation, signal, report } = context;
   const pass = context.input as CopyPass;
-  const { totalBytes = 0 } = pass;
+  const { doneBytes = 0, totalBytes = 0 } = pass.progress ?? {};
   let receivedBytes = 0;
   const onData = (bytes: number): void => {
     receivedBytes += bytes;
-    if (totalBytes > 0) report({ doneBytes: Math.min(receivedBytes, totalBytes), totalBytes });
+    if (totalBytes > 0) report({ doneBytes: Math.min(doneBytes + receivedBytes, totalBytes), totalBytes });
   };
   const result = await overStream(context, async (stream) => {
     const path = await openStaging(context);

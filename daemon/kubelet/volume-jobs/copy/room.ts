@@ -36,20 +36,21 @@ async function requireOnDisk(context: JobContext, neededBytes: number): Promise<
   );
 }
 
-/** Rejects unless the volume fits, with what an interrupted attempt has left. */
-export async function requireRoom(context: JobContext, { usedBytes }: CopySize): Promise<void> {
+/** Rejects unless the volume fits. Returns the bytes that an interrupted attempt has copied. */
+export async function requireRoom(context: JobContext, { usedBytes }: CopySize): Promise<number> {
   const { operation, volume, signal } = context;
   const files = isolatedFiles(operation.target.path, { signal });
   const isBegun = await files.lstat(stagingOf(operation).incoming).then(() => true, ifMissing(false));
   if (enforcesSize(volume) && !isBegun) await requireOnDisk(context, sizeOf(volume));
   const incoming = await openStaging(context, usedBytes);
-  const neededBytes = usedBytes - (await measureLocalPath(incoming, { signal })).usedBytes;
-  if (!enforcesSize(volume)) return requireOnDisk(context, neededBytes);
+  const stagedBytes = (await measureLocalPath(incoming, { signal })).usedBytes;
   const { bavail, bsize } = await files.statfs(incoming);
-  if (neededBytes > bavail * bsize)
+  if (!enforcesSize(volume)) await requireOnDisk(context, usedBytes - stagedBytes);
+  else if (usedBytes - stagedBytes > bavail * bsize)
     throw new Error(
       `too little room: the files take ${mebibytes(usedBytes)}, more than the enforced size: grow the claim`,
     );
+  return stagedBytes;
 }
 
 /** Aborts `work` at the eviction threshold: the volume may grow, and other copies may arrive beside it. */
