@@ -1,5 +1,6 @@
 import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isResticError } from './errors.ts';
 
 /** restic keeps the repository's index and directory listings there, and fetches again what is missing. */
 const maxCacheBytes = 1 << 30;
@@ -7,6 +8,8 @@ const maxCacheBytes = 1 << 30;
 export const cacheDirectoryOf = (dataDir: string): string => join(dataDir, 'restic-cache');
 
 let users = 0;
+/** restic syncs nothing in its cache, and fails for good on a file that a power cut or a kill has left empty. */
+let isTrusted = false;
 let trimmed: Promise<unknown> = Promise.resolve();
 
 async function bytesBelow(directory: string): Promise<number> {
@@ -15,10 +18,11 @@ async function bytesBelow(directory: string): Promise<number> {
   return bytes;
 }
 
+const emptyCache = (directory: string): Promise<void> => rm(directory, { recursive: true, force: true, maxRetries: 3 });
+
 /** Empties a cache that cannot be measured, too. */
 export async function trimCache(directory: string, maxBytes = maxCacheBytes): Promise<void> {
-  if ((await bytesBelow(directory).catch(() => Infinity)) > maxBytes)
-    await rm(directory, { recursive: true, force: true, maxRetries: 3 });
+  if ((await bytesBelow(directory).catch(() => Infinity)) > maxBytes) await emptyCache(directory);
 }
 
 /** restic fails if it cannot write its cache. */
@@ -28,17 +32,26 @@ async function hasRoom(directory: string): Promise<boolean> {
   return bavail * bsize > maxCacheBytes;
 }
 
-/** `use` gets no directory on a disk that is nearly full or read-only. The last user trims the cache. */
+/**
+ * `use` gets no directory on a disk that is nearly full or read-only. The last user trims the cache. It begins empty in each process,
+ * and after a failure of no known cause.
+ */
 export async function withCache<T>(
   dataDir: string | undefined,
   use: (directory: string | undefined) => Promise<T>,
 ): Promise<T> {
   if (dataDir === undefined) return use(undefined);
   const directory = cacheDirectoryOf(dataDir);
-  users++;
+  if (users++ === 0 && !isTrusted) {
+    isTrusted = true;
+    trimmed = trimmed.then(() => Promise.allSettled([emptyCache(directory)]));
+  }
   try {
     await trimmed;
     return await use((await hasRoom(directory).catch(() => false)) ? directory : undefined);
+  } catch (error) {
+    if (isResticError(error, 'Failed')) isTrusted = false;
+    throw error;
   } finally {
     // A failure must not hide restic's result, and the next run trims again.
     if (--users === 0) trimmed = Promise.allSettled([trimCache(directory)]);

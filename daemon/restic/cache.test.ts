@@ -1,0 +1,17 @@
+import { readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import t from 'tap';
+import { withCache } from './cache.ts';
+import { ResticError } from './errors.ts';
+
+t.test('a cache that a power cut or a kill may have damaged is not used again', async (t) => {
+  const dataDir = t.testdir({ 'restic-cache': { version: '' } });
+  const listed = () => withCache(dataDir, (directory) => readdir(directory));
+  const failing = (reason) => withCache(dataDir, () => Promise.reject(new ResticError(reason, reason)));
+  t.same(await listed(), [], 'that of an earlier process');
+  await withCache(dataDir, (directory) => writeFile(join(directory, 'index'), ''));
+  await t.rejects(failing('Unreachable'));
+  t.same(await listed(), ['index'], 'it outlasts a success, and a failure of the repository');
+  await t.rejects(failing('Failed'));
+  t.same(await listed(), []);
+});
