@@ -19,7 +19,16 @@ export function feed({ stdin }: ChildProcess, input: string | Buffer | undefined
 export function runCommand(
   program: string,
   args: readonly string[],
-  { input, ...options }: { input?: string | Buffer; timeout?: number; env?: NodeJS.ProcessEnv } = {},
+  {
+    input,
+    ...options
+  }: {
+    input?: string | Buffer;
+    timeout?: number;
+    env?: NodeJS.ProcessEnv;
+    signal?: AbortSignal;
+    killSignal?: NodeJS.Signals;
+  } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve) => {
     const child = execFile(program, args, { maxBuffer: 64 << 20, ...options }, (error, stdout, stderr) => {

@@ -1,10 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { killProcesses } from './commands.ts';
 import { unmountBelow } from './namespace.ts';
 import { eventually, type TestNode } from './test-node.ts';
 
 const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8' });
+
+/** In cgroup v1, a frozen process does not die. */
+function thaw(pid: number): void {
+  const own = /:freezer:(.*)/.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8'))?.[1] ?? '/';
+  for (let cgroup = own; cgroup !== '/'; cgroup = dirname(cgroup))
+    if (readFileSync(`/sys/fs/cgroup/freezer${cgroup}/freezer.self_freezing`, 'utf8').trim() === '1')
+      writeFileSync(`/sys/fs/cgroup/freezer${cgroup}/freezer.state`, 'THAWED');
+}
 
 /** Cuts a node's power: its processes, mounts, run directory and network namespace go. Its disk and its cable stay. */
 export async function cutPower(node: TestNode): Promise<void> {
@@ -13,6 +22,7 @@ export async function cutPower(node: TestNode): Promise<void> {
     const left = node.ownProcesses();
     // containerd first, as it has the lowest id: it must not see its containers end.
     killProcesses(left.sort((a, b) => a - b));
+    for (const pid of left) thaw(pid);
     return left.length === 0;
   });
   unmountBelow(node.directory);

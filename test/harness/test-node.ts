@@ -12,7 +12,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
@@ -50,10 +50,13 @@ export interface Programs {
   readonly balsactl: readonly string[];
 }
 
-export const builtPrograms: Programs = {
-  balsad: [process.execPath, ...nodeOptions, join(root, 'dist/balsad.js')],
-  balsactl: [process.execPath, join(root, 'dist/balsactl.js')],
-};
+/** The programs of a build's `dist/`, run by that Node.js. */
+export const programsIn = (dist: string, node = process.execPath): Programs => ({
+  balsad: [node, ...nodeOptions, resolve(dist, 'balsad.js')],
+  balsactl: [node, resolve(dist, 'balsactl.js')],
+});
+
+export const builtPrograms = programsIn(join(root, 'dist'));
 
 /** Appends the child's output to `file` as it arrives. Resolves when the child has ended and its last output is there. */
 async function logUntilEnded(child: ChildProcess, file: string): Promise<void> {

@@ -1,19 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { type FileSystemType, makeFileSystem } from '../harness/volumes.ts';
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim();
 const copyAttempts = 100;
+const sizeMiB = 4096;
+const mountOptions = { ext4: 'loop,noinit_itable', xfs: 'loop,nouuid', btrfs: 'loop' };
 
-/** ext4 on a loop device. A copy of the device has what reached it and nothing of the page cache, as after a power cut. */
+/** A file system on a loop device. A copy of the device has what reached it and nothing of the page cache, as after a power cut. */
 export class Disk {
   readonly #file: string;
   readonly #root: string;
   readonly #directories: readonly string[];
+  readonly #type: FileSystemType;
   #device = '';
 
   /** Each of `directories` is bound to a directory of the disk. */
-  constructor(scratch: string, directories: readonly string[]) {
+  constructor(scratch: string, directories: readonly string[], type: FileSystemType = 'ext4') {
+    this.#type = type;
     this.#file = join(scratch, 'disk.img');
     this.#root = join(scratch, 'disk');
     this.#directories = directories;
@@ -21,10 +26,10 @@ export class Disk {
 
   /** Mounts a copy of `image`, or an empty disk. */
   mount(image?: string): void {
-    if (image === undefined) run('mkfs.ext4', '-q', '-E', 'lazy_journal_init=1', this.#file, '4G');
+    if (image === undefined) makeFileSystem(this.#file, this.#type, sizeMiB);
     else run('cp', '--sparse=always', image, this.#file);
     mkdirSync(this.#root, { recursive: true });
-    run('mount', '-o', 'loop,noinit_itable', this.#file, this.#root);
+    run('mount', '-o', mountOptions[this.#type], this.#file, this.#root);
     this.#device = basename(run('findmnt', '-no', 'SOURCE', this.#root));
     for (const [index, target] of this.#directories.entries()) {
       const source = join(this.#root, String(index));
@@ -47,6 +52,15 @@ export class Disk {
   /** Does what any program's fsync does: new files get their names on disk, but not their content. */
   commitJournal(): void {
     writeFileSync(join(this.#root, 'bystander'), 'x', { flag: 'a', flush: true });
+  }
+
+  /** Takes all free room, and returns the function that gives it back. */
+  fill(): () => void {
+    const filler = join(this.#root, 'filler');
+    const script =
+      'at=0; for size in 268435456 8388608 262144 4096; do while fallocate -o $at -l $size "$0"; do at=$((at + size)); done; done';
+    execFileSync('sh', ['-c', script, filler], { stdio: 'ignore' });
+    return () => rmSync(filler, { force: true });
   }
 
   /** The count of completed writes; undefined while a request is in flight. */

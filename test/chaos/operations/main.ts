@@ -1,7 +1,6 @@
 /** `npm run test:operations`: seeded sequences of operations on a real cluster. docs/internals/testing.md has the options. */
-import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { requireRoot } from '../../harness/test-node.ts';
+import { programsIn, requireRoot } from '../../harness/test-node.ts';
 import { programsOf, releases } from '../../stacks/release.ts';
 import { runSequence } from './sequence.ts';
 
@@ -17,8 +16,7 @@ if (!/^\d+$/.test(values.seed) || !(Number(values.minutes) >= 0)) throw new Erro
 requireRoot();
 
 const steps = /^\d+$/.test(values.steps) ? Number(values.steps) : values.steps.split(',');
-const inDist = (name: string): string[] => [process.execPath, resolve(values.dist, `${name}.js`)];
-const programs = values.dist === undefined ? undefined : { balsad: inDist('balsad'), balsactl: inDist('balsactl') };
+const programs = values.dist === undefined ? undefined : programsIn(values.dist);
 let cleanUp = async (): Promise<void> => {};
 function teardown(handler: () => Promise<void>): void {
   let cleaning: Promise<void> | undefined;

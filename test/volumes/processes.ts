@@ -1,0 +1,42 @@
+// What the kernel says about the processes of the rig's own PID namespace.
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+
+/** Empty once the process has ended. */
+function read(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+const readOf = (pid: number, file: string): string => read(`/proc/${pid}/${file}`);
+
+const allProcesses = (): number[] => readdirSync('/proc').map(Number).filter(Number.isInteger);
+
+export const processesNamed = (...names: string[]): number[] =>
+  allProcesses().filter((pid) => names.includes(readOf(pid, 'comm').trim()) && readOf(pid, 'cmdline') !== '');
+
+export const commandLineOf = (pid: number): string => readOf(pid, 'cmdline').replaceAll('\0', ' ');
+
+export interface VolumeUser {
+  readonly pid: number;
+  readonly pod: string;
+  /** Its mount table, which names the directories of its node. */
+  readonly mounts: string;
+}
+
+export const hasVolume = (pid: number): boolean => existsSync(`/proc/${pid}/root/data/pgdata`);
+
+/** The processes that have a database's volume mounted, oldest first. */
+export const volumeUsers = (): VolumeUser[] =>
+  allProcesses()
+    .filter(hasVolume)
+    .map((pid) => ({ pid, pod: readOf(pid, 'root/etc/hostname').trim(), mounts: readOf(pid, 'mountinfo') }));
+
+export function isFrozen(pid: number): boolean {
+  const cgroups = readOf(pid, 'cgroup');
+  const [version1, version2] = [/:freezer:(.*)/, /^0::(.*)/m].map((pattern) => pattern.exec(cgroups)?.[1]);
+  const file = version1 ? `freezer${version1}/freezer.state` : `${version2}/cgroup.events`;
+  return /^(FROZEN|frozen 1)$/m.test(read(`/sys/fs/cgroup/${file}`));
+}
