@@ -90,6 +90,7 @@ const cases = [
   ['scores choose among nodes with room', { liked: 6, b: 90 }, ['plain:5'], 'liked'],
   ['room outweighs every score', { liked: 4, b: 6 }, ['plain:5'], 'b'],
   ['without room anywhere, the roomiest', { liked: 4, b: 9, c: 6 }, ['plain:100'], 'b'],
+  ['scores choose among nodes that are about as full', { liked: 30, b: 31 }, ['plain:100'], 'liked'],
   ['claims on one disk add up', { liked: 6, b: 9 }, ['plain:4', 'other:4'], 'b'],
   ['claims on two disks do not', { liked: { '/v': 6, '/other': 6 }, b: 9 }, ['plain:4', 'other:4'], 'liked'],
   ["a class's own disk counts", { liked: { '/v': 90, '/other': 1 }, b: 6 }, ['other:5'], 'b'],

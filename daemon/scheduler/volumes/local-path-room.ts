@@ -87,7 +87,8 @@ export const lacksFirmRoom = ({ firmBytes, firmRoomBytes }: DiskDemand): boolean
 /** 1 with room for all; above a half with room for the pod's claims alone; and higher with more room for each byte. */
 function rankOf({ disk: { freeBytes }, bytes, placedBytes }: DiskDemand): number {
   const share = freeBytes / Math.max(1, bytes + placedBytes);
-  return share >= 1 ? 1 : share / 2 + (freeBytes >= Math.max(1, bytes) ? 0.5 : 0);
+  // In steps, or a few bytes would outweigh the pod's preferences.
+  return share >= 1 ? 1 : 2 ** Math.floor(Math.log2(share)) / 2 + (freeBytes >= Math.max(1, bytes) ? 0.5 : 0);
 }
 
 const isReachable = ({ taints }: NodeInfo): boolean =>
