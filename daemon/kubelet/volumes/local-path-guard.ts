@@ -169,7 +169,7 @@ export class LocalPathGuard {
   async #checkWithSize(volume: PersistentVolume, local: LocalPath, signal?: AbortSignal): Promise<void> {
     const { problem } = await this.#check(volume, local, undefined, signal);
     if (problem === undefined && enforcesSize(volume))
-      await this.exclusive(local.volume, () => keepSize(this.#options.client, volume, local, signal));
+      await this.exclusive(local.volume, () => keepSize(this.#options, volume, local, signal));
   }
 
   #read(name: string): Promise<PersistentVolume | undefined> {
