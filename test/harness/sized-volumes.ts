@@ -43,6 +43,7 @@ export interface SizedVolume {
 
 export interface SizedVolumes {
   readonly dataDir: string;
+  readonly client: FakeClient;
   readonly guard: LocalPathGuard;
   provision(name: string, size: string): SizedVolume;
 }
@@ -72,5 +73,5 @@ export function sizedVolumes(t: { teardown(handler: () => void): void }, disk: s
       },
     };
   }
-  return { dataDir, guard, provision };
+  return { dataDir, client, guard, provision };
 }

@@ -12,7 +12,7 @@ import {
   renameDirectory,
   whyNotRenamed,
 } from '../volumes/local-path-backing.ts';
-import { recordDirectory, removeRecord } from '../volumes/local-path-directories.ts';
+import { recordDirectory, recordParent, removeRecord } from '../volumes/local-path-directories.ts';
 import { recordDisk, whyNotMounted } from '../volumes/local-path-disks.ts';
 import { fenceOf } from '../volumes/local-path-fence.ts';
 import {
@@ -80,6 +80,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
   const problem = await whyNotRenamed(path);
   if (problem !== undefined) throw new Error(`${path} cannot be replaced: ${problem}`);
   if (operation.type === 'Move' && !(await exists(context, directory))) await removeEarlierCopies(context);
+  await recordParent(dataDir, operation.target);
   await filesOf(context).mkdir(dirname(path), { recursive: true });
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);

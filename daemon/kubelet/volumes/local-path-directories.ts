@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { mkdir, readFile, readlink, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
@@ -49,6 +50,24 @@ export async function recordedDirectories(dataDir: string): Promise<string[]> {
   for (const records of [oldRecordsDirectory(dataDir), recordsDirectory(dataDir)])
     for (const name of await namesIn(records)) paths.push(await readRecord(join(records, name)));
   return paths.filter((path) => parseDirectoryName(path) !== undefined);
+}
+
+/** A file for each class's `path` in which an operation has gathered files, with that path. It may have no volume yet. */
+const parentsDirectory = (dataDir: string): string => join(dataDir, 'kubelet/local-path-parents');
+
+export async function recordParent(dataDir: string, { volume, path }: LocalPath): Promise<void> {
+  const parent = dirname(path);
+  const record = join(parentsDirectory(dataDir), createHash('sha256').update(parent).digest('hex').slice(0, 32));
+  if (parent === defaultVolumesDirectory(dataDir) || (await readRecord(record)) === parent) return;
+  const draft = `${parentsDirectory(dataDir)}.${volume}`;
+  await replaceFileAsync(record, parent, 0o644, { directoryMode: 0o755, draft });
+}
+
+/** The directories of volumes that records name, whether or not they exist. */
+export async function recordedParents(dataDir: string): Promise<string[]> {
+  const names = await namesIn(parentsDirectory(dataDir));
+  const parents = await Promise.all(names.map((name) => readRecord(join(parentsDirectory(dataDir), name))));
+  return [...parents.filter(Boolean), ...(await recordedDirectories(dataDir)).map((path) => dirname(path))];
 }
 
 /**

@@ -8,7 +8,7 @@ import { KeyedMutex } from '../../lib/mutex.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { ifMissing } from '../files.ts';
 import { mountsBelow, refuseMountsBelow } from '../mount-table.ts';
-import { defaultVolumesDirectory, recordedDirectories } from './local-path-directories.ts';
+import { defaultVolumesDirectory, recordedParents } from './local-path-directories.ts';
 import { formatImage, growImage, ifShutDown, keepReserved, unmountImage } from './xfs-image.ts';
 
 export const imagesName = '.balsa-images';
@@ -180,10 +180,7 @@ export const removeImage = (image: VolumeImage, signal?: AbortSignal): Promise<v
 
 /** For a node whose pods have stopped. The files can then be copied. */
 export async function unmountImages(dataDir: string): Promise<void> {
-  const roots = new Set([
-    defaultVolumesDirectory(dataDir),
-    ...(await recordedDirectories(dataDir)).map((path) => dirname(path)),
-  ]);
+  const roots = new Set([defaultVolumesDirectory(dataDir), ...(await recordedParents(dataDir))]);
   // Where no image is mounted, no disk is touched.
   if (!(await mountsBelow('/')).some((point) => point.includes(`/${imagesName}/`))) return;
   for (const root of roots)

@@ -5,7 +5,7 @@ import { operationOf, stagingName } from '../../apimachinery/volume-operation.ts
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ifMissing } from '../files.ts';
-import { defaultEntries, exists, recordedDirectories } from './local-path-directories.ts';
+import { defaultEntries, exists, recordedParents } from './local-path-directories.ts';
 import { isAbsent } from './local-path-guard.ts';
 
 /** The directories of operations in one directory of volumes, each named `<volume>.<operation>`. */
@@ -20,9 +20,12 @@ const ifUnreadable = (error: NodeJS.ErrnoException): string[] => (error.code ===
 
 /** Those whose operation has ended, sorted. */
 export async function leftoverDirectories(client: ApiClient, dataDir: string): Promise<string[]> {
-  const known = [...(await defaultEntries(dataDir).catch(ifHung([]))), ...(await recordedDirectories(dataDir))];
+  const known = [
+    ...(await defaultEntries(dataDir).catch(ifHung([]))).map(dirname),
+    ...(await recordedParents(dataDir)),
+  ];
   const leftovers: string[] = [];
-  for (const parent of new Set(known.map(dirname)))
+  for (const parent of new Set(known))
     for (const path of await stagingDirectoriesIn(parent).catch(ifUnreadable)) {
       const [name = '', id] = basename(path).split('.');
       const volume = await client.get(persistentvolumes, { name }).catch((error: unknown) => {

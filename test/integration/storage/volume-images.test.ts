@@ -4,8 +4,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, s
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { makeOrderAnnotation } from '../../../daemon/apimachinery/local-path.ts';
+import { roomAnnotation } from '../../../daemon/apimachinery/local-path-room.ts';
 import { grownAnnotation, sizeOf } from '../../../daemon/apimachinery/local-path-size.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { operationAnnotation } from '../../../daemon/apimachinery/volume-operation.ts';
+import { openStaging } from '../../../daemon/kubelet/volume-jobs/staging.ts';
 import { checkHostPath } from '../../../daemon/kubelet/volumes/host-path.ts';
 import {
   backingOf,
@@ -19,6 +22,7 @@ import {
   mountImageOf,
   unmountImages,
 } from '../../../daemon/kubelet/volumes/local-path-image.ts';
+import { leftoverDirectories } from '../../../daemon/kubelet/volumes/local-path-leftovers.ts';
 import { fill, MiB, sh, sizedVolumes } from '../../harness/sized-volumes.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';
@@ -91,6 +95,26 @@ await t.test('a volume grows while it is open, but only as far as the disk allow
   t.same([sizeOf(await read()), (await read()).status], [90 * MiB, { phase: 'Bound' }]);
   holds(t, roomIn(path), 90);
   t.same([rowsIn(path), isReserved(image.file)], ['rows', true]);
+});
+
+await t.test('a growth leaves the room without which the node would evict pods', async (t) => {
+  const { disk, client, used } = setUp(t);
+  const { grow } = await used('8Mi');
+  const room = JSON.stringify([{ directories: [disk], freeBytes: 20 * MiB }]);
+  client.seed(nodes, { metadata: { name: 'n', annotations: { [roomAnnotation]: room } } });
+  const refused = await grow('80Mi');
+  t.match([sizeOf(refused), refused.status], [8 * MiB, { reason: 'SizeNotApplied', message: /too little room/ }]);
+  t.equal(sizeOf(await grow('20Mi')), 20 * MiB);
+});
+
+await t.test("an image that is staged in a class's path is unmounted, and reported if it is left", async (t) => {
+  const { dataDir, client, provision } = setUp(t);
+  const { path, read } = provision('pvc-1', '8Mi');
+  const operation = { id: 'a', type: 'Clone', target: { volume: 'pvc-1', node: 'n', path } };
+  const incoming = await openStaging({ operation, volume: await read(), dataDir });
+  await unmountImages(dataDir);
+  t.notOk(existsSync(incoming));
+  t.match(await leftoverDirectories(client, dataDir), [/pvc-1\.a$/]);
 });
 
 await t.test('the files of a full volume fit into its copy', async (t) => {
