@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { generationOf, localPathObject, makeOrderOf } from '../../daemon/apimachinery/local-path.ts';
@@ -11,11 +11,16 @@ const snapshot = { time: new Date(2000) };
 const nodes = ['server', 'agent'].map((name) => ({ metadata: { name } }));
 
 /** The plan for one volume of generation 2. `onDisk`: the generation of its directory on this machine. */
-async function planOf(t: Test, { node = 'server', nodeName = 'new', choice = 'servers', onDisk, backup = {}, parent }) {
+async function planOf(t: Test, situation) {
+  const { node = 'server', nodeName = 'new', choice = 'servers', onDisk, isEmptied, backup = {}, parent } = situation;
   const dataDir = t.testdir();
   const here = join(dataDir, 'local-path', directory);
   if (onDisk !== undefined) mkdirSync(here, { recursive: true });
   if (onDisk > 0) await writeIdentity({ path: here }, onDisk);
+  if (isEmptied) {
+    renameSync(here, `${here}.gone`);
+    mkdirSync(here);
+  }
   const path = nodeName === node ? here : join(parent ?? '/nonexistent/local-path', directory);
   const spec = {
     storageClassName: 'disk',
@@ -45,6 +50,7 @@ for (const [title, situation, expected] of [
   ['files under another name', { onDisk: 3 }, { action: 'keep', operation: { type: 'Adopt', generation: 4 } }],
   ['an older copy on this disk', { onDisk: 1 }, unordered('wait', /Move it away/)],
   ['a directory without an identity', { nodeName: 'server', onDisk: 0 }, unordered('wait', /Move it away/)],
+  ['an empty directory in its place', { nodeName: 'server', onDisk: 2, isEmptied: true }, unordered('wait', /Move it/)],
   ['no backup', { backup: null }, unordered('wait', /no backup/)],
   ['moved to an agent since', { backup: { node: 'agent' } }, unordered('wait', /accept pvc-1 --node agent/)],
   ['moved from an agent before', { backup: { node: 'agent', time: new Date(1000) } }, restores],

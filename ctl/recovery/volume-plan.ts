@@ -15,7 +15,7 @@ import { type Order, operationFor, withOperation } from '../../daemon/client/vol
 import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
 import type { Config } from '../../daemon/config/options.ts';
 import { defaultVolumesDirectory } from '../../daemon/kubelet/volumes/local-path-directories.ts';
-import { inspectVolume } from '../../daemon/kubelet/volumes/local-path-identity.ts';
+import { inspectVolume, whyMissing } from '../../daemon/kubelet/volumes/local-path-identity.ts';
 import type { Backup } from '../../daemon/restic/backups.ts';
 import { placeOn } from '../volumes/restore-node.ts';
 
@@ -79,7 +79,7 @@ async function decide(options: PlanOptions, volume: PersistentVolume, backup: Ba
   const isThere = existsSync(target.path);
   const found = await inspectVolume(target);
   const generation = Math.max(acceptOrderFor(volume), found.generation + 1);
-  const isCurrent = isThere && found.generation >= generationOf(volume);
+  const isCurrent = whyMissing(found, generationOf(volume)) === undefined;
   if (isCurrent && isOwn && target.path === local.path) {
     const note = moved && `${moved}, so newer files are there (${accept} --node ${movedTo}) and in its backup`;
     return { action: 'keep', note };
