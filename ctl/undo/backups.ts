@@ -1,7 +1,7 @@
 // The last backup of a deleted claim's volume. A claim that names it as its data source has those files before its first pod starts.
 import { credentials, status } from '@grpc/grpc-js';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
-import { backupSource } from '../../daemon/apimachinery/volume-operation.ts';
+import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/apimachinery/volume-operation.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,
@@ -9,8 +9,8 @@ import {
 } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
-import { ageOf, shortIdOf } from '../volumes/backups.ts';
-import { type ApiObject, hasCode, messageOf, type UndoBackups } from './api.ts';
+import { ageOf, newestOwn, shortIdOf } from '../volumes/backups.ts';
+import { hasCode, messageOf, type UndoBackups } from './api.ts';
 
 export function undoBackups(control: ControlClient): UndoBackups {
   // The channel has its own credentials, and closes with `control`.
@@ -38,31 +38,29 @@ export function undoBackups(control: ControlClient): UndoBackups {
   };
 }
 
-/** The ID of the backup that a claim's volume was first filled from. */
-export function sourceBackupOf(claim: ApiObject | undefined): string | undefined {
-  const { apiGroup, kind, name } = (claim as PersistentVolumeClaim | undefined)?.spec.dataSourceRef ?? {};
-  return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
-}
-
 /** The volume's newest backup, or else the one that it was filled from. */
 export async function lastBackupOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
   const { namespace = '', name = '' } = claim.metadata;
   const all = (await backups?.list(namespace, name)) ?? [];
-  const source = sourceBackupOf(claim);
-  return (
-    all.find(({ volume }) => volume === claim.spec.volumeName) ??
-    all.find(({ id }) => source !== undefined && id.startsWith(source))
-  );
+  const source = backupNamedBy(claim);
+  const ofVolume = all.filter(({ volume }) => volume === claim.spec.volumeName);
+  return newestOwn(ofVolume) ?? all.find(({ id }) => source !== undefined && id.startsWith(source));
 }
 
 /** Without `backup`, a claim that was filled from one asks for an empty volume. */
 export function setSourceBackup(claim: PersistentVolumeClaim, backup: VolumeBackup | undefined): void {
-  if (backup !== undefined) {
-    claim.spec.dataSourceRef = { ...backupSource, name: backup.id };
-    claim.spec.dataSource = { ...backupSource, name: backup.id };
-  } else if (sourceBackupOf(claim) !== undefined) {
-    delete claim.spec.dataSourceRef;
-    delete claim.spec.dataSource;
+  const { metadata, spec } = claim;
+  delete metadata.annotations?.[sourceBackupAnnotation];
+  if (backup === undefined) {
+    if (backupNamedBy(claim) === undefined) return;
+    delete spec.dataSourceRef;
+    delete spec.dataSource;
+  } else if (spec.dataSourceRef ?? spec.dataSource) {
+    // A data source cannot change: the claim's manifest would be refused, and a tool that forces it would delete the claim.
+    metadata.annotations = { ...metadata.annotations, [sourceBackupAnnotation]: backup.id };
+  } else {
+    spec.dataSourceRef = { ...backupSource, name: backup.id };
+    spec.dataSource = { ...backupSource, name: backup.id };
   }
 }
 

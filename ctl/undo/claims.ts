@@ -39,6 +39,11 @@ async function reserve(api: UndoApi, subject: Subject, volume: PersistentVolume)
   return { steps: [{ subject, old: wanted, present: volume, wanted, isReservation: true }], notes };
 }
 
+function asksFor({ spec: { dataSource } }: PersistentVolumeClaim): string {
+  const isClone = dataSource?.kind === 'PersistentVolumeClaim';
+  return isClone ? `asks for a new clone of the claim ${dataSource.name}` : 'asks for a new volume';
+}
+
 /** Returns the claim to create, and the steps before that. `last` is its last state, which knows its volume. */
 export async function planClaim(
   api: UndoApi,
@@ -59,13 +64,13 @@ export async function planClaim(
   const backup = await lastBackupOf(api.backups, last as PersistentVolumeClaim);
   setSourceBackup(object, isNamedByUser ? undefined : backup);
   if (backup !== undefined && !isNamedByUser) {
-    const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; balsactl undo --no-backup leaves it empty`;
+    const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; with balsactl undo --no-backup it ${asksFor(object)}`;
     return { object, backup, steps: [], notes: [note] };
   }
   const other = backup
     ? `. To have the files of ${describeBackup(backup)}: balsactl volume restore ${backup.claim} -n ${backup.namespace} --into <name>`
     : '';
-  const outcome = isNamedByUser ? 'stays Pending until that volume is available' : 'asks for a new volume';
+  const outcome = isNamedByUser ? 'stays Pending until that volume is available' : asksFor(object);
   return {
     object,
     steps: [],

@@ -9,7 +9,7 @@ import {
   makeOrderAnnotation,
 } from '../../daemon/apimachinery/local-path.ts';
 import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/local-path-size.ts';
-import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ManagedFieldsEntry } from '../../daemon/apimachinery/types/meta-v1.ts';
 import {
   bindCompleted,
@@ -17,12 +17,16 @@ import {
   selectedNode,
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
-import { operationAnnotation, outcomesAnnotation } from '../../daemon/apimachinery/volume-operation.ts';
+import {
+  backupNamedBy,
+  operationAnnotation,
+  outcomesAnnotation,
+  sourceBackupAnnotation,
+} from '../../daemon/apimachinery/volume-operation.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';
 import { type ApiObject, groupKind, type Subject } from './api.ts';
-import { sourceBackupOf } from './backups.ts';
 
 const below = (parent: string, ...fields: string[]): Path[] => fields.map((field) => [parent, field]);
 const annotations = (...keys: string[]): Path[] => keys.map((key) => ['metadata', 'annotations', key]);
@@ -90,7 +94,8 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   PersistentVolumeClaim: (old, present) => [
     ...(present || !valueAt(old, 'spec', 'volumeName') ? annotations(boundByController) : []),
     ...(present ? [['spec', 'volumeName']] : []),
-    ...(sourceBackupOf(present) === undefined ? [] : below('spec', 'dataSource', 'dataSourceRef')),
+    ...(present ? annotations(sourceBackupAnnotation) : []),
+    ...(present && backupNamedBy(present as PersistentVolumeClaim) ? below('spec', 'dataSource', 'dataSourceRef') : []),
     ...annotations(bindCompleted, selectedNode, storageProvisioner),
     ...annotations('volume.beta.kubernetes.io/storage-provisioner', 'volume.kubernetes.io/storage-resizer'),
   ],

@@ -30,6 +30,10 @@ export const ageOf = ({ time }: VolumeBackup): string => formatAge((Date.now() -
 export const backupsOf = async (client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> =>
   (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: false }, done))).backups;
 
+/** The newest of one volume's backups, unless that may be a trial restore's, which has nodes of its own. `node`: the volume's. */
+export const newestOwn = (backups: readonly VolumeBackup[], node?: string): VolumeBackup | undefined =>
+  backups.find((one) => one.isOfThisIncarnation) ?? backups.find((one) => one.node === node) ?? backups[0];
+
 /** `balsactl volume backups`. */
 export async function printBackups(client: BackupsClient, claim: string, flags: BackupsFlags): Promise<void> {
   const namespace = flags.allNamespaces ? '' : (flags.namespace ?? 'default');

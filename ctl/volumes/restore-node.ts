@@ -17,7 +17,7 @@ import { formatBytes, formatColumns } from '../output/columns.ts';
 import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, toJson } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
-import { ageOf, backupsOf, shortIdOf } from './backups.ts';
+import { ageOf, backupsOf, newestOwn, shortIdOf } from './backups.ts';
 import { follow } from './follow.ts';
 import { writeOperation } from './second-copies.ts';
 import { listVolumes } from './volume-rows.ts';
@@ -89,8 +89,7 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
   return volumes.map((volume): LostVolume => {
     const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
     const own = all.filter((backup) => backup.volume === volume.metadata.name && backup.origin === '');
-    // A trial restore of the cluster writes backups of the same volumes, from its own nodes.
-    const backup = own.find((one) => one.node === from) ?? own[0];
+    const backup = newestOwn(own, from);
     return { volume, namespace, claim, backup, target: placeOn(to, localPathRootOf(node) ?? '', volume, classes) };
   });
 }

@@ -14,6 +14,8 @@ export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
 
 /** In a claim's `dataSourceRef`, with a backup's ID as the name. The API has no such kind. */
 export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
+/** Annotation of a claim: the ID of the backup that its new volume gets, instead of its data source's files. */
+export const sourceBackupAnnotation = 'balsa.io/source-backup';
 
 /** Each type's steps. A failure before `Commit` leads to `Undo` instead. */
 export const stepsOf = {
@@ -121,8 +123,10 @@ export function outcomesOf(volume: PersistentVolume): Outcome[] {
   return Array.isArray(outcomes) ? outcomes.filter((outcome) => typeof outcome?.id === 'string') : [];
 }
 
-/** The backup that a claim's data source names. */
-export function backupNamedBy({ spec }: PersistentVolumeClaim): string | undefined {
+/** The backup that a claim's volume is first filled from. */
+export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string | undefined {
+  const annotated = metadata.annotations?.[sourceBackupAnnotation];
+  if (annotated !== undefined) return annotated;
   const { apiGroup, kind, name } = spec.dataSourceRef ?? {};
   return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
 }

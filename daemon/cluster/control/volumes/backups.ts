@@ -102,6 +102,7 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
     ...{ id, namespace, claim, volume, node, consistency, operation, origin },
     time: backup.time.toISOString(),
     usedBytes: /^\d{1,18}$/.test(usedBytes) ? BigInt(usedBytes) : 0n,
+    isOfThisIncarnation: backup.isOfThisIncarnation,
     scheduled: backup.orderedBy === 'schedule',
   });
 }

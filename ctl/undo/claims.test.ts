@@ -1,0 +1,35 @@
+import { status } from '@grpc/grpc-js';
+import t from 'tap';
+import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { backupNamedBy, backupSource } from '../../daemon/apimachinery/volume-operation.ts';
+import { planClaim } from './claims.ts';
+
+const backupOf = (id: string, isOfThisIncarnation = true) => ({ id, volume: 'pvc-1', isOfThisIncarnation });
+const original = { kind: 'PersistentVolumeClaim', name: 'original' };
+const firstBackup = { ...backupSource, name: 'first' };
+
+/** The plan for a claim that was deleted with its volume. */
+function planFor(source: object | undefined, backups: object[]) {
+  const claim = {
+    metadata: { namespace: 'shop', name: 'data', annotations: { [boundByController]: 'yes' } },
+    spec: { volumeName: 'pvc-1', ...(source && { dataSource: source, dataSourceRef: source }) },
+  };
+  const api = { get: () => Promise.reject({ code: status.NOT_FOUND }), backups: { list: async () => backups } };
+  return planClaim(api, claim, claim);
+}
+
+t.test('a claim keeps the data source of its manifest, and gets its last backup', async (t) => {
+  for (const source of [original, firstBackup]) {
+    const { object } = await planFor(source, [backupOf('last')]);
+    t.same([object.spec, backupNamedBy(object)], [{ dataSource: source, dataSourceRef: source }, 'last']);
+  }
+});
+
+t.test('the plan says that a clone without a backup is cloned again', async (t) => {
+  t.match((await planFor(original, [])).notes, [/asks for a new clone of the claim original/]);
+});
+
+t.test("a claim's own backup comes before a newer one by a trial restore of the cluster", async (t) => {
+  const { object } = await planFor(undefined, [backupOf('trial', false), backupOf('own')]);
+  t.equal(object.spec.dataSourceRef.name, 'own');
+});
