@@ -26,7 +26,14 @@ async function secondsOf(path: string, work: () => Promise<unknown>): Promise<nu
 printNote(
   `${execFileSync('restic', ['version'], { encoding: 'utf8' }).trim()}. Goal: a first backup takes at most 1.2x.`,
 );
-printHeader(['volume', 'restic s', 'Balsa s', 'ratio', 'CPU s of balsad', 'MiB of balsad: before, peak']);
+printHeader([
+  'volume',
+  'restic s',
+  'Balsa s',
+  'ratio',
+  'CPU s of balsad and its restic',
+  'MiB of balsad: before, peak',
+]);
 for (const name of options.choices('only', ['large', 'small'] as const))
   await withCleanUp(async (scope) => {
     const node = createTestNode(scope, '--eviction-hard=nodefs.available<1Gi');

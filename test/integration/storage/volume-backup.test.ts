@@ -51,17 +51,21 @@ const claimFrom = (name: string, id: string) => ({
   metadata: { name, annotations: { ...annotations, 'volume.kubernetes.io/selected-node': node.name } },
 });
 
-await node.apply(claim('db', { annotations }), deploymentWithClaim('db'));
-await inVolume(node, 'db', 'true');
-const { path } = await volumeOf(node, 'db');
-writeOddFiles(path);
-execFileSync('sh', ['-ec', 'mknod device c 1 3; setfattr -n user.root -v 1 .; setfacl -m u:77:rx .'], { cwd: path });
-chownSync(path, 999, 998);
-chmodSync(path, 0o2750);
-const original = manifestOf(path);
-const backup = await volume('backup', 'db');
+let path: string;
+let original: string[];
+let backup: { id: string };
 
 await t.test('plain restic reads a backup', async (t) => {
+  await node.apply(claim('db', { annotations }), deploymentWithClaim('db'));
+  await inVolume(node, 'db', 'true');
+  ({ path } = await volumeOf(node, 'db'));
+  writeOddFiles(path);
+  execFileSync('sh', ['-ec', 'mknod device c 1 3; setfattr -n user.root -v 1 .; setfacl -m u:77:rx .'], { cwd: path });
+  chownSync(path, 999, 998);
+  chmodSync(path, 0o2750);
+  original = manifestOf(path);
+  backup = await volume('backup', 'db');
+
   t.match(backup, { namespace: 'default', claim: 'db', node: node.name, consistency: 'Live', scheduled: false });
   t.match(restic('snapshots', '--no-lock', backup.id), /consistency=Live/);
   restic('restore', '--no-lock', backup.id, '--target', join(node.directory, 'plain'));
