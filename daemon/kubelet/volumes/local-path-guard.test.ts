@@ -14,6 +14,7 @@ import t, { type Test } from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import {
   acceptOrderFor,
+  generationAnnotation,
   generationOf,
   isMissing,
   localPathObject,
@@ -24,6 +25,7 @@ import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { LocalPathGuard } from './local-path-guard.ts';
+import { writeIdentity } from './local-path-identity.ts';
 
 const provisionedAt = '2026-01-02T00:00:00Z';
 const firstPod = { metadata: { creationTimestamp: '2026-01-01T00:00:00Z' }, spec: {} };
@@ -255,6 +257,18 @@ t.test('a new volume waits for the disk of its neighbours', async (t) => {
   const third = provision('pvc-3', '1');
   await third.accept();
   await t.resolves(third.admit());
+});
+
+t.test('another node may use a volume on a shared disk, but not once the volume has been replaced', async (t) => {
+  const { options, used } = setUp(t);
+  const { path, read } = await used();
+  const elsewhere = new LocalPathGuard({ ...options, nodeName: 'other' });
+  await t.resolves(elsewhere.admit(await read(), laterPod));
+  const moved = await read();
+  const metadata = { ...moved.metadata, annotations: { ...moved.metadata.annotations, [generationAnnotation]: '2' } };
+  await t.rejects(elsewhere.admit({ ...moved, metadata }, laterPod), /is an earlier copy/);
+  await writeIdentity({ path }, 2);
+  await t.rejects(elsewhere.admit(await read(), laterPod), /is an earlier copy/, 'a move that the API has forgotten');
 });
 
 t.test('the second directory of a split volume is used, and not made again', async (t) => {

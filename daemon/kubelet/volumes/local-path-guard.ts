@@ -128,7 +128,9 @@ export class LocalPathGuard {
     if (local.node !== nodeName) {
       const verify = async (): Promise<void> => {
         const found = await inspectVolume(local, signal);
-        const problem = found.problem ?? (found.generation > 0 ? 'is an earlier copy' : undefined);
+        // On a shared disk it is the volume itself. Only a move or a restore leaves a copy.
+        const isCopy = found.generation > 0 && Math.max(found.generation, generationOf(volume)) > firstGeneration;
+        const problem = found.problem ?? (isCopy ? 'is an earlier copy' : undefined);
         if (problem !== undefined) throw new Error(`the volume is on node ${local.node}; ${local.path} ${problem}`);
       };
       await verify();
