@@ -11,6 +11,8 @@ import { type FreeSpace, freeSpaceAt, keptBytesOn } from './free-space.ts';
 
 /** The Node's status waits this long for a measurement, and then has the previous one. */
 const waitMs = 1000;
+/** After `expire`, the previous one would have the scheduler give the same room away twice. */
+const outdatedWaitMs = 5000;
 /** A node that is not Ready reports ten times a second. */
 const minIntervalMs = 2000;
 /** Room counts once it has been free for this long, so that files which come and go cause no writes. */
@@ -109,7 +111,8 @@ export class VolumeRoom {
         directory.readings = [{ ...space, at: now() }, ...kept];
         directory.waiting = undefined;
       });
-    directory.waiting = Promise.race([measured, sleep(waitMs, undefined, { ref: false })]);
+    const ms = this.#isOutdated ? outdatedWaitMs : waitMs;
+    directory.waiting = Promise.race([measured, sleep(ms, undefined, { ref: false })]);
     return directory.waiting;
   }
 }
