@@ -1,5 +1,6 @@
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { collide } from '../../../daemon/apimachinery/host-ports.ts';
+import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../../daemon/apimachinery/taints.ts';
@@ -23,6 +24,8 @@ export interface Objection {
   readonly text: string;
   readonly next: string;
   readonly command?: string;
+  /** The pod's data is on another node. */
+  readonly lacksVolume?: boolean;
 }
 
 export interface Refusal {
@@ -86,6 +89,35 @@ const termsText = (terms: readonly NodeSelectorTerm[] = []): string =>
     )
     .join(', or ');
 
+function volumeElsewhere({ pod, listers, cache }: Cycle): Objection {
+  const bound = pod.claims.flatMap((name) => {
+    const claim = listers.claims.lister.get(`${pod.namespace}/${name}`);
+    const volume = listers.volumes.lister.get(claim?.spec.volumeName ?? '');
+    return volume ? [{ name, volume }] : [];
+  });
+  const places = bound.flatMap(({ name, volume }) => {
+    const zones = Object.entries(volume.metadata.labels ?? {}).filter(([key]) => /\/(zone|region)$/.test(key));
+    const where =
+      termsText(volume.spec?.nodeAffinity?.required?.nodeSelectorTerms) || some(zones.map((zone) => zone.join('=')));
+    return where ? `the volume of claim ${name} needs ${where}` : [];
+  });
+  const lostNode = bound
+    .flatMap(({ volume }) => localPathOf(volume)?.node ?? [])
+    .find((name) => !cache.nodes.some((node) => node.name === name));
+  return {
+    text: places.join(', '),
+    lacksVolume: true,
+    ...(lostNode === undefined
+      ? {
+          next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is; if no such node is left, bring it back, or give the pod a new claim and restore the data",
+        }
+      : {
+          next: `bring node ${lostNode} back, restore its backups with balsactl volume restore --from-node ${lostNode} --to <node>, or delete the claim to do without its data`,
+          command: 'balsactl volume backups -A',
+        }),
+  };
+}
+
 const podTermsText = (terms: readonly AffinityTerm[]): string =>
   terms.map(({ selector, topologyKey }) => `${selector} in the same ${topologyKey}`).join(', ');
 
@@ -144,24 +176,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
   ],
   [/^Insufficient /, (cycle, node, reason) => shortage(reason.replace('Insufficient ', ''), cycle, node)],
   [/^Too many pods/, (_, node) => ({ text: `at its limit of ${node.allowedPods} pods`, next: 'add a node' })],
-  [
-    /PersistentVolume's node affinity|volume zone/,
-    ({ pod, listers }) => {
-      const places = pod.claims.flatMap((name) => {
-        const claim = listers.claims.lister.get(`${pod.namespace}/${name}`);
-        const volume = listers.volumes.lister.get(claim?.spec.volumeName ?? '');
-        const zones = Object.entries(volume?.metadata.labels ?? {}).filter(([key]) => /\/(zone|region)$/.test(key));
-        const where =
-          termsText(volume?.spec?.nodeAffinity?.required?.nodeSelectorTerms) ||
-          some(zones.map((zone) => zone.join('=')));
-        return where ? `the volume of claim ${name} needs ${where}` : [];
-      });
-      return {
-        text: places.join(', '),
-        next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is; if no such node is left, bring it back, or give the pod a new claim and restore the data",
-      };
-    },
-  ],
+  [/PersistentVolume's node affinity|volume zone/, volumeElsewhere],
   [
     /available persistent volumes/,
     ({ pod }) => ({

@@ -45,6 +45,12 @@ function refusalLines(refusals: readonly Refusal[]): string[] {
   });
 }
 
+const lacksVolume = ({ objections }: Refusal): number => Number(objections.some(({ lacksVolume }) => lacksVolume));
+
+/** The easiest node to win has the pod's volumes, and the fewest objections. */
+const easiestFirst = (a: Refusal, b: Refusal): number =>
+  lacksVolume(a) - lacksVolume(b) || a.objections.length - b.objections.length;
+
 /** By the scheduler's summary, where the reasons of each node are not known. */
 const summaryAdvice: Advice = [
   [/no nodes available/, 'join a node with the agent role'],
@@ -66,8 +72,7 @@ const unschedulable: Check<Pod> = (pod, walk) => {
       evidence: [condition.message?.replace(/ preemption: .*/s, '') ?? ''],
       ...changeTemplate(pod, walk, adviceFor(summaryAdvice, condition.message ?? '')!),
     };
-  // The node with the fewest objections is the easiest to win.
-  const sorted = refusals.toSorted((a, b) => a.objections.length - b.objections.length);
+  const sorted = refusals.toSorted(easiestFirst);
   const { next, command } = sorted[0]!.objections[0]!;
   return {
     ...found,
