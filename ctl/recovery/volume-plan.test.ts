@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync } from 'node:fs';
+import { mkdirSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { generationOf, localPathObject, makeOrderOf } from '../../daemon/apimachinery/local-path.ts';
@@ -20,6 +20,10 @@ async function planOf(t: Test, situation) {
   if (isEmptied) {
     renameSync(here, `${here}.gone`);
     mkdirSync(here);
+  }
+  if (situation.isImage) {
+    rmdirSync(here);
+    symlinkSync('.balsa-images/pvc-1/mount/files', here);
   }
   const path = nodeName === node ? here : join(parent ?? '/nonexistent/local-path', directory);
   const spec = {
@@ -47,6 +51,7 @@ for (const [title, situation, expected] of [
   ["a lost agent's", { node: 'agent', choice: 'all' }, restores],
   ['none is wanted', { choice: 'none' }, unordered('stay')],
   ['files on this disk', { nodeName: 'server', onDisk: 2 }, unordered('keep')],
+  ['files in an image that is not mounted', { nodeName: 'server', onDisk: 2, isImage: true }, unordered('keep')],
   ['files under another name', { onDisk: 3 }, { action: 'keep', operation: { type: 'Adopt', generation: 4 } }],
   ['an older copy on this disk', { onDisk: 1 }, unordered('wait', /Move it away/)],
   ['a directory without an identity', { nodeName: 'server', onDisk: 0 }, unordered('wait', /Move it away/)],

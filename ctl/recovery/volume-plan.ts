@@ -1,5 +1,4 @@
 // Decides what a restore of the cluster does with each local-path volume.
-import { existsSync } from 'node:fs';
 import {
   acceptOrderFor,
   firstGeneration,
@@ -14,8 +13,9 @@ import { operationAnnotation, type VolumeOperation } from '../../daemon/apimachi
 import { type Order, operationFor, withOperation } from '../../daemon/client/volume-operations.ts';
 import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
 import type { Config } from '../../daemon/config/options.ts';
-import { defaultVolumesDirectory } from '../../daemon/kubelet/volumes/local-path-directories.ts';
-import { inspectVolume, whyMissing } from '../../daemon/kubelet/volumes/local-path-identity.ts';
+import { defaultVolumesDirectory, exists } from '../../daemon/kubelet/volumes/local-path-directories.ts';
+import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/kubelet/volumes/local-path-identity.ts';
+import { imageOf } from '../../daemon/kubelet/volumes/local-path-image.ts';
 import type { Backup } from '../../daemon/restic/backups.ts';
 import { placeOn } from '../volumes/restore-node.ts';
 
@@ -72,13 +72,15 @@ async function decide(options: PlanOptions, volume: PersistentVolume, backup: Ba
   const accept = `balsactl volume accept ${local.volume}`;
   const isOwn = local.node === config.nodeName;
   const target =
-    isOwn && existsSync(local.path)
+    isOwn && (await exists(local.path))
       ? local
       : placeOn(config.nodeName, defaultVolumesDirectory(config.dataDir), volume, options.objects.classes);
   const isWanted = comesHere(options, movedTo ?? local.node);
-  const isThere = existsSync(target.path);
-  const found = await inspectVolume(target);
-  const generation = Math.max(acceptOrderFor(volume), found.generation + 1);
+  const isThere = await exists(target.path);
+  const onDisk = await generationOnDisk(target.path);
+  const generation = Math.max(acceptOrderFor(volume), onDisk + 1);
+  // An inspection would mount the image.
+  const found = (await imageOf(target.path)) ? { generation: onDisk, isCurrent: true } : await inspectVolume(target);
   const isCurrent = whyMissing(found, generationOf(volume)) === undefined;
   if (isCurrent && isOwn && target.path === local.path) {
     const note = moved && `${moved}, so newer files are there (${accept} --node ${movedTo}) and in its backup`;

@@ -73,8 +73,13 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
   return isReplaced ? { ...found, problem: 'has been replaced by an empty directory' } : found;
 }
 
+/** The generation of the identity beside a path, or 0. Unlike `inspectVolume` it mounts no image. */
+export const generationOnDisk = async (path: string, signal?: AbortSignal): Promise<number> =>
+  parseIdentity(await isolatedFiles(path, { signal }).readFile(identityFile(path), 'utf8').catch(ifMissing('')))
+    ?.generation ?? 0;
+
 /** What is at a volume's path now, once its image is mounted. Rejects if the file system does not answer. */
-export const inspectVolume = ({ path }: Pick<LocalPath, 'path'>, signal?: AbortSignal): Promise<VolumeOnDisk> =>
+export const inspectVolume = ({ path }: LocalPath, signal?: AbortSignal): Promise<VolumeOnDisk> =>
   inspect(path, signal).catch((error: NodeJS.ErrnoException) => {
     if (typeof error.code !== 'string' || signal?.aborted) throw error;
     return { generation: 0, isCurrent: false, problem: `cannot be read (${error.code})` };

@@ -19,7 +19,7 @@ import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { leftoversAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
@@ -27,7 +27,7 @@ import { removeDirectory } from './local-path-backing.ts';
 import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import { removeFence } from './local-path-fence.ts';
 import { isAbsent, isNew } from './local-path-guard.ts';
-import { inspectVolume, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
+import { generationOnDisk, removeIdentity, whyMissing, writeIdentity } from './local-path-identity.ts';
 import { leftoverDirectories } from './local-path-leftovers.ts';
 import { findVolume } from './local-path-moved.ts';
 
@@ -165,8 +165,9 @@ export class LocalPathVolumes {
     const reported = orphans.slice(0, maxReportedOrphans);
     const generations: [string, number][] = [];
     for (const path of reported.slice(0, maxReportedGenerations)) {
-      const found = await inspectVolume({ path }, this.#options.signal).catch(ifHung(undefined));
-      if (found?.generation) generations.push([path, found.generation]);
+      // A disk that hangs or fails must not keep the others from being reported.
+      const generation = await generationOnDisk(path, this.#options.signal).catch(() => 0);
+      if (generation > 0) generations.push([path, generation]);
     }
     const leftovers = (await leftoverDirectories(client, dataDir)).slice(0, maxReportedGenerations);
     const annotations = {
