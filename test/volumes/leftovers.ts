@@ -38,6 +38,9 @@ function onMachine({ node, volumesDirectory }: Machine, volumes: readonly Persis
   ];
 }
 
+export const resticLocks = ({ repository }: Site): string[] =>
+  pathsIn(join(repository, 'locks')).filter((path) => /\/[0-9a-f]{64}$/.test(path));
+
 const leftovers: Readonly<Record<string, (site: Site, volumes: readonly PersistentVolume[]) => string[]>> = {
   files: ({ machines }, volumes) =>
     machines.flatMap((machine) =>
@@ -46,7 +49,7 @@ const leftovers: Readonly<Record<string, (site: Site, volumes: readonly Persiste
         volumes.filter((volume) => localPathOf(volume).node === machine.name),
       ),
     ),
-  'restic locks': ({ repository }) => pathsIn(join(repository, 'locks')).filter((path) => /\/[0-9a-f]{64}$/.test(path)),
+  'restic locks': resticLocks,
   processes: () => processesNamed('restic', 'rsync', 'cp').map(commandLineOf),
 };
 

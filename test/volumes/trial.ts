@@ -6,7 +6,7 @@ import type { Random } from '../simulation/random.ts';
 import type { Database } from './database.ts';
 import { faults, type Scene } from './faults.ts';
 import type { Hold } from './gate.ts';
-import { checkLeftovers } from './leftovers.ts';
+import { checkLeftovers, resticLocks } from './leftovers.ts';
 import { timeoutMs } from './machine.ts';
 import { machineOf, type Order, operations } from './operations.ts';
 import type { Site } from './site.ts';
@@ -153,6 +153,9 @@ export async function runTrial(site: Site, trial: Trial, random: Random): Promis
     hasHit = struck.hasHit;
     if (!(await judge(site, database, order, struck.result))) await runUndisturbed(site, database, order);
   }
+  // A restic that has died cannot remove its lock. The next backup must.
+  if (resticLocks(site).length > 0)
+    await runUndisturbed(site, database, await prepare(site, database, 'backup', random));
   for (const other of Object.values(site.databases)) if (other !== database) await other.checkRows();
   await checkLeftovers(site);
 }

@@ -1,5 +1,15 @@
-import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readPair } from '../../../daemon/cluster/pki/pki.ts';
@@ -64,8 +74,14 @@ await t.test('plain restic reads a backup', async (t) => {
   chownSync(path, 999, 998);
   chmodSync(path, 0o2750);
   original = manifestOf(path);
+  const locks = () => readdirSync(join(repository, 'locks')).filter((name) => name.length === 64);
+  const reader = spawn('restic', ['--no-cache', 'backup', '--stdin'], { env, stdio: ['pipe', 'ignore', 'ignore'] });
+  const [staleLock] = await eventually('restic has its lock', () => locks().length > 0 && locks());
+  reader.kill('SIGKILL');
+  await once(reader, 'exit');
   backup = await volume('backup', 'db');
 
+  t.notOk(locks().includes(staleLock), "it has removed a killed restic's lock");
   t.match(backup, { namespace: 'default', claim: 'db', node: node.name, consistency: 'Live', scheduled: false });
   t.match(restic('snapshots', '--no-lock', backup.id), /consistency=Live/);
   restic('restore', '--no-lock', backup.id, '--target', join(node.directory, 'plain'));

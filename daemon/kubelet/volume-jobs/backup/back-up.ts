@@ -34,20 +34,24 @@ async function retag(repository: Repository, id: string, facts: BackupFacts, fro
 
 /** Backs the volume up into the repository of the job's input. */
 export async function backUp(context: JobContext): Promise<BackupResult> {
-  const { operation, dataDir, signal, report } = context;
+  const { kubelet, operation, dataDir, signal, report } = context;
   const { repository, facts: given, now } = context.input as BackupInput;
   const onLocked = (): void =>
     report(undefined, 'a prune or a check has locked the repository; a dead one, for 30 minutes');
   const options = { signal, dataDir, lockTimeoutMs, onLocked, keepsLocks: Date.now() - now > maxClockLeadMs };
-  // An attempt that was killed has left its lock, which would hold up a prune.
-  if (operation.progress !== undefined && !options.keepsLocks) await runRestic(repository, ['unlock'], options);
+  // A restic that was killed, or that lost the repository, has left its lock, which would hold up a prune.
+  const unlocking = options.keepsLocks
+    ? undefined
+    : runRestic(repository, ['unlock'], { signal }).catch((err: unknown) =>
+        kubelet.logger.debug({ err }, 'cannot remove stale locks'),
+      );
   // This takes a lock, so that no hook runs while the repository is out of reach or locked.
   const listing = listBackups(repository, { kind: 'volume', volume: given.volume }, { ...options, takesLock: true });
   // The view says why a volume cannot be read.
   const measuring = countLocalPath(operation.source.path, 'bytes', { signal, isLowPriority: true }).catch(
     () => undefined,
   );
-  const [[parent], usedBytes] = await Promise.all([listing, measuring]);
+  const [[parent], usedBytes] = await Promise.all([listing, measuring, unlocking]);
   const facts = { ...given, operation: operation.id, usedBytes: usedBytes?.toString() };
   const { value, consistency, notes } = await withVolumeView(context, { steady: true }, async (view) => {
     const { path, wrap, expected } = view;
