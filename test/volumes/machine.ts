@@ -46,24 +46,27 @@ export class Machine {
     for (const { disk } of this.#disks) disk.sync();
   }
 
-  /** Stops all its processes where they are. */
-  pause(): void {
+  /** Stops all its processes where they are, and returns them. */
+  pause(): number[] {
     const stopped = new Set<number>();
     for (let before = -1; before !== stopped.size; ) {
       before = stopped.size;
       for (const pid of this.node.ownProcesses()) stopped.add(pid);
       killProcesses([...stopped], 'SIGSTOP');
     }
+    return [...stopped];
   }
 
   /** Afterwards the disks have what had reached them, and nothing of the page cache. */
   async cutPower(commitsJournals: boolean): Promise<void> {
-    this.pause();
+    const paused = this.pause();
     for (const { disk, image } of this.#disks) {
       if (commitsJournals) disk.commitJournal();
       disk.copyTo(image);
     }
     await this.switchOff();
+    // A stopped child of balsad does not notice its parent's end.
+    killProcesses(paused);
     for (const { disk, image } of this.#disks) {
       disk.mount(image);
       rmSync(image);
