@@ -2,7 +2,8 @@ import type { LocalPath } from '../../daemon/apimachinery/local-path.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawJson } from '../client/raw.ts';
 
-const nodeTimeoutMs = 3000;
+/** A node may wait two seconds for its disks. The rest is for a busy node and server. */
+const nodeTimeoutMs = 5000;
 /** A node of an earlier release answers with its summary, which the query keeps short. */
 const route = 'stats/volumes?only_cpu_and_memory=true';
 

@@ -16,7 +16,7 @@ const volumeOn = (node: string) =>
 t.test(
   'the list shows usage and operations, also beside an earlier release and without the right to list nodes',
   async (t) => {
-    const items = [volumeOn('new'), volumeOn('old')];
+    const items = [volumeOn('new'), volumeOn('old'), volumeOn('slow')];
     const move = {
       id: 'a',
       type: 'Move',
@@ -32,9 +32,11 @@ t.test(
           ? done({ code: status.PERMISSION_DENIED })
           : done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items })) }),
       raw({ path }) {
-        const body = path.includes('/new/')
-          ? { volumes: [{ ...placeOn('new'), usedBytes: 2048, inodesUsed: 2 }] }
-          : { pods: [] };
+        const body = {
+          new: { volumes: [{ ...placeOn('new'), usedBytes: 2048, inodesUsed: 2 }] },
+          old: { pods: [] },
+          slow: { volumes: [{ ...placeOn('slow'), availableBytes: 4096 }] },
+        }[path.split('/')[4]];
         return Object.assign(Readable.from([{ chunk: Buffer.from(JSON.stringify(body)) }]), { cancel() {} });
       },
     };
@@ -46,8 +48,10 @@ t.test(
       'NAME STATUS CLAIM RECLAIM NODE PATH SIZE USED INODES OPERATION',
       'pvc-new Pending x/a Delete new /v/pvc-new_x_a 1Gi 2.0KiB 2 Move:Fill',
       'pvc-old Pending x/a Delete old /v/pvc-old_x_a 1Gi <unknown> <unknown> <none>',
+      'pvc-slow Pending x/a Delete slow /v/pvc-slow_x_a 1Gi <unknown> <unknown> <none>',
       '',
     ]);
-    t.match(warnings, /may not list nodes\n.*on old is unknown: its release does not measure volumes\n$/);
+    t.match(warnings, /may not list nodes\n.*on old is unknown: its release does not measure volumes\n/);
+    t.match(warnings, /volumes\nWarning: some volumes on slow are not counted yet: ask again\n$/);
   },
 );

@@ -50,6 +50,12 @@ export async function printVolumes(client: ControlClient, flags: OutputFlags): P
     // What is at the path of a missing volume is not the volume.
     ...(row.status !== 'Missing' && usages.of(row)),
   }));
+  const uncounted = directories.filter((row) => {
+    const { availableBytes, usedBytes } = usages.of(row);
+    return availableBytes !== undefined && usedBytes === undefined;
+  });
+  for (const node of new Set(uncounted.map(({ node }) => node)))
+    process.stderr.write(`Warning: some volumes on ${escapeControls(node)} are not counted yet: ask again\n`);
   if (flags.output === 'json') return void process.stdout.write(toJson(rows));
   if (rows.length === 0) return void process.stderr.write('No volumes found\n');
   const cells = rows.map(({ size, usedBytes, inodesUsed, operation, ...row }) => [

@@ -64,7 +64,8 @@ export async function chooseBackup(
   if (backup !== undefined) return backup;
   const problem =
     id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
-  throw apiError('NotFound', `${problem}: see balsactl volume backups -n ${namespace}`);
+  const advice = `see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
+  throw apiError('NotFound', `${problem}: ${advice}`);
 }
 
 /** Orders the restore of a claim's own volume. Returns no operation for a dry run. */
