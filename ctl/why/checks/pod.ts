@@ -56,7 +56,9 @@ const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
       id: 'MissingNode',
       severity: 'fault',
       summary: `its node ${nodeName} does not exist`,
-      next: 'correct spec.nodeName, or leave it to the scheduler',
+      next: pod.status?.startTime
+        ? 'the node was removed: the pod is deleted in about a minute, and its controller, if it has one, makes another'
+        : 'correct spec.nodeName, or leave it to the scheduler',
       command: 'balsactl get nodes',
     };
   if (node === undefined || isConditionTrue(node.status?.conditions, 'Ready')) return undefined;
