@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
@@ -62,7 +62,8 @@ export class Database {
   async start(storageClassName?: string): Promise<void> {
     await this.deploy(storageClassName);
     await this.sql('create table if not exists rows (n bigint primary key, filler text)');
-    for (const machine of this.#site.machines) machine.sync();
+    // initdb has synced nothing.
+    for (const pid of this.users().values()) execFileSync('sync', ['-f', `/proc/${pid}/root/data`]);
     this.#watch = setInterval(() => this.#look(), watchIntervalMs).unref();
     await this.checkRows();
   }

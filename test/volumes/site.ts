@@ -88,6 +88,7 @@ export class Site {
     const enforced = localPathClass(enforcedClass, { enforceSize: 'true' }, { allowVolumeExpansion: true });
     await this.server.apply(enforced, await this.gate.listen(this.#address));
     await Promise.all([this.databases.plain.start(), this.databases.sized.start(enforcedClass)]);
+    for (const machine of this.machines) machine.sync();
   }
 
   get leader(): Machine {
