@@ -15,6 +15,8 @@ export interface CopyPass {
   readonly closes?: boolean;
   /** A difference in link counts or times is accepted, and any other fails the pass. */
   readonly isRepeated?: boolean;
+  /** rsync sends holes as zeros. */
+  readonly compresses?: boolean;
   /** At the start of the pass. Without it the pass reports none. */
   readonly progress?: Progress;
 }
@@ -38,6 +40,8 @@ export interface CopySource {
   readonly tracksChanges: boolean;
   /** Only if the job's input is `{ measures: true }`. */
   readonly size?: CopySize;
+  /** With `size`: much of what rsync would send are holes. */
+  readonly isSparse?: boolean;
 }
 
 /** The input of the job `survey-target`. */

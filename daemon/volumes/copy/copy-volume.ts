@@ -57,16 +57,20 @@ async function completePass(context: StepContext, pass: CopyPass): Promise<PassR
   }
 }
 
-/** Refuses a copy that cannot succeed. */
-async function checkNodes({ operation: { source, target }, runJob }: StepContext): Promise<Progress> {
-  const { size } = (await runJob(source.node, 'survey-source', { measures: true })) as CopySource;
+/** Refuses a copy that cannot succeed. Returns the settings of its first pass. */
+async function checkNodes({
+  operation: { source, target },
+  runJob,
+}: StepContext): Promise<{ progress: Progress; compresses: boolean }> {
+  const { size, isSparse } = (await runJob(source.node, 'survey-source', { measures: true })) as CopySource;
   const staged = await runJob(target.node, 'survey-target', size);
-  return { doneBytes: Number(staged) || 0, totalBytes: Number(size?.usedBytes) || 0 };
+  const progress = { doneBytes: Number(staged) || 0, totalBytes: Number(size?.usedBytes) || 0 };
+  return { progress, compresses: isSparse === true };
 }
 
 async function copyLive(context: StepContext): Promise<void> {
-  const progress = await checkNodes(context);
-  await completePass(context, { kind: 'Bulk', progress });
+  const { progress, compresses } = await checkNodes(context);
+  await completePass(context, { kind: 'Bulk', progress, compresses });
   await context.report({ progress: { ...progress, doneBytes: progress.totalBytes } });
   let previousMs = Number.POSITIVE_INFINITY;
   for (let catchUps = 0; catchUps <= maxCatchUps; catchUps++) {
@@ -96,6 +100,6 @@ export async function copyVolume(context: StepContext, { isFinal }: { readonly i
       kind: 'Live',
       closes: true,
       comparesAll: true,
-      progress: await checkNodes(context),
+      ...(await checkNodes(context)),
     });
 }

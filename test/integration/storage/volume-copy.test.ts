@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { CopyPass } from '../../../daemon/apimachinery/volume-copy.ts';
+import { holeBytesIn } from '../../../daemon/kubelet/volume-jobs/copy/checks.ts';
 import { Interrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
 import { receivePass } from '../../../daemon/kubelet/volume-jobs/copy/receiver.ts';
 import { sendPass, serverOptionsOf } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
@@ -182,4 +183,14 @@ await t.test('links lead neither end out of its directory', async (t) => {
     '--server --sender --remove-source-files',
   ])
     t.throws(() => serverOptionsOf(`source rsync ${options} . ./`), /not allowed/);
+});
+
+await t.test('the holes of a sparse file are counted, and not sent', async (t) => {
+  for (const kind of ['Bulk', 'Live'] as const) {
+    const { source, target, pass } = copier(t);
+    sh(source, 'head -c 1M /dev/urandom > disk; truncate -s 129M disk');
+    t.equal(Math.round((await holeBytesIn(source, new AbortController().signal)) / 2 ** 20), 128);
+    t.ok((await pass(kind, { compresses: true })).bytes < 4 << 20);
+    t.equal(sh(target, 'cksum disk'), sh(source, 'cksum disk'));
+  }
 });

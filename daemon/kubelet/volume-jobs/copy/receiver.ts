@@ -65,10 +65,16 @@ async function receiveListing({ stream, path, lists, signal }: Receiver): Promis
 }
 
 /** Returns how long rsync ran. */
-async function transfer(receiver: Receiver, scope: keyof typeof scopes, tolerated: readonly number[]): Promise<number> {
+async function transfer(
+  receiver: Receiver,
+  { compresses }: CopyPass,
+  scope: keyof typeof scopes,
+  tolerated: readonly number[],
+): Promise<number> {
   const { stream, path, lists, signal, onData } = receiver;
   const names = scope === 'some' ? [`--files-from=${join(lists, 'now/names')}`] : [];
-  const args = [...commonOptions, ...scopes[scope], ...names, '--blocking-io', '-e', remoteShell, 'source:./', './'];
+  const options = [...commonOptions, ...scopes[scope], ...(compresses ? ['--compress'] : [])];
+  const args = [...options, ...names, '--blocking-io', '-e', remoteShell, 'source:./', './'];
   const began = performance.now();
   const exit = await runCopyProgram(
     ['unshare', '-m', '--propagation', 'slave', ...shell(confined, path, ...args)],
@@ -82,9 +88,9 @@ async function transfer(receiver: Receiver, scope: keyof typeof scopes, tolerate
   return performance.now() - began;
 }
 
-async function receiveBulk(receiver: Receiver): Promise<PassResult> {
+async function receiveBulk(receiver: Receiver, pass: CopyPass): Promise<PassResult> {
   if ((await run(receiver, scripts.hasCompared)) === '')
-    return { transferMs: await transfer(receiver, 'bulk', [rsyncExits.vanished, rsyncExits.partial]) };
+    return { transferMs: await transfer(receiver, pass, 'bulk', [rsyncExits.vanished, rsyncExits.partial]) };
   receiver.stream.write('\n');
   return { transferMs: 0 };
 }
@@ -102,14 +108,14 @@ async function isEqual(receiver: Receiver, { isRepeated }: CopyPass): Promise<bo
 
 export async function receivePass(receiver: Receiver, pass: CopyPass): Promise<PassResult> {
   const { kind, comparesAll, closes } = pass;
-  if (kind === 'Bulk') return receiveBulk(receiver);
+  if (kind === 'Bulk') return receiveBulk(receiver, pass);
   await run(receiver, scripts.begin);
   const listings = await Promise.allSettled([receiveListing(receiver), run(receiver, scripts.listStaged)]);
   for (const listing of listings) if (listing.status === 'rejected') throw listing.reason;
   const scope = await run(receiver, scripts.plan, comparesAll ? 'all' : '');
   const tolerated = kind === 'Live' ? [rsyncExits.vanished] : [];
   if (scope === 'none') receiver.stream.write('\n');
-  const transferMs = scope === 'none' ? 0 : await transfer(receiver, scope === 'all' ? 'all' : 'some', tolerated);
+  const transferMs = scope === 'none' ? 0 : await transfer(receiver, pass, scope === 'all' ? 'all' : 'some', tolerated);
   const differs = kind === 'Last' && scope !== 'none' && !(await isEqual(receiver, pass));
   await run(receiver, differs || (!closes && scope !== 'none') ? scripts.record : scripts.end);
   return { transferMs, differs };

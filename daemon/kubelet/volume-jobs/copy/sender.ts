@@ -17,7 +17,7 @@ export interface Sender {
 const maxLineLength = 1000;
 /** The receiver chooses how rsync compares, but not what it reads. After `e` come the client's capabilities. */
 const allowedOption =
-  /^(-[lHogDtpAXrcSIRd]+e\d*\.\d*[A-Za-z]*|--(server|sender|numeric-ids|inplace|from0|files-from=-|ignore-missing-args))$/;
+  /^(-[lHogDtpAXrcSIRdz]+e\d*\.\d*[A-Za-z]*|--(server|sender|numeric-ids|inplace|from0|files-from=-|ignore-missing-args))$/;
 
 /**
  * Files are read only after the pause, which is longer than a tick of the kernel's clock, and after the sync, which makes the next
