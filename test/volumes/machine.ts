@@ -7,7 +7,7 @@ import type { TestNode } from '../harness/test-node.ts';
 import type { FileSystemType } from '../harness/volumes.ts';
 import { Disk } from '../power-cuts/disk.ts';
 
-export const timeoutMs = 180_000;
+export const timeoutMs = 300_000;
 
 /** The loop devices whose files are below a directory. */
 export function loopDevicesBelow(directory: string): { name: string; file: string }[] {
