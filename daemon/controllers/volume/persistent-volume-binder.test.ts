@@ -1,6 +1,7 @@
 import t from 'tap';
 import {
   directoryRemoved,
+  generationAnnotation,
   hasDeleteOrder,
   identitiesAnnotation,
   localPathFinalizer,
@@ -364,6 +365,30 @@ t.test("a clone waits for its original, and never gets another namespace's volum
     clones.map((volume) => [volume.spec.claimRef.name, operationOf(volume).source.volume]),
     [['copy', volumeName]],
   );
+  await cluster.stop();
+});
+
+t.test('a local-path volume from saved YAML keeps its files, and binds to its claim from saved YAML', async (t) => {
+  const claimRef = { namespace: 'default', name: 'data', uid: 'of-the-old-cluster' };
+  const saved = localPathObject(
+    { volume: 'pvc-1', node: 'n', path: '/disk/pvc-1_default_data' },
+    { ...volume('', '1Gi').spec, persistentVolumeReclaimPolicy: 'Delete', claimRef },
+  );
+  saved.metadata.annotations[generationAnnotation] = '1';
+  const cluster = await started(({ client }) => {
+    client.seed(nodes, { metadata: { name: 'n' } });
+    client.seed(persistentvolumes, saved);
+  });
+  const get = () => cluster.get(persistentvolumes, 'pvc-1');
+  t.equal((await get()).status.phase, 'Available');
+  const savedClaim = claim('data', '1Gi', { volumeName: 'pvc-1' });
+  savedClaim.metadata.annotations = { 'pv.kubernetes.io/bind-completed': 'yes' };
+  await cluster.client.create(persistentvolumeclaims, savedClaim);
+  await cluster.settle();
+  t.equal((await cluster.get(persistentvolumeclaims, 'default/data')).status.phase, 'Bound');
+  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.advance(3);
+  t.ok(hasDeleteOrder(await get()), "the new claim's deletion is an order");
   await cluster.stop();
 });
 

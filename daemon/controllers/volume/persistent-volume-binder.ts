@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -217,7 +217,8 @@ class PersistentVolumeBinder {
       return;
     }
     const claim = await this.#claimOf(volume);
-    if (claim === undefined || claim.metadata.uid !== reference.uid) return this.#release(volume);
+    if (claim === undefined || claim.metadata.uid !== reference.uid)
+      return isCreatedFromSaved(volume) ? this.#reserveByName(volume) : this.#release(volume);
     if (claim.spec.volumeName === volume.metadata.name) {
       await setVolumePhase(this.#context, volume, 'Bound');
     } else if ((claim.spec.volumeName ?? '') === '') {
@@ -257,6 +258,12 @@ class PersistentVolumeBinder {
     }
   }
 
+  /** Nobody has deleted its claim in this cluster, so it waits for a claim of that name. */
+  async #reserveByName(volume: PersistentVolume): Promise<void> {
+    const { uid: _, resourceVersion: __, ...claimRef } = volume.spec.claimRef ?? {};
+    await this.#context.client.update(persistentvolumes, { ...volume, spec: { ...volume.spec, claimRef } });
+  }
+
   async #release(volume: PersistentVolume): Promise<void> {
     const problem = whyNotReclaimed(volume);
     // An external provisioner may have set Failed; a local-path volume fails only by its policy, which can change.
@@ -267,6 +274,10 @@ class PersistentVolumeBinder {
     this.#context.event(persistentvolumes, volume, 'Warning', `VolumeFailed${reclaimPolicy(volume)}`, message);
   }
 }
+
+/** A local-path volume that has had files, but as this object has never been bound: somebody has applied its saved YAML. */
+const isCreatedFromSaved = (volume: PersistentVolume): boolean =>
+  (volume.status?.phase ?? 'Pending') === 'Pending' && generationOf(volume) > 0 && localPathOf(volume) !== undefined;
 
 /** The smallest of those with the fewest access modes, which leaves shareable volumes to the claims that need them. */
 function bestVolume(claim: PersistentVolumeClaim, volumes: readonly PersistentVolume[]): PersistentVolume | undefined {
