@@ -1,6 +1,6 @@
 // An XFS file system in a file whose room is reserved. XFS grows while it is mounted without CAP_SYS_RESOURCE, which ext4 needs,
 // and has no fixed number of inodes.
-import { readFile, realpath, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../apimachinery/local-path-image-size.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
@@ -62,8 +62,9 @@ export async function formatImage(file: string, bytes: number, signal?: AbortSig
 
 /** The directory in /sys of the loop device that is mounted there. */
 async function loopDeviceOf(mountPoint: string, signal?: AbortSignal): Promise<string> {
-  const { dev } = await isolatedFiles(mountPoint, { signal }).stat(mountPoint);
-  return realpath(`/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`);
+  const files = isolatedFiles(mountPoint, { signal });
+  const { dev } = await files.stat(mountPoint);
+  return files.realpath(`/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`);
 }
 
 /** Keeps `fstrim` from making holes in the file, and fills those that a copy has left. */
