@@ -22,7 +22,6 @@ export const k3sOptions: ReadonlyMap<string, string> = new Map([
   ['disable-kube-proxy', 'use --disable proxy'],
   ['disable-network-policy', 'use --disable network-policy'],
   ['flannel-backend', 'use --disable network for "none", or --network-encryption wireguard for "wireguard-native"'],
-  ['private-registry', 'use /etc/containerd/certs.d/ and --registry-auth-file'],
   ['secrets-encryption', 'leave it out: a new cluster encrypts Secrets'],
   ['write-kubeconfig', 'run sudo balsactl kubeconfig'],
   ['write-kubeconfig-mode', 'run sudo balsactl kubeconfig'],

@@ -570,7 +570,8 @@ const optionRows: readonly Row[] = [
   options(unit('kubelet/docker/docker'), 'docker'),
   options(
     integration('kubelet/registry'),
-    'registryAuthFile imageCredentialProviderConfig imageCredentialProviderBinDir',
+    `registryAuthFile privateRegistry disableDefaultRegistryEndpoint imageCredentialProviderConfig
+    imageCredentialProviderBinDir`,
   ),
   options(
     integration('kubelet/kubelet-limits'),

@@ -168,6 +168,21 @@ export const kubeletOptions = {
       help: "registry logins for all pods of this node, in the format of Docker's config.json",
     },
     {
+      name: 'privateRegistry',
+      scope: 'node',
+      kind: 'path',
+      fallback: '',
+      help: "k3s's registries.yaml: the mirrors, certificates and logins of registries",
+    },
+    {
+      name: 'disableDefaultRegistryEndpoint',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: false,
+      isSwitch: true,
+      help: 'never pull from a registry itself if --private-registry gives it mirrors',
+    },
+    {
       name: 'imageCredentialProviderConfig',
       scope: 'node',
       kind: 'path',
