@@ -4,6 +4,14 @@ import type { OptionGroups } from './row.ts';
 export const networkOptions = {
   'Ingress and Gateway API': [
     {
+      name: 'ingressController',
+      scope: 'cluster',
+      kind: 'choice',
+      fallback: 'balsa',
+      choices: ['balsa', 'traefik'],
+      help: 'what serves Ingresses: balsa, the built-in proxy, or traefik, installed as in k3s',
+    },
+    {
       name: 'ingressTrustedProxies',
       scope: 'node',
       kind: 'list',
