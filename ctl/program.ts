@@ -22,6 +22,7 @@ import { addKubeconfig } from './commands/kubeconfig.ts';
 import { addLabel } from './commands/label.ts';
 import { addLogs } from './commands/logs.ts';
 import { addMember } from './commands/member.ts';
+import { addMigrate } from './commands/migrate.ts';
 import { implyNamespace } from './commands/namespace-flag.ts';
 import { addNode } from './commands/node.ts';
 import { addPlugin } from './commands/plugin.ts';
@@ -68,6 +69,7 @@ for (const add of [
   addSnapshot,
   addNode,
   addVolume,
+  addMigrate,
   addImage,
   addCa,
   addSecretsEncrypt,

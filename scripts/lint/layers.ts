@@ -69,6 +69,8 @@ const ctlLayers: Layers = {
   // It restores a stopped server, and starts its service.
   recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'restic', 'node/service.ts')],
   kubeconfig: belowFeatures,
+  // `migrate check` runs the daemon's own rules too.
+  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'dns', 'haproxy', 'ingress')],
   upgrade: belowFeatures,
   volumes: [...belowFeatures, 'daemon/cluster'],
   trace: [...belowFeatures, 'history'],

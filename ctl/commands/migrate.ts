@@ -1,0 +1,37 @@
+import { type Command, Option } from 'commander';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { type ExportFlags, exportCluster } from '../migrate/export/export.ts';
+import { type ReadCluster, readCluster } from '../migrate/export/read-cluster.ts';
+import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
+import { jsonOption } from '../output/output.ts';
+
+interface SourceFlags {
+  readonly from?: string;
+}
+
+const fromOption = (): Option =>
+  new Option('--from <kubeconfig>', "the old cluster's (default: $KUBECONFIG, its server's own, ~/.kube/config)");
+
+async function readSource(program: Command, { from }: SourceFlags): Promise<ReadCluster> {
+  const { kubeconfig, context } = program.opts<ConnectionFlags>();
+  const api = connectToSource(sourceContext(from ?? kubeconfig, context));
+  try {
+    return await readCluster(api);
+  } finally {
+    api.close();
+  }
+}
+
+/** `balsactl migrate` and its commands. */
+export function addMigrate(program: Command): void {
+  const migrate = program.command('migrate').description('move a k3s, k0s, MicroK8s or kubeadm cluster to Balsa');
+  migrate
+    .command('export <file>')
+    .description("write the old cluster's objects, charts and settings to a private file")
+    .addOption(fromOption())
+    .option('--skip-unreadable', 'leave behind what the old cluster fails to list')
+    .addOption(jsonOption())
+    .action(async (file: string, flags: SourceFlags & ExportFlags) =>
+      exportCluster(await readSource(program, flags), file, flags),
+    );
+}

@@ -1,0 +1,95 @@
+// GET requests to the Kubernetes API of the cluster that is moved. Nothing here can change it.
+import { existsSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseExact } from '../../../daemon/apimachinery/exact-json.ts';
+import {
+  homeKubeconfigPath,
+  type KubeconfigContext,
+  listedKubeconfigs,
+  readKubeconfig,
+} from '../../../daemon/client/kubeconfig.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { sendRequest, targetOf } from '../../../daemon/transport/http/client.ts';
+import { ProxyAgent } from '../../../daemon/transport/http/proxy-agent.ts';
+
+/** Where the distributions keep the administrator's kubeconfig on a server. */
+const adminKubeconfigs = [
+  '/etc/rancher/k3s/k3s.yaml',
+  '/var/lib/k0s/pki/admin.conf',
+  '/var/snap/microk8s/current/credentials/client.config',
+  '/etc/kubernetes/admin.conf',
+];
+const requestTimeoutMs = 120_000;
+const maxAttempts = 5;
+
+export class SourceError extends Error {
+  readonly statusCode: number;
+  constructor(statusCode: number, message: string) {
+    super(message);
+    this.statusCode = statusCode;
+  }
+}
+
+export interface SourceApi {
+  readonly server: string;
+  /** Both throw a SourceError for any status but 200. */
+  bytes(path: string): Promise<Buffer>;
+  json<T>(path: string): Promise<T>;
+  close(): void;
+}
+
+/** Of `path`, else of `$KUBECONFIG`, else of a distribution's server on this host, else of `~/.kube/config`. */
+export function sourceContext(path: string | undefined, contextName: string | undefined): KubeconfigContext {
+  const paths = path ?? listedKubeconfigs() ?? [...adminKubeconfigs, homeKubeconfigPath()].find(existsSync);
+  if (paths === undefined) throw new Error("no kubeconfig: name the old cluster's with --from <file>");
+  let context: KubeconfigContext;
+  try {
+    context = readKubeconfig(paths, contextName);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
+    throw new Error(`only root can read ${paths}: use sudo, or name another kubeconfig with --from <file>`);
+  }
+  if (context.cert === undefined && context.token === undefined)
+    throw new Error(`${paths}: the user has no client certificate or token; use the server's own admin kubeconfig`);
+  return context;
+}
+
+function messageOf(body: Buffer): string {
+  const text = body.toString('utf8');
+  try {
+    return JSON.parse(text).message ?? text.slice(0, 200);
+  } catch {
+    return text.slice(0, 200).trim();
+  }
+}
+
+export function connectToSource({ server, ca, cert, key, token }: KubeconfigContext): SourceApi {
+  const agent = new ProxyAgent({ ca, cert, key, keepAlive: true });
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+
+  async function get(path: string): Promise<{ code: number; body: Buffer }> {
+    try {
+      const target = targetOf(new URL(`${server.replace(/\/$/, '')}${path}`));
+      const response = await sendRequest({ ...target, agent, headers, timeoutMs: requestTimeoutMs });
+      return { code: response.statusCode ?? 0, body: await buffer(response) };
+    } catch (error) {
+      throw new Error(
+        `cannot read from ${server}: ${errorMessage(error)}. The old cluster must be running; --from names its kubeconfig`,
+      );
+    }
+  }
+
+  async function bytes(path: string): Promise<Buffer> {
+    for (let attempt = 1; ; attempt++) {
+      const { code, body } = await get(path);
+      if (code === 200) return body;
+      // A server answers 429 while it fills the cache of a resource.
+      if (code !== 429 || attempt === maxAttempts) throw new SourceError(code, messageOf(body) || `status ${code}`);
+      await sleep(attempt * 1000);
+    }
+  }
+
+  const json = async <T>(path: string): Promise<T> => parseExact((await bytes(path)).toString('utf8')) as T;
+  return { server, bytes, json, close: () => agent.destroy() };
+}

@@ -1,0 +1,48 @@
+// Whether a cluster's objects need the real Traefik that k3s bundles, or the built-in proxy serves them.
+import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
+import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/helm-chart.ts';
+import { keyOf } from '../../daemon/apimachinery/object-key.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { type ClusterExport, objectsOf, type ResourceType } from './export-file.ts';
+import { addonOf } from './replaced-parts.ts';
+
+const releases = ['traefik', 'traefik-crd'];
+const traefikGroup = /(^|\.)traefik\.(io|containo\.us)$/;
+const annotationPrefix = 'traefik.ingress.kubernetes.io/';
+const plainAnnotations = /^(router\.(entrypoints|tls)|service\.(serversscheme|sticky\.cookie.*))$/;
+
+export const hasBundledTraefik = (exported: ClusterExport): boolean =>
+  objectsOf(exported, helmcharts).some(
+    (chart) => keyOf(chart) === 'kube-system/traefik' && addonOf(chart) === 'traefik',
+  );
+
+/** The two HelmCharts, their releases' records, and what those releases hold. */
+export function isOfTraefikRelease(object: KubernetesObject): boolean {
+  const { name = '', namespace, labels = {}, annotations = {} } = object.metadata ?? {};
+  if (annotations['meta.helm.sh/release-namespace'] === 'kube-system')
+    return releases.includes(annotations['meta.helm.sh/release-name'] ?? '');
+  const release = object.kind === 'HelmChart' ? name : labels['owner'] === 'helm' ? labels['name'] : undefined;
+  // The dashboard's IngressRoute is a hook in older charts, which helm does not annotate.
+  const isHook = 'helm.sh/hook' in annotations && labels['app.kubernetes.io/name'] === 'traefik';
+  return namespace === 'kube-system' && (isHook || releases.includes(release ?? ''));
+}
+
+function needs({ group, resource }: ResourceType, object: KubernetesObject): boolean {
+  if (isOfTraefikRelease(object)) return false;
+  if (traefikGroup.test(group)) return true;
+  if (resource === helmchartconfigs.resource) return keyOf(object) === 'kube-system/traefik';
+  if (group === gatewayGroup)
+    return (object as { spec?: { gatewayClassName?: string } }).spec?.gatewayClassName === 'traefik';
+  return (
+    ['ingresses', 'services'].includes(resource) &&
+    Object.keys(object.metadata?.annotations ?? {}).some(
+      (key) => key.startsWith(annotationPrefix) && !plainAnnotations.test(key.slice(annotationPrefix.length)),
+    )
+  );
+}
+
+/** The objects that only the real Traefik serves. None if the cluster has a Traefik of its own, which moves like any application. */
+export const objectsNeedingTraefik = (exported: ClusterExport): KubernetesObject[] =>
+  hasBundledTraefik(exported)
+    ? exported.resources.flatMap(({ type, objects }) => objects.filter((object) => needs(type, object)))
+    : [];
