@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -45,6 +45,23 @@ export function onOwnHost(t: TAP, testFile: string, timeoutMs: number): boolean 
   const command = [...unshare, ...init, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
   t.spawn('unshare', command, { env: { ...process.env, [marker]: directory }, timeout: timeoutMs }, 'on its own host');
   return false;
+}
+
+/** The same for a program; does not return outside. */
+export function enterOwnHost(file: string): void {
+  const given = process.env[marker];
+  if (given !== undefined) {
+    enter(given);
+    return;
+  }
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
+  const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
+  // The child gets a terminal's interrupt too, and this process removes the directory after it.
+  process.on('SIGINT', () => {});
+  const env = { ...process.env, [marker]: directory };
+  const { status } = spawnSync('unshare', [...unshare, ...init, ...command], { env, stdio: 'inherit' });
+  rmSync(directory, { recursive: true, force: true });
+  process.exit(status ?? 1);
 }
 
 export const isOnOwnHost = (): boolean => process.env[marker] !== undefined;

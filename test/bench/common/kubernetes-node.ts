@@ -41,8 +41,12 @@ export function startOn(host: TestNode, program: string, config: string, ...flag
   return startServer(...host.namespace.enter([program, `--config=${configFile}`, ...flags]), host.directory, name);
 }
 
-/** Starts kube-proxy in nftables mode, with neither a rate limit nor a pause between two syncs. */
-export function startKubeProxy(host: TestNode, server: Server): Promise<ServerProcess> {
+/** Starts kube-proxy in nftables mode, with neither a rate limit nor a pause between two syncs, unless `settings` say otherwise. */
+export function startKubeProxy(
+  host: TestNode,
+  server: Pick<Server, 'kubeconfig'>,
+  settings: object = {},
+): Promise<ServerProcess> {
   const config = {
     apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
     kind: 'KubeProxyConfiguration',
@@ -55,6 +59,7 @@ export function startKubeProxy(host: TestNode, server: Server): Promise<ServerPr
     // The size of the conntrack table is the host's.
     conntrack: { maxPerCore: 0 },
     oomScoreAdj: 0,
+    ...settings,
   };
   return startOn(host, nodeProgram('kube-proxy'), JSON.stringify(config));
 }

@@ -25,31 +25,44 @@ const kubeletSysctls = {
 
 const run = (program: string, ...args: string[]): void => void execFileSync(program, args, { stdio: 'inherit' });
 
-/**
- * Keeps kubelets and container runtimes from changing the host: their fixed paths lead to scratch directories, and only the
- * network's sysctls can be written. Call it after `enterPrivateNetwork`, whose mount namespace gets these mounts.
- */
-export function shieldHost(scope: Scope): void {
+function mount(scope: Scope, target: string, ...args: string[]): void {
+  run('mount', ...args, target);
+  scope.teardown(() => run('umount', '--lazy', target));
+}
+
+function scratchDirectory(scope: Scope): string {
   const scratch = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
   scope.teardown(() => rmSync(scratch, { recursive: true }));
-  const mount = (target: string, ...args: string[]): void => {
-    run('mount', ...args, target);
-    scope.teardown(() => run('umount', '--lazy', target));
-  };
-  for (const path of ['/var/lib', '/var/log']) {
-    mkdirSync(join(scratch, path), { recursive: true });
-    mount(path, '--bind', join(scratch, path));
-  }
-  mkdirSync('/run/containerd', { recursive: true });
-  mount('/run/containerd', '-t', 'tmpfs', 'balsa-bench');
-  mount('/proc/sys/net', '--bind', '/proc/sys/net');
-  mount('/proc/sys', '--rbind', '/proc/sys');
+  return scratch;
+}
+
+/** Lets only the network's sysctls be written in this mount namespace, which must be a private one. */
+export function shieldSysctls(scope: Scope): void {
+  const scratch = scratchDirectory(scope);
+  run('mount', '--make-rprivate', '/proc');
+  mount(scope, '/proc/sys/net', '--bind', '/proc/sys/net');
+  mount(scope, '/proc/sys', '--rbind', '/proc/sys');
   run('mount', '-o', 'remount,bind,ro', '/proc/sys');
   for (const [name, value] of Object.entries(kubeletSysctls)) {
     const file = join(scratch, name.replaceAll('/', '.'));
     writeFileSync(file, `${value}\n`);
     run('mount', '--bind', file, `/proc/sys/${name}`);
   }
+}
+
+/**
+ * Keeps kubelets and container runtimes from changing the host: their fixed paths lead to scratch directories, and only the
+ * network's sysctls can be written. Call it after `enterPrivateNetwork`, whose mount namespace gets these mounts.
+ */
+export function shieldHost(scope: Scope): void {
+  const scratch = scratchDirectory(scope);
+  for (const path of ['/var/lib', '/var/log']) {
+    mkdirSync(join(scratch, path), { recursive: true });
+    mount(scope, path, '--bind', join(scratch, path));
+  }
+  mkdirSync('/run/containerd', { recursive: true });
+  mount(scope, '/run/containerd', '-t', 'tmpfs', 'balsa-bench');
+  shieldSysctls(scope);
 }
 
 /** Hosts on one switch, each a network namespace with a directory of its own. The benchmark's namespace is plugged in too. */

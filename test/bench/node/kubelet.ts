@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
@@ -28,7 +29,7 @@ import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kub
 import type { ServerProcess } from '../common/processes.ts';
 import type { Server } from '../common/testbed.ts';
 
-const cgroupRoot = `/balsa-bench-${process.pid}`;
+const cgroupRoot = `/balsa-bench-${randomUUID().slice(0, 8)}`;
 
 const subdirectories = (path: string): string[] =>
   readdirSync(path, { withFileTypes: true })
@@ -51,16 +52,31 @@ export function createCgroupRoot(scope: Scope): void {
   }
 }
 
+interface RuntimeLayout {
+  readonly root: string;
+  readonly state: string;
+  readonly socket: string;
+  readonly ipamDir: string;
+  readonly podCidr: string;
+}
+
+const ownLayout = (host: TestNode): RuntimeLayout => ({
+  root: join(host.directory, 'containerd'),
+  state: join(host.runDir, 'containerd'),
+  socket: join(host.runDir, 'containerd.sock'),
+  ipamDir: join(host.directory, 'ipam'),
+  podCidr: '10.244.0.0/24',
+});
+
 /** Starts containerd with the OCI runtime `wanted`, or `otherRuntime`, with the stock CNI plugins, Balsa's images and `moreImages`. Returns its socket. */
 export async function startRuntime(
   host: TestNode,
   moreImages: readonly LocalImage[] = [],
   wanted = 'runc',
+  { root, state, socket, ipamDir, podCidr } = ownLayout(host),
 ): Promise<string> {
-  const socket = join(host.runDir, 'containerd.sock');
   const cniConfDir = join(host.directory, 'cni');
-  const ipamDir = join(host.directory, 'ipam');
-  await writeCniConfig({ confDir: cniConfDir, ipamDir, podCidrs: ['10.244.0.0/24'], mtu: 1450 });
+  await writeCniConfig({ confDir: cniConfDir, ipamDir, podCidrs: [podCidr], mtu: 1450 });
   const cniBinDir = process.env['BALSA_CNI_BIN_DIR'] ?? defaultCniBinDir();
   const images = [...localImages(imagesDirectory()), ...moreImages];
   if (otherRuntime !== undefined) {
@@ -72,8 +88,8 @@ export async function startRuntime(
   const places = { path: process.env['PATH'] ?? '', directory: host.directory, stateDir: host.runDir };
   const runtimes = await chooseRuntimes({ wanted, dropIns: {}, ...places, logger });
   const config = renderContainerdConfig({
-    root: join(host.directory, 'containerd'),
-    state: join(host.runDir, 'containerd'),
+    root,
+    state,
     socket,
     sandboxImage: pauseImage,
     cniConfDir,
@@ -95,12 +111,13 @@ export async function startRuntime(
   return socket;
 }
 
-/** Starts the kubelet on the containerd at `socket`, and resolves when its node is Ready. `settings` go into its configuration. */
+/** Starts the kubelet on the containerd at `socket`, and resolves when its node is Ready. `settings` go into its configuration, and `flags` win over the others. */
 export async function startKubelet(
   host: TestNode,
-  server: Server,
+  server: Pick<Server, 'client' | 'kubeconfig'>,
   socket: string,
   settings: object = {},
+  flags: readonly string[] = [],
 ): Promise<ServerProcess> {
   const config = {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
@@ -131,6 +148,7 @@ export async function startKubelet(
     `--root-dir=${host.dataDir}/kubelet`,
     `--cert-dir=${host.dataDir}/pki`,
     ...(otherRuntime === undefined ? [`--containerd=${socket}`] : []),
+    ...flags,
   );
   await eventually("the kubelet's node is Ready", async () => {
     const { status } = await server.client.get(nodes, { name: host.name });

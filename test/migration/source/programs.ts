@@ -1,0 +1,15 @@
+import { delimiter, dirname } from 'node:path';
+import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
+import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
+import { programPath } from '../../differential/programs.ts';
+import { isOnOwnHost } from '../../harness/own-host.ts';
+import { debianEtcdDirectory } from '../../harness/test-etcd.ts';
+
+/** Installs the programs while there is a network, and puts the shipped stack, kubectl and helm on the PATH. */
+export async function preparePrograms(): Promise<void> {
+  if (isOnOwnHost()) return;
+  nodeProgram('kubelet');
+  debianEtcdDirectory();
+  Object.assign(process.env, await shippedStack());
+  process.env['PATH'] = [dirname(programPath('helm')), process.env['PATH']].join(delimiter);
+}

@@ -1,0 +1,33 @@
+/** k3s's port 6443, as a program: serves /static/, and passes the administrator's other requests to kube-apiserver. */
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { createServer, request } from 'node:https';
+import { join, normalize } from 'node:path';
+import { json } from 'node:stream/consumers';
+import type { TLSSocket } from 'node:tls';
+import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { adminKubeconfig, apiserverPort, staticDir, supervisorPort, tlsDir } from './layout.ts';
+
+const { ca, cert, key } = readKubeconfig(adminKubeconfig);
+const serving = { cert: readFileSync(`${tlsDir}/serving.crt`), key: readFileSync(`${tlsDir}/serving.key`) };
+
+createServer({ ...serving, ca, requestCert: true, rejectUnauthorized: false }, (incoming, response) => {
+  const { url = '/', method, headers } = incoming;
+  if (url.startsWith('/static/')) {
+    readFile(join(staticDir, normalize(decodeURIComponent(url.slice('/static'.length))))).then(
+      (content) => response.end(content),
+      () => response.writeHead(404).end('404 page not found\n'),
+    );
+    return;
+  }
+  const identity = (incoming.socket as TLSSocket).authorized ? { cert, key } : {};
+  const target = { host: '127.0.0.1', port: apiserverPort, servername: 'localhost', ca, ...identity };
+  const outgoing = request({ ...target, method, path: url, headers }, async (answer) => {
+    if (/^\/version\b/.test(url) && answer.statusCode === 200) {
+      const version = (await json(answer)) as { gitVersion: string };
+      response.setHeader('content-type', 'application/json');
+      response.end(JSON.stringify({ ...version, gitVersion: `${version.gitVersion}+k3s1` }));
+    } else answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
+  });
+  incoming.pipe(outgoing).on('error', (error) => response.destroy(error));
+}).listen(supervisorPort);
