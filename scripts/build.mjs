@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -77,6 +78,7 @@ async function bundles() {
   (await importTypeScript('bundled-licences.ts')).writeBundledLicences(root, inputs);
   // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.
   const first = "import('./dist/testing.js').then((m) => m.startCluster()).then((cluster) => cluster.stop())";
+  for (const name of readdirSync(join(root, 'dist'))) if (name.endsWith('.cache')) rmSync(join(root, 'dist', name));
   spawnSync(process.execPath, ['-e', first], { cwd: root, stdio: 'ignore', timeout: 60_000 });
 }
 

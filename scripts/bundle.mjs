@@ -77,6 +77,7 @@ export async function bundleAsScript(entryPoint, outfile, define) {
     target: 'node20',
     format: 'cjs',
     minifySyntax: true,
+    ...compact,
     supported: { 'dynamic-import': false },
     metafile: true,
     define: { ...define, 'import.meta.url': '__bundleUrl', 'import.meta.resolve': 'undefined' },

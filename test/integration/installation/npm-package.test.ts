@@ -5,6 +5,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -57,6 +58,8 @@ await t.test('a project installs the packed package from its lock file, and buil
   t.equal((await startCluster(cwd)).stderr, '');
   const size = await megabytes(cwd);
   t.ok(size < 80, `${size} MB`);
+  const caches = readdirSync(join(cwd, 'node_modules/balsa/dist')).filter((name) => name.endsWith('.cache'));
+  t.same(caches, ['test-cluster.cache'], 'one code cache, whichever versions of Node have run in the checkout');
 
   copyFileSync(join(projectRoot, 'examples/plugins/website.ts'), join(cwd, 'website.ts'));
   const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'website.ts'];
