@@ -1,9 +1,10 @@
 import { type Command, Option } from 'commander';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { checkCluster } from '../migrate/check/check.ts';
 import { type ExportFlags, exportCluster } from '../migrate/export/export.ts';
 import { type ReadCluster, readCluster } from '../migrate/export/read-cluster.ts';
 import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
-import { jsonOption } from '../output/output.ts';
+import { jsonOption, type OutputFlags } from '../output/output.ts';
 
 interface SourceFlags {
   readonly from?: string;
@@ -25,6 +26,12 @@ async function readSource(program: Command, { from }: SourceFlags): Promise<Read
 /** `balsactl migrate` and its commands. */
 export function addMigrate(program: Command): void {
   const migrate = program.command('migrate').description('move a k3s, k0s, MicroK8s or kubeadm cluster to Balsa');
+  migrate
+    .command('check')
+    .description('list what moves, what Balsa replaces and what will not work; changes nothing')
+    .addOption(fromOption())
+    .addOption(jsonOption())
+    .action(async (flags: SourceFlags & OutputFlags) => checkCluster(await readSource(program, flags), flags));
   migrate
     .command('export <file>')
     .description("write the old cluster's objects, charts and settings to a private file")

@@ -1,0 +1,73 @@
+import { kebab } from '../../../daemon/config/options.ts';
+import { exitCodes } from '../../command-line/exit-codes.ts';
+import { type OutputFlags, toJson } from '../../output/output.ts';
+import { escapeControls } from '../../output/terminal.ts';
+import type { ReadCluster } from '../export/read-cluster.ts';
+import type { Finding } from './finding.ts';
+import { type Report, reportOf } from './report.ts';
+
+const maxSubjects = 10;
+
+const oneLine = (text: string): string => escapeControls(text).replaceAll('\n', ' ');
+
+function listed(subjects: readonly string[]): string[] {
+  const rest = subjects.length - maxSubjects;
+  return [...subjects.slice(0, maxSubjects), ...(rest > 0 ? [`and ${rest} more, which -o json lists`] : [])].map(
+    (subject) => `  ${subject}`,
+  );
+}
+
+const section = (heading: string, lines: readonly string[]): string[] =>
+  lines.length === 0 ? [] : [[heading, ...lines.map((line) => `  ${oneLine(line)}`)].join('\n')];
+
+const findingLines = (findings: readonly Finding[], wanted: Finding['severity']): string[] =>
+  findings
+    .filter(({ severity }) => severity === wanted)
+    .flatMap(({ what, subjects, wayOut }) => [`${what}:`, ...listed(subjects), `  way out: ${wayOut}`]);
+
+export function formatReport({
+  source,
+  settings,
+  moves,
+  replaced,
+  needingTraefik,
+  ownParts,
+  findings,
+}: Report): string {
+  const flags = Object.entries(settings).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${kebab(name)} ${value}`],
+  );
+  const width = Math.max(0, ...Object.values(moves).map((count) => String(count).length));
+  const fails = findings.some(({ severity }) => severity === 'fails');
+  const parts = [
+    oneLine(`${source.distribution} ${source.version} at ${source.server}`),
+    ...section(
+      'Moves, and pods are created again:',
+      Object.entries(moves).map(([resource, count]) => `${String(count).padStart(width)} ${resource}`),
+    ),
+    ...section(
+      'Balsa replaces:',
+      replaced.map(({ name, by }) => `${name}, by ${by}`),
+    ),
+    ...section(
+      'The real Traefik moves too, for:',
+      listed(needingTraefik).map((line) => line.trim()),
+    ),
+    ...section(
+      'The import turns off these built-in parts:',
+      ownParts.map(({ part, object }) => `${part}, for ${object}`),
+    ),
+    ...section('Needs attention:', findingLines(findings, 'attention')),
+    ...section('Will not work:', findingLines(findings, 'fails')),
+    ...section("The new cluster's first server needs:", [flags.join(' ')]),
+    `${fails ? 'Some things will not work as they are.' : 'Nothing was found that will not work.'} Next: balsactl migrate export <file>`,
+  ];
+  return `${parts.join('\n\n')}\n`;
+}
+
+/** `balsactl migrate check`. Exits with 1 if something will not work. */
+export function checkCluster(read: ReadCluster, flags: OutputFlags): void {
+  const report = reportOf(read);
+  process.stdout.write(flags.output === 'json' ? toJson(report) : formatReport(report));
+  if (report.findings.some(({ severity }) => severity === 'fails')) process.exitCode = exitCodes.refused;
+}

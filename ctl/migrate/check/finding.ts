@@ -1,0 +1,37 @@
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { PodSpec } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { ClusterExport } from '../export-file.ts';
+import type { Fates } from '../fates.ts';
+
+export interface Finding {
+  /** For scripts. */
+  readonly id: string;
+  /** `fails`: it will not work in Balsa as it is. `attention`: it works, if the user knows or does something. */
+  readonly severity: 'fails' | 'attention';
+  readonly what: string;
+  readonly wayOut: string;
+  /** What it applies to, such as `Deployment shop/web`. */
+  readonly subjects: readonly string[];
+}
+
+export interface Workload {
+  readonly object: KubernetesObject;
+  readonly spec: PodSpec;
+}
+
+/** What the rules read. */
+export interface Survey {
+  readonly exported: ClusterExport;
+  readonly fates: Fates;
+  /** Only the objects that move. */
+  readonly moving: Pick<ClusterExport, 'resources'>;
+  /** Each pod of the old cluster that will run again, under its topmost owner; and templates that have no pod now. */
+  readonly workloads: readonly Workload[];
+}
+
+/** A rule that finds no subjects has nothing to say. */
+export type Rule = Omit<Finding, 'subjects'> & { find(survey: Survey): readonly string[] };
+
+export function describeObject({ kind, metadata }: KubernetesObject): string {
+  return `${kind} ${metadata?.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata?.name}`;
+}

@@ -1,0 +1,58 @@
+// What `migrate check` finds, as data.
+import type { ReadCluster } from '../export/read-cluster.ts';
+import { type ClusterSettings, resourceName, type Source } from '../export-file.ts';
+import type { Fates } from '../fates.ts';
+import { ownPartsOf } from '../own-parts.ts';
+import { clusterRules } from './cluster-rules.ts';
+import { describeObject, type Finding } from './finding.ts';
+import { storageRules } from './storage-rules.ts';
+import { surveyOf } from './survey.ts';
+import { workloadRules } from './workload-rules.ts';
+
+export interface Report {
+  readonly source: Source;
+  readonly settings: ClusterSettings;
+  /** Numbers of objects, by resource. */
+  readonly moves: Readonly<Record<string, number>>;
+  readonly replaced: readonly { readonly name: string; readonly by: string; readonly objects: readonly string[] }[];
+  /** The objects because of which the import chooses the real Traefik. */
+  readonly needingTraefik: readonly string[];
+  /** The built-in parts that the import turns off, and the object that takes the place of each. */
+  readonly ownParts: readonly { readonly part: string; readonly object: string }[];
+  readonly findings: readonly Finding[];
+}
+
+function replacedOf({ objects }: Fates): Report['replaced'] {
+  const parts = new Map<string, { name: string; by: string; objects: string[] }>();
+  for (const { object, fate } of objects) {
+    if (fate.is !== 'replaced') continue;
+    const { name, by } = fate.part;
+    if (!parts.has(name)) parts.set(name, { name, by, objects: [] });
+    parts.get(name)?.objects.push(describeObject(object));
+  }
+  return [...parts.values()].sort((a, b) => a.name.localeCompare(b.name));
+}
+
+export function reportOf({ exported, unread }: ReadCluster): Report {
+  const survey = surveyOf(exported);
+  const unreadable: Finding = {
+    id: 'unreadable',
+    severity: 'fails',
+    what: 'The old cluster does not give these',
+    wayOut: 'repair or delete them, or export with --skip-unreadable',
+    subjects: unread.map(({ name, cause }) => `${name}: ${cause}`),
+  };
+  const found = [...clusterRules, ...storageRules, ...workloadRules].map(({ find, ...finding }) => ({
+    ...finding,
+    subjects: [...new Set(find(survey))],
+  }));
+  return {
+    source: exported.source,
+    settings: exported.settings,
+    moves: Object.fromEntries(survey.moving.resources.map(({ type, objects }) => [resourceName(type), objects.length])),
+    replaced: replacedOf(survey.fates),
+    needingTraefik: survey.fates.needingTraefik.map(describeObject),
+    ownParts: ownPartsOf(survey.fates).map(({ part, object }) => ({ part, object: describeObject(object) })),
+    findings: [unreadable, ...found].filter(({ subjects }) => subjects.length > 0),
+  };
+}

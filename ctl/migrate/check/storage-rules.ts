@@ -1,0 +1,80 @@
+import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { objectsOf } from '../export-file.ts';
+import { describeObject, type Rule, type Survey } from './finding.ts';
+
+const inTreeDrivers = [
+  ...['awsElasticBlockStore', 'azureDisk', 'azureFile', 'cephfs', 'cinder', 'fc', 'flexVolume', 'flocker'],
+  ...['gcePersistentDisk', 'gitRepo', 'glusterfs', 'iscsi', 'photonPersistentDisk', 'portworxVolume', 'quobyte'],
+  ...['rbd', 'scaleIO', 'storageos', 'vsphereVolume'],
+];
+const distributionPaths =
+  /^\/(var\/lib\/(rancher|k0s|etcd)|etc\/(rancher|k0s|kubernetes)|var\/snap\/microk8s|run\/k0s)(\/|$)/;
+/** Every Linux host has them, and they hold no application's data. */
+const systemPaths =
+  /^\/($|(dev|proc|sys|run|etc|lib|usr|boot|tmp|var\/(run|log|lib\/(kubelet|docker|containerd|cni))|opt\/cni)(\/|$))/;
+/** They keep the data on the cluster's own nodes, in a form of their own. */
+const nodeDrivers = /longhorn|ceph\.com$|openebs|linstor|topolvm|directpv/;
+
+const isCopied = ({ metadata }: PersistentVolume): boolean =>
+  metadata.annotations?.['pv.kubernetes.io/provisioned-by'] === 'rancher.io/local-path';
+
+/** The paths of the host that workloads and volumes use, apart from those that the import copies. */
+function hostPathsOf({ workloads, moving }: Survey): { subject: string; path: string }[] {
+  const found = [
+    ...workloads.flatMap(({ object, spec }) =>
+      (spec.volumes ?? []).map(({ hostPath }) => ({ object, source: hostPath })),
+    ),
+    ...objectsOf(moving, persistentvolumes)
+      .filter((volume) => !isCopied(volume))
+      .map((object) => ({ object, source: object.spec.hostPath ?? object.spec.local })),
+  ];
+  return found.flatMap(({ object, source }) =>
+    source === undefined ? [] : [{ subject: `${describeObject(object)}: ${source.path}`, path: source.path }],
+  );
+}
+
+export const storageRules: readonly Rule[] = [
+  {
+    id: 'in-tree-volume',
+    severity: 'fails',
+    what: 'Balsa has no driver for these types of volume',
+    wayOut: "install the storage system's CSI driver, and write PersistentVolumes for it",
+    find: ({ workloads, moving }) =>
+      [
+        ...workloads.flatMap(({ object, spec }) => (spec.volumes ?? []).map((source) => ({ object, source }))),
+        ...objectsOf(moving, persistentvolumes).map((object) => ({ object, source: object.spec })),
+      ].flatMap(({ object, source }) =>
+        inTreeDrivers.filter((name) => name in source).map((name) => `${describeObject(object)}: ${name}`),
+      ),
+  },
+  {
+    id: 'distribution-path',
+    severity: 'attention',
+    what: "These use the old distribution's own directories, which are not copied, and which its uninstall deletes",
+    wayOut: 'before you uninstall, move the files elsewhere and change the path',
+    find: (survey) =>
+      hostPathsOf(survey).flatMap(({ subject, path }) => (distributionPaths.test(path) ? [subject] : [])),
+  },
+  {
+    id: 'host-path',
+    severity: 'attention',
+    what: 'These use files of the host, which are not copied',
+    wayOut: 'nothing on the same machine; for another, copy or mount them there before the import',
+    find: (survey) =>
+      hostPathsOf(survey).flatMap(({ subject, path }) =>
+        distributionPaths.test(path) || systemPaths.test(path) ? [] : [subject],
+      ),
+  },
+  {
+    id: 'node-storage',
+    severity: 'attention',
+    what: "The driver of these volumes keeps their data on the old nodes' disks, which are not copied",
+    wayOut:
+      "back them up with the driver's own tools; then install Balsa on the same machines, under the same node names",
+    find: ({ moving }) =>
+      objectsOf(moving, persistentvolumes)
+        .filter(({ spec }) => nodeDrivers.test(spec.csi?.driver ?? ''))
+        .map((volume) => `${describeObject(volume)}: ${volume.spec.csi?.driver}`),
+  },
+];

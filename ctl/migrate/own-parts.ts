@@ -1,0 +1,35 @@
+// The built-in parts that must be off, because the cluster brings a program of its own for that job.
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Part } from '../../daemon/config/parts.ts';
+import type { Fates } from './fates.ts';
+import { isOfTraefikRelease } from './traefik-need.ts';
+
+export interface OwnPart {
+  /** For `--disable`. */
+  readonly part: Part;
+  /** The object that shows the cluster's own program. */
+  readonly object: KubernetesObject;
+}
+
+const networkAgents =
+  /^(cilium|calico-node|canal|kube-flannel(-ds.*)?|weave-net|antrea-agent|kube-ovn-cni|kube-router)$/;
+
+const signs: readonly (readonly [Part, (object: KubernetesObject) => boolean])[] = [
+  ['network', ({ kind, metadata }) => kind === 'DaemonSet' && networkAgents.test(metadata?.name ?? '')],
+  [
+    'dns',
+    ({ kind, metadata }) => kind === 'Service' && `${metadata?.namespace}/${metadata?.name}` === 'kube-system/kube-dns',
+  ],
+  ['metrics', ({ kind, metadata }) => kind === 'APIService' && metadata?.name === 'v1beta1.metrics.k8s.io'],
+];
+
+export function ownPartsOf({ objects }: Fates): OwnPart[] {
+  const moving = objects.filter(({ fate }) => fate.is === 'moves').map(({ object }) => object);
+  const hadBundledTraefik = objects.some(({ object }) => object.kind === 'HelmChart' && isOfTraefikRelease(object));
+  // An Ingress that the cluster's own controller does not serve was not published.
+  const ingress = ['ingress', ({ kind }: KubernetesObject) => kind === 'IngressClass' && !hadBundledTraefik] as const;
+  return [...signs, ingress].flatMap(([part, shows]) => {
+    const object = moving.find(shows);
+    return object === undefined ? [] : [{ part, object }];
+  });
+}
