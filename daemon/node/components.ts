@@ -40,6 +40,7 @@ import { changeRuntime } from './change-runtime.ts';
 import * as checkpoint from './checkpoint.ts';
 import { deleteObjectsOfDisabledParts, removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
+import type { ImportHold } from './import-hold.ts';
 import type { Leader } from './leader.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
 import { fromServer, loadServer } from './load-server.ts';
@@ -64,6 +65,8 @@ export interface NodeEnv {
   readonly log: (component: string) => Logger;
   readonly node: {
     isLeader: boolean;
+    /** `balsactl migrate import` has paused the leader's components. */
+    isHeldByImport?: boolean;
     /** Set while the embedded store runs. */
     isOnlyServer?: () => Promise<boolean>;
     /** Set while the API server runs. */
@@ -97,6 +100,7 @@ export interface NodeParts {
   'applied-settings': unknown;
   api: ApiServer;
   'certificate-changes': RotationSecretFollower;
+  'import-hold': ImportHold;
   leader: Leader;
   informers: SharedInformers;
   'plugin-controllers': Stoppable | undefined;
@@ -120,7 +124,7 @@ const places = {
   any: (): boolean => true,
   server: isServer,
   /** The server whose store leads or, on an external etcd, that holds the Lease. */
-  leader: (env: NodeEnv): boolean => isServer(env) && env.node.isLeader,
+  leader: (env: NodeEnv): boolean => isServer(env) && env.node.isLeader && !env.node.isHeldByImport,
   /** Every node that runs pods. */
   agent: isAgent,
   'agent-only': (env: NodeEnv): boolean => !isServer(env),
@@ -279,7 +283,15 @@ export const nodeComponents = {
     needs: ['store', 'api'],
     start: fromServer(({ leader }) => leader.startLeaderElection),
   }),
-  leader: on('leader', { needs: ['store', 'api'], start: fromServer(({ leader }) => leader.becomeLeader) }),
+  'import-hold': on('server', {
+    needs: ['store'],
+    start: fromServer(({ imports }) => imports.followImportHold),
+    health: (hold) => hold.problem,
+  }),
+  leader: on('leader', {
+    needs: ['store', 'api', 'import-hold'],
+    start: fromServer(({ leader }) => leader.becomeLeader),
+  }),
   'leader-leases': on('leader', {
     needs: ['store', 'leader'],
     start: fromServer(({ leader }) => leader.startLeaderLeases),

@@ -24,6 +24,7 @@ t.test('an only server whose scheduler hangs in a request fails /readyz, and rec
   const table = {
     store: { start: () => ({ running: { store, memberId, handOver: async () => {} }, stop: () => store.stop() }) },
     api: { start: () => ({ clientFor: () => client }) },
+    'import-hold': nodeComponents['import-hold'],
     leader: nodeComponents.leader,
     scheduler: {
       ...nodeComponents.scheduler,

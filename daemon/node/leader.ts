@@ -28,6 +28,7 @@ import { httpsUrl } from '../lib/host-port.ts';
 import { startLoadBalancerController } from '../loadbalancer/load-balancer-controller.ts';
 import { startNodeBalancerController } from '../loadbalancer/node-balancer-controller.ts';
 import { startScheduler } from '../scheduler/scheduler.ts';
+import { holdsCluster, readImportRecord } from '../store/import-record.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator, serviceAccount, systemUser } from './identities.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
@@ -91,6 +92,8 @@ export async function becomeLeader(
   logger.info('leading: starting the scheduler and the controllers');
   // From here on, the previous leader can write nothing.
   const fence = await raiseFence(store.running.store);
+  // A hold that is older than this fence has not broken it, and this server's watch may not have shown the hold yet.
+  if (holdsCluster((await readImportRecord(store.running.store)).record)) throw new Error('an import has begun');
   // Informers start from this server's watch caches. A consistent list waits until they have the previous leader's last writes.
   await api
     .clientFor(administrator)

@@ -1,4 +1,5 @@
 // What only a server runs. `load-server.ts` loads it.
+export * as imports from './import-hold.ts';
 export * as leader from './leader.ts';
 export * as api from './server-api.ts';
 export * as control from './server-control.ts';

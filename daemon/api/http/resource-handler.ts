@@ -12,6 +12,7 @@ import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
+import { putVerbatim } from '../registry/verbatim.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
@@ -171,7 +172,10 @@ export class ResourceHandler {
     const write = this.#write(context, 'UpdateOptions');
     const body = await readObjectBody(exchange, row.handle, row.defaults);
     const target = { row, namespace: namespaceOf(row, request), name: request.name, subresource };
-    const { object, created } = await this.#api.put(target, body, write);
+    const importId = context.info.query.get('import');
+    const { object, created } = await (importId === null
+      ? this.#api.put(target, body, write)
+      : putVerbatim(this.#api.registry, importId, target, body, write));
     this.#sendObject(context, created ? 201 : 200, object, representation);
   }
 

@@ -72,14 +72,14 @@ export class ObjectStore {
     return cached?.revision === kv.modRevision && cached.row === row ? cached : decodeKeyValue(row, key, kv);
   }
 
-  /** Stores a new object (of `row`'s version). Fails with `AlreadyExists`. */
+  /** Stores a new object (of `row`'s version), and with it the empty key `mark`. Fails with `AlreadyExists`. */
   async create(
     row: ResourceDescriptor,
     key: string,
     name: string,
     object: KubernetesObject,
     lease: bigint | undefined,
-    { identity, fence, fieldManager }: Writer,
+    { identity, fence, fieldManager, mark }: Writer & { readonly mark?: Buffer },
   ): Promise<StoredObject> {
     const write = await this.#begin(row, key, object);
     const storedKey = storeKey(write.row, key);
@@ -90,7 +90,10 @@ export class ObjectStore {
       { row, object, identity, isCreate: true, bytes, writtenBytes: write.value.length },
       {
         compare: [{ key: storedKey, result: 'equal', target: { modRevision: 0 } }, ...holding(fence)],
-        success: [{ put: { key: storedKey, value: write.value, ...(lease === undefined ? {} : { lease }) } }],
+        success: [
+          { put: { key: storedKey, value: write.value, ...(lease === undefined ? {} : { lease }) } },
+          ...(mark === undefined ? [] : [{ put: { key: mark, value: Buffer.alloc(0) } }]),
+        ],
         failure: [...whoHolds(fence)],
       },
     );

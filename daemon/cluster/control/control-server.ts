@@ -16,6 +16,7 @@ import {
   type Plugin,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ImagesServer, ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import {
   type DrainNodeRequest,
   type NodesServer,
@@ -67,6 +68,7 @@ import { type CallAdapters, callAdapters, requireAdministrator } from './call-ad
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { importImages, listImages, removeImage } from './images.ts';
+import { importHandlers } from './imports.ts';
 import { demoteMember, promoteMember, removeMember, transferLeader } from './members.ts';
 import { type NodeRemoval, removeNode } from './node-removal.ts';
 import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects, writeObject } from './objects.ts';
@@ -334,6 +336,7 @@ export async function startControlServer(
   );
   const backupServer = () => ({ client: removalOf(options).client, config: options.config, store: options.store });
   server.addService(BackupsService, backupHandlers(backupServer, adapters));
+  server.addService(ImportsService, importHandlers(options.store.store, logger, adapters));
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
   const { port, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');

@@ -120,6 +120,11 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Settings/Change', admits: administrator },
   { method: 'Settings/RemovePlugin', admits: administrator, request: { name: 'absent' } },
 
+  { method: 'Imports/Get', admits: administrator },
+  { method: 'Imports/Begin', admits: administrator },
+  { method: 'Imports/Finish', admits: administrator },
+  { method: 'Imports/Abort', admits: administrator },
+
   { method: 'Authorities/TakeStep', admits: administrator },
   // Stays last: it ends all of the credentials.
   { method: 'Authorities/Rotate', admits: administrator },

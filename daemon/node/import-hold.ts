@@ -1,0 +1,22 @@
+// Keeps the leader's components stopped while `balsactl migrate import` holds the cluster.
+import { describeHold } from '../cluster/import-hold.ts';
+import { holdsCluster, importKey, readImportRecord } from '../store/import-record.ts';
+import type { NodeContext, NodeNeeds } from './components.ts';
+
+export interface ImportHold {
+  readonly problem: string | undefined;
+}
+
+/** Restarts at each change of the record, and with it the row `leader`, whose fence the hold has broken. */
+export async function followImportHold(
+  { store: { running } }: NodeNeeds<'store'>,
+  { node, logger, restart, onStop }: NodeContext,
+): Promise<ImportHold> {
+  const watcher = await running.store.watch({ key: importKey }, { onEvents: restart, onCancel: restart });
+  onStop(() => watcher.cancel());
+  const { record } = await readImportRecord(running.store);
+  const problem = holdsCluster(record) ? describeHold(record) : undefined;
+  node.isHeldByImport = problem !== undefined;
+  if (problem !== undefined) logger.warn(problem);
+  return { problem };
+}
