@@ -1,29 +1,12 @@
 import { resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { findOption } from '../../daemon/config/cluster-settings.ts';
 import { kebab } from '../../daemon/config/options.ts';
-import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { ListSettingsResponse, SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
-import { call, withServer } from '../client/call.ts';
-import type { ConnectionFlags } from '../client/connection.ts';
-import { withSettings } from '../client/settings-client.ts';
-import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
+import type { SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
+import { changeSettings, listOptions } from '../cluster/settings.ts';
 import { formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
-
-const pollMs = 1000;
-/** A server may miss a poll while it restarts its API server. */
-const silenceTimeoutMs = 15_000;
-const applyTimeoutMs = 90_000;
-
-const settingsComponents = /^(settings|applied-settings|api$|join$)/;
-/** The leader opens a new repository at once, so `config set` can tell whether that works. */
-const repositoryComponents = /^volume-backups(\/repository)?$/;
-
-const listOptions = (program: Command): Promise<ListSettingsResponse> =>
-  withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
 
 async function list(program: Command, flags: OutputFlags): Promise<void> {
   const reply = await listOptions(program);
@@ -56,42 +39,8 @@ function readAssignments(words: readonly string[]): SettingChange[] {
   });
 }
 
-/** Resolves to warnings once every server that answers runs with the stored settings. */
-async function waitUntilApplied(program: Command, affected: readonly RegExp[]): Promise<string[]> {
-  for (const since = performance.now(); ; ) {
-    await delay(pollMs);
-    const reply = await withServer(program, (client) =>
-      call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)),
-    );
-    const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
-    const open = ofEveryServer(reply, answers, ({ components }) => components).filter(
-      ({ name, state }) => affected.some((pattern) => pattern.test(name)) && state !== 'running',
-    );
-    const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
-    const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
-    if (hasFailed || performance.now() - since > applyTimeoutMs)
-      throw new Error(
-        [
-          'the change is stored, but not every server runs with it: see balsactl status, or change it back',
-          ...lines,
-        ].join('\n'),
-      );
-    if (open.some(({ state }) => state !== 'unhealthy')) continue;
-    if (answers.size < reply.members.length && performance.now() - since < silenceTimeoutMs) continue;
-    const unaware = reply.members.filter(
-      ({ id }) => !answers.get(id)?.components.some(({ name }) => name === 'settings'),
-    );
-    return [...lines, ...unaware.map(({ name }) => `${name} does not answer or is not upgraded, and follows later`)];
-  }
-}
-
 async function change(program: Command, changes: SettingChange[], flags: OutputFlags): Promise<void> {
-  await withSettings(program, (client) => call((done) => client.change({ changes }, done)));
-  const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
-  const warnings = await waitUntilApplied(program, [
-    settingsComponents,
-    ...(setsBackups ? [repositoryComponents] : []),
-  ]);
+  const warnings = await changeSettings(program, changes);
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const changed = changes.map(({ name }) => name);
   tell(flags, `${changed.join(', ')}: changed for the cluster`, { changed, warnings });

@@ -1,0 +1,57 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { findOption } from '../../daemon/config/cluster-settings.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ListSettingsResponse, SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
+import { call, withServer } from '../client/call.ts';
+import type { ConnectionFlags } from '../client/connection.ts';
+import { withSettings } from '../client/settings-client.ts';
+import { askMembers, ofEveryServer } from './member-status.ts';
+
+const pollMs = 1000;
+/** A server may miss a poll while it restarts its API server. */
+const silenceTimeoutMs = 15_000;
+const applyTimeoutMs = 90_000;
+
+const settingsComponents = /^(settings|applied-settings|api$|join$)/;
+/** The leader opens a new repository at once, so `config set` can tell whether that works. */
+const repositoryComponents = /^volume-backups(\/repository)?$/;
+
+export const listOptions = (program: Command): Promise<ListSettingsResponse> =>
+  withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
+
+/** Resolves to warnings once every server that answers runs with the stored settings. */
+async function waitUntilApplied(program: Command, affected: readonly RegExp[]): Promise<string[]> {
+  for (const since = performance.now(); ; ) {
+    await delay(pollMs);
+    const reply = await withServer(program, (client) =>
+      call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)),
+    );
+    const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
+    const open = ofEveryServer(reply, answers, ({ components }) => components).filter(
+      ({ name, state }) => affected.some((pattern) => pattern.test(name)) && state !== 'running',
+    );
+    const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
+    const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
+    if (hasFailed || performance.now() - since > applyTimeoutMs)
+      throw new Error(
+        [
+          'the change is stored, but not every server runs with it: see balsactl status, or change it back',
+          ...lines,
+        ].join('\n'),
+      );
+    if (open.some(({ state }) => state !== 'unhealthy')) continue;
+    if (answers.size < reply.members.length && performance.now() - since < silenceTimeoutMs) continue;
+    const unaware = reply.members.filter(
+      ({ id }) => !answers.get(id)?.components.some(({ name }) => name === 'settings'),
+    );
+    return [...lines, ...unaware.map(({ name }) => `${name} does not answer or is not upgraded, and follows later`)];
+  }
+}
+
+/** Stores the changes, and resolves to warnings once the servers run with them. */
+export async function changeSettings(program: Command, changes: SettingChange[]): Promise<string[]> {
+  await withSettings(program, (client) => call((done) => client.change({ changes }, done)));
+  const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
+  return waitUntilApplied(program, [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])]);
+}
