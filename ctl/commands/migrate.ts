@@ -4,6 +4,7 @@ import { checkCluster } from '../migrate/check/check.ts';
 import { type ExportFlags, exportCluster } from '../migrate/export/export.ts';
 import { type ReadCluster, readCluster } from '../migrate/export/read-cluster.ts';
 import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
+import { addCopyFlags, type CopyFlags, copyAndTell } from '../migrate/volumes/index.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
 
 interface SourceFlags {
@@ -41,4 +42,9 @@ export function addMigrate(program: Command): void {
     .action(async (file: string, flags: SourceFlags & ExportFlags) =>
       exportCluster(await readSource(program, flags), file, flags),
     );
+  addCopyFlags(migrate.command('volumes'))
+    .description('copy the files of the volumes that wait for this machine; run it as root on each old node')
+    .option('--prepare', 'copy while the old cluster still runs, so that the last copy is short')
+    .addOption(jsonOption())
+    .action((flags: CopyFlags & OutputFlags) => copyAndTell(program.opts<ConnectionFlags>(), flags));
 }

@@ -1,9 +1,9 @@
 import { acceptOrderFor, isMissing, localPathOf, makeOrderAnnotation } from '../../daemon/apimachinery/local-path.ts';
-import { describeOperation, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
+import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
-
+import { changeImport, waitForImport } from './imports.ts';
 import { adoptCopy } from './second-copies.ts';
 import { isSecondCopy, listVolumes, notFound, volumeRows } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
@@ -31,6 +31,11 @@ export async function accept(
     });
   }
   const operation = operationOf(volume);
+  if (operation !== undefined && awaitedDirectoryOf(operation) !== undefined) {
+    await changeImport(client, name, { isGivenUp: true });
+    await waitForImport(client, name, seconds);
+    return tell(flags, `volume ${name} starts empty on ${local.node}; the old files are kept`, { ...operation.target });
+  }
   if (operation !== undefined && operation.type !== 'Backup')
     throw new Error(`${name} ${describeOperation(operation)}: wait, or balsactl volume cancel`);
   if (!isMissing(volume)) throw new Error(`${local.node} does not report ${name} as missing: nothing was changed`);

@@ -1,6 +1,7 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
 import { status } from '@grpc/grpc-js';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { awaitedDirectoryOf, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';
@@ -9,7 +10,7 @@ export interface Decision {
   readonly volume: string;
   readonly claim: string;
   readonly message: string;
-  /** Pods may work on older files than the cluster has. */
+  /** Pods may work on older files than the cluster has, or cannot start. */
   readonly isFault: boolean;
 }
 
@@ -23,13 +24,27 @@ function messageFor({ volume, node, path, status, isNodeGone }: VolumeRow): stri
     : undefined;
 }
 
+function importAdviceFor(volume: PersistentVolume): string | undefined {
+  const from = awaitedDirectoryOf(operationOf(volume));
+  return (
+    from &&
+    `it waits for the files in ${from.path} on the old node ${from.node}. Run there as root: balsactl migrate volumes. Or start it empty: balsactl volume accept ${volume.metadata.name}`
+  );
+}
+
 export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly PersistentVolume[]): Decision[] =>
   rows.flatMap((row) => {
-    const advice = messageFor(row);
-    if (advice === undefined) return [];
     const volume = volumes.find(({ metadata }) => metadata.name === row.volume);
+    const awaited = volume && row.reclaimPolicy !== '' ? importAdviceFor(volume) : undefined;
+    const advice = awaited ?? messageFor(row);
+    if (advice === undefined) return [];
     const message = [advice, (volume && failedRestoreOf(volume)) ?? []].flat().join('. ');
-    return { volume: row.volume, claim: row.claim, message, isFault: row.status === 'Diverged' };
+    return {
+      volume: row.volume,
+      claim: row.claim,
+      message,
+      isFault: row.status === 'Diverged' || awaited !== undefined,
+    };
   });
 
 /** None for a user who may not list volumes and nodes. */

@@ -65,9 +65,10 @@ export function rowsOf(volumes: readonly PersistentVolume[], nodes: readonly Nod
     const { claimRef, persistentVolumeReclaimPolicy: reclaimPolicy = '' } = volume.spec;
     const claim = claimRef === undefined ? '' : `${claimRef.namespace}/${claimRef.name}`;
     const status = isMissing(volume) ? 'Missing' : (volume.status?.phase ?? 'Pending');
-    const { node } = operationOf(volume)?.target ?? local;
+    const operation = operationOf(volume);
+    const { node } = operation?.target ?? local;
     const gone = nodes?.every(({ metadata }) => metadata.name !== node) && { isNodeGone: true as const };
-    return [{ ...local, ...gone, status, claim, reclaimPolicy }];
+    return [{ ...(operation?.type === 'Import' ? operation.target : local), ...gone, status, claim, reclaimPolicy }];
   });
   const orphans = (nodes ?? [])
     .flatMap((node) =>

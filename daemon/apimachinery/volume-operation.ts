@@ -22,6 +22,8 @@ export const stepsOf = {
   Backup: ['BackUp'],
   Restore: ['Fill', 'Stop', 'Install', 'Commit', 'CleanUp'],
   Clone: ['Fill', 'Install', 'Commit', 'CleanUp'],
+  /** The files of another cluster's volume, which balsactl sends, are a new volume's first. */
+  Import: ['Fill', 'Install', 'Commit', 'CleanUp'],
   Move: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
   /** A copy on another node, the target, becomes the volume. */
   Adopt: ['Stop', 'Install', 'Commit', 'CleanUp'],
@@ -36,6 +38,14 @@ export interface Progress {
   readonly doneBytes: number;
   /** 0 while it is not known. */
   readonly totalBytes: number;
+}
+
+/** Where the cluster that is migrated keeps a volume. Only balsactl reads that path. */
+export interface OldDirectory {
+  readonly node: string;
+  readonly path: string;
+  /** The names, addresses and IDs of that node's machine. Absent if the cluster had no other node. */
+  readonly machine?: readonly string[] | undefined;
 }
 
 export interface VolumeOperation {
@@ -53,6 +63,10 @@ export interface VolumeOperation {
   readonly generation: number;
   /** The ID of the restic snapshot to restore. */
   readonly backup?: string;
+  /** Of an import, whose `source` is its target. */
+  readonly oldDirectory?: OldDirectory;
+  /** The import ends with an empty volume, on an administrator's order. */
+  readonly isGivenUp?: boolean;
   /** The volumes that move together, because a pod uses several of them. */
   readonly group?: readonly string[];
   /** Pods that no controller would create again may be deleted. */
@@ -137,6 +151,12 @@ export const runsVolumeJobs = ({ metadata }: Node): boolean =>
 /** The operation gives a new volume its first files. */
 export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
 
+/** The directory whose files an import still waits for. */
+export const awaitedDirectoryOf = (operation: VolumeOperation | undefined): OldDirectory | undefined =>
+  operation?.type === 'Import' && operation.step === 'Fill' && !operation.isGivenUp
+    ? operation.oldDirectory
+    : undefined;
+
 /** The operation replaces the files of a volume where it is. */
 export const isInPlace = (operation: VolumeOperation): boolean =>
   operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
@@ -153,6 +173,7 @@ export const participles: Readonly<Record<OperationType, string>> = {
   Backup: 'backed up',
   Restore: 'restored',
   Clone: 'cloned',
+  Import: 'imported',
   Move: 'moved',
   Adopt: 'switched to another copy',
   Discard: 'rid of a copy',

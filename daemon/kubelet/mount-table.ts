@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../lib/run-program.ts';
 
-interface MountPoint {
+export interface MountPoint {
   readonly id: string;
   readonly parentId: string;
   readonly device: string;
@@ -32,7 +32,7 @@ export function assumeNoMounts(): void {
 }
 
 /** Everything that is mounted, in the order it was. Paths have spaces and the like written in octal. */
-async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]> {
+export async function mountPoints(pid: number | 'self' = 'self'): Promise<MountPoint[]> {
   if (!hasMounts) return [];
   const decode = (text: string): string =>
     text.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { apiError } from '../apimachinery/api-error.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { startSnapshotSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { isExternal, requireEmbedded } from '../cluster/cluster-store.ts';
@@ -15,6 +16,8 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { isWildcard } from '../lib/host-port.ts';
 import { version } from '../lib/version.ts';
 import { live } from '../transport/tls/live.ts';
+import { liveAgent } from '../transport/tls/live-agent.ts';
+import { runCallersJob } from '../volumes/copy/job-stream.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 import { clientTlsOf } from './server-api.ts';
@@ -61,6 +64,12 @@ export function startEarlyControl(
     settings: () => node.serverSettings,
     sharedPlugins: () => node.sharedPlugins,
     kubeletDialer: (name, address) => node.kubeletDialer?.(name, address),
+    async runVolumeJob(client, job, caller, signal) {
+      const { kubeletDialer: dialerFor } = node;
+      if (dialerFor === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
+      const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
+      return runCallersJob({ client, agent, dialerFor }, job, caller, signal).finally(() => agent.destroy());
+    },
     plugins: () => node.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,

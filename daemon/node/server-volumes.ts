@@ -4,6 +4,7 @@ import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { cloneSteps } from '../volumes/copy/clone-steps.ts';
+import { importSteps } from '../volumes/copy/import-steps.ts';
 import { moveSteps } from '../volumes/copy/move-steps.ts';
 import { VolumeOperationController } from '../volumes/operation-controller.ts';
 import { secondCopySteps } from '../volumes/second-copies.ts';
@@ -46,7 +47,7 @@ export async function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer, ownJobs },
-    dataSteps: { ...moveSteps, ...cloneSteps, ...secondCopySteps, ...backups },
+    dataSteps: { ...moveSteps, ...cloneSteps, ...importSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

@@ -42,7 +42,10 @@ const refillLimits = { initialMs: 5000, maxMs: 300_000 };
 /** Each report is a write, so a long step reports less often. */
 const reportLimits = { initialMs: 250, maxMs: 10_000 };
 
-const isReleased = ({ status }: PersistentVolume): boolean => ['Released', 'Failed'].includes(status?.phase ?? '');
+/** A volume that another cluster has retained is imported without a claim. */
+const isReleased = (volume: PersistentVolume): boolean =>
+  ['Released', 'Failed'].includes(volume.status?.phase ?? '') &&
+  (operationOf(volume)?.type !== 'Import' || volume.spec.persistentVolumeReclaimPolicy === 'Delete');
 
 export function wait(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -182,6 +185,7 @@ class StepRun {
   }
 
   #event(type: 'Normal' | 'Warning', result: string, message: string): void {
+    if (this.#volume.spec.claimRef === undefined) return;
     const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', ...this.#volume.spec.claimRef };
     this.#options.events.event(claim, type, `${this.#operation.type}${result}`, message);
   }
@@ -190,7 +194,7 @@ class StepRun {
 /** Tells whether a step in flight still has its order: a cancellation or the claim's deletion changes it. */
 export function stepKeyOf(volume: PersistentVolume): string | undefined {
   const operation = operationOf(volume);
-  return operation && `${operation.id}/${operation.step}/${isReleased(volume)}`;
+  return operation && `${operation.id}/${operation.step}/${isReleased(volume)}/${operation.isGivenUp}`;
 }
 
 /** Does the next step of a volume's operation. Returns false if there is none. `onRead` gets the volume as the step sees it. */

@@ -40,7 +40,8 @@ async function waitForGroup(context: StepContext): Promise<undefined> {
 }
 
 async function pointClaimAtTarget({ client, volume, operation: { target } }: StepContext): Promise<void> {
-  const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
+  const { namespace = '', name, uid } = volume.spec.claimRef ?? {};
+  if (name === undefined) return;
   const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
   if (claim?.metadata.uid !== uid || (claim?.metadata.annotations?.[selectedNode] ?? target.node) === target.node)
     return;

@@ -70,7 +70,7 @@ const ctlLayers: Layers = {
   recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'restic', 'node/service.ts')],
   kubeconfig: belowFeatures,
   // `migrate check` runs the daemon's own rules too.
-  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'dns', 'haproxy', 'ingress')],
+  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'volumes', 'dns', 'haproxy', 'ingress')],
   upgrade: belowFeatures,
   volumes: [...belowFeatures, 'daemon/cluster'],
   trace: [...belowFeatures, 'history'],

@@ -2,7 +2,12 @@ import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { isMissing, localPathOf } from '../../../daemon/apimachinery/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { describeOperation, fillsNewVolume, holdOf } from '../../../daemon/apimachinery/volume-operation.ts';
+import {
+  awaitedDirectoryOf,
+  describeOperation,
+  fillsNewVolume,
+  holdOf,
+} from '../../../daemon/apimachinery/volume-operation.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import type { Check } from '../walk.ts';
 
@@ -24,6 +29,16 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
   const hold = holdOf(volume);
   if (hold === undefined) return undefined;
   const { waitingFor, target } = hold;
+  const from = awaitedDirectoryOf(hold);
+  if (from !== undefined)
+    return {
+      id: 'VolumeOperation',
+      severity: 'fault',
+      summary: `the volume waits for the files of the old node ${from.node}`,
+      evidence: [`they are in ${from.path}`, waitingFor ?? []].flat(),
+      next: `stop the old pods on ${from.node}, and copy the files from there as root`,
+      command: 'balsactl migrate volumes',
+    };
   const isStuck = waitingFor !== undefined && (fillsNewVolume(hold) || hold.step === 'Undo');
   return {
     id: 'VolumeOperation',

@@ -1,7 +1,6 @@
 // A snapshot's volume operations may have been finished or cancelled since, and pods may have written newer files.
-import { generationAnnotation } from '../../apimachinery/local-path.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { fillsNewVolume, operationAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
+import { committed, fillsNewVolume, operationOf, withoutOperation } from '../../apimachinery/volume-operation.ts';
 import { failed, withOperation } from '../../client/volume-operations.ts';
 
 /** These remove only what the disks still mark as the operation's. */
@@ -16,7 +15,5 @@ export function withoutRememberedOrder(volume: PersistentVolume): PersistentVolu
     return withOperation(volume, { ...undone, keepsInstalled: true });
   }
   // With that generation the node takes the files if they were installed, and else reports the volume as missing.
-  const { [operationAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
-  const annotations = { ...others, [generationAnnotation]: String(operation.generation) };
-  return { ...volume, metadata: { ...volume.metadata, annotations } };
+  return withoutOperation(committed(volume, operation));
 }

@@ -80,6 +80,7 @@ import { clusterStatus } from './status.ts';
 import { type KubeletDialer, routeUpgradeStep } from './upgrades.ts';
 
 import { backupHandlers } from './volumes/backup-handlers.ts';
+import type { RunVolumeJob } from './volumes/fill.ts';
 import { volumeHandlers } from './volumes/handlers.ts';
 import { volumesOn } from './volumes/stranded.ts';
 
@@ -101,6 +102,7 @@ export interface ControlServerOptions {
   readonly settings?: () => ServerSettings | undefined;
   readonly sharedPlugins?: () => { remove(name: string): Promise<void> } | undefined;
   readonly kubeletDialer?: KubeletDialer;
+  readonly runVolumeJob: RunVolumeJob;
   readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -332,7 +334,7 @@ export async function startControlServer(
   addAdministrationServices(server, options, adapters);
   server.addService(
     VolumesService,
-    volumeHandlers(() => removalOf(options).client, adapters),
+    volumeHandlers(() => removalOf(options).client, options.runVolumeJob, adapters),
   );
   const backupServer = () => ({ client: removalOf(options).client, config: options.config, store: options.store });
   server.addService(BackupsService, backupHandlers(backupServer, adapters));

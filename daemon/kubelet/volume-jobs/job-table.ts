@@ -5,7 +5,7 @@ import { receive, send } from './copy/copy-jobs.ts';
 import type { Job } from './job.ts';
 import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
-import { finish, install, undo } from './staging.ts';
+import { fillWithNothing, finish, install, undo } from './staging.ts';
 
 /** What the leader can have a node do to a volume, by the name in the request. */
 export const jobs: Readonly<Record<string, Job>> = {
@@ -16,6 +16,7 @@ export const jobs: Readonly<Record<string, Job>> = {
   // A backup's target is its source. As the target's job, `undo` ends it.
   'back-up': { steps: ['BackUp'], on: 'target', run: backUp },
   restore: { steps: ['Fill'], on: 'target', run: restore },
+  'fill-with-nothing': { steps: ['Fill'], on: 'target', run: fillWithNothing },
   fence: { steps: ['Stop'], on: 'source', run: fenceSource },
   install: { steps: ['Install'], on: 'target', run: install },
   finish: { steps: ['CleanUp'], on: 'target', run: finish },

@@ -73,7 +73,9 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
   if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
   if (!replacesFiles(operation) && (await exists(context, path)))
     throw new Error(
-      `${path} holds an earlier copy of the volume: delete it, or move it away. See balsactl volume list`,
+      operation.type === 'Import'
+        ? `${path} exists already: move it away, unless it is the old cluster's`
+        : `${path} holds an earlier copy of the volume: delete it, or move it away. See balsactl volume list`,
     );
   if (isInPlace(operation) && (await inspectVolume(operation.target, signal)).generation >= operation.generation)
     throw new Error(`${path} is newer than this order`);
@@ -130,6 +132,14 @@ async function removeStaging(context: JobContext): Promise<void> {
   await removeDirectory(filled, context.signal);
   await filesOf(context).sync(directory);
   for (const path of [incoming, replaced, directory]) await removeDirectory(path, context.signal);
+}
+
+/** For an import that was given up: drops what has arrived, and declares an empty directory whole. */
+export async function fillWithNothing(context: JobContext): Promise<void> {
+  if (context.operation.type !== 'Import' || !context.operation.isGivenUp) throw new Error('nobody has given it up');
+  await removeStaging(context);
+  await openStaging(context);
+  await closeStaging(context);
 }
 
 /** After the commit: lets waiting pods in, and removes the files that were replaced. */

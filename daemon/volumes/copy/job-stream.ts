@@ -1,10 +1,12 @@
 import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { apiError } from '../../apimachinery/api-error.ts';
 import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../apimachinery/volume-job.ts';
 import { relay } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { openRequest, textChunks } from '../../transport/http/client.ts';
 import { DialingAgent } from '../../transport/http/dialer.ts';
-import { type Kubelets, kubeletOf } from '../node-jobs.ts';
+import { type Kubelets, kubeletOf, runJob, StepFailed } from '../node-jobs.ts';
 
 const connectTimeoutMs = 20_000;
 const maxRefusalBytes = 10_000;
@@ -64,6 +66,31 @@ async function openJobStream(kubelets: Kubelets, node: string, job: JobRequest, 
 export interface JobEnd {
   readonly node: string;
   readonly request: JobRequest;
+}
+
+/** Runs a job for a caller outside the cluster, who is the other end of its stream if it has one. Returns the job's result. */
+export async function runCallersJob(
+  kubelets: Kubelets,
+  { node, request }: JobEnd,
+  caller: Duplex | undefined,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const run = () => runJob(kubelets, node, request, { signal, onAnswer: async () => {} });
+  let stream: Duplex | undefined;
+  try {
+    if (caller === undefined) return await run();
+    stream = await openJobStream(kubelets, node, request, signal);
+    void relay(caller, stream).then(() => stream?.end());
+    const answered = relay(stream, caller);
+    const result = await run();
+    // The last bytes may still be on their way. A node that has restarted never ends its stream.
+    await Promise.race([answered, sleep(connectTimeoutMs, undefined, { signal, ref: false })]);
+    return result;
+  } catch (error) {
+    throw apiError(error instanceof StepFailed ? 'BadRequest' : 'ServiceUnavailable', errorMessage(error));
+  } finally {
+    stream?.destroy();
+  }
 }
 
 /**

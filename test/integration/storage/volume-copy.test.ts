@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { CopyPass } from '../../../daemon/apimachinery/volume-copy.ts';
-import { holeBytesIn } from '../../../daemon/kubelet/volume-jobs/copy/checks.ts';
 import { Interrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
 import { receivePass } from '../../../daemon/kubelet/volume-jobs/copy/receiver.ts';
 import { sendPass, serverOptionsOf } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
+import { holeBytesIn } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
 import { wrapperFor } from '../../../daemon/kubelet/volume-jobs/view/view-mount.ts';
 import { manifestOf, writeOddFiles } from '../../harness/volumes.ts';
 

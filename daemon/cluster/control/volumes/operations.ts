@@ -51,6 +51,11 @@ export async function cancelOperation(client: ApiClient, caller: Identity, reque
   await changeVolume(client, local.volume, (volume) => {
     const operation = operationOf(volume);
     if (operation?.id !== id || operation.step === 'Undo') return undefined;
+    if (operation.type === 'Import')
+      throw apiError(
+        'BadRequest',
+        `the volume has no other files. To start it empty: balsactl volume accept ${local.volume}`,
+      );
     if (fillsNewVolume(operation)) throw apiError('BadRequest', 'the claim is new, and has no other files: delete it');
     if (!canBeCancelled(operation))
       throw apiError('BadRequest', 'it is too late to cancel: the new files are in place');

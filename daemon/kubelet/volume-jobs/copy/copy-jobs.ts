@@ -2,30 +2,21 @@
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { CopyPass, PassResult } from '../../../apimachinery/volume-copy.ts';
-import { errorMessage } from '../../../lib/errors.ts';
 import { fenceOf } from '../../volumes/local-path-fence.ts';
 import type { JobContext } from '../job.ts';
 import { closeStaging, openStaging, stagingOf } from '../staging.ts';
 import { withVolumeView } from '../view/volume-view.ts';
-import { Interrupted } from './copy-program.ts';
+import { Interrupted, ifInterrupted } from './copy-program.ts';
 import { receivePass } from './receiver.ts';
 import { whileRoomLasts } from './room.ts';
 import { sendPass } from './sender.ts';
 
 /** A node that has restarted is asked after a job that it does not run. */
-async function overStream({ stream }: JobContext, work: (stream: Duplex) => Promise<PassResult>): Promise<PassResult> {
-  if (stream === undefined) return { interruption: 'the node has restarted' };
-  try {
-    return await work(stream);
-  } catch (error) {
-    if (error instanceof Interrupted || error === stream.errored || isPrematureClose(error))
-      return { interruption: errorMessage(error) };
-    throw error;
-  }
-}
-
-const isPrematureClose = (error: unknown): boolean =>
-  (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_STREAM_PREMATURE_CLOSE';
+const overStream = async (
+  { stream }: JobContext,
+  work: (stream: Duplex) => Promise<PassResult>,
+): Promise<PassResult> =>
+  stream === undefined ? { interruption: 'the node has restarted' } : work(stream).catch(ifInterrupted(stream));
 
 export const send = (context: JobContext): Promise<PassResult> =>
   overStream(context, async (stream) => {

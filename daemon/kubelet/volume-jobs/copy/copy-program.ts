@@ -1,4 +1,6 @@
 import type { Duplex } from 'node:stream';
+import type { PassResult } from '../../../apimachinery/volume-copy.ts';
+import { errorMessage } from '../../../lib/errors.ts';
 import { spawnTethered } from '../../../lib/supervisor/spawn-child.ts';
 import type { CommandLine } from '../view/view-mount.ts';
 
@@ -6,6 +8,16 @@ const maxOutputLength = 2000;
 
 /** The pass can be repeated. Any other error fails the copy. */
 export class Interrupted extends Error {}
+
+/** For `catch` at either end of a pass: an error that a repetition may mend becomes the result. */
+export const ifInterrupted =
+  (stream: Duplex) =>
+  (error: unknown): PassResult => {
+    const isClosed = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_STREAM_PREMATURE_CLOSE';
+    if (error instanceof Interrupted || error === stream.errored || isClosed)
+      return { interruption: errorMessage(error) };
+    throw error;
+  };
 
 export interface Exit {
   /** Null after a signal. */

@@ -1,0 +1,159 @@
+// Copies the files that this machine has to the volumes that wait for them.
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ServiceError } from '@grpc/grpc-js';
+import { diskOf, roomTolerance } from '../../../daemon/apimachinery/local-path-room.ts';
+import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import {
+  awaitedDirectoryOf,
+  operationOf,
+  type Progress,
+  type VolumeOperation,
+} from '../../../daemon/apimachinery/volume-operation.ts';
+import { requireRsync } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { copyBulk, copyLive, copyRest } from '../../../daemon/volumes/copy/passes.ts';
+import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { type ConnectionFlags, connect } from '../../client/connection.ts';
+import { formatBytes } from '../../output/columns.ts';
+import { progressLine, showLine } from '../../output/progress.ts';
+import { changeImport, waitForImport } from '../../volumes/imports.ts';
+import { listVolumes } from '../../volumes/volume-rows.ts';
+import { inUseMessage, usersOf } from './directory-users.ts';
+import { type FoundDirectory, findDirectory, usedBytesOf } from './old-directory.ts';
+import { subjectOf } from './old-volumes.ts';
+import { copyEnds, mayPass } from './send.ts';
+import { whyK3sComesBack } from './this-machine.ts';
+
+export interface CopyFlags {
+  readonly oldNode?: string;
+  /** Copies while the old pods may run, and leaves the volumes waiting. */
+  readonly prepare?: boolean;
+}
+
+export interface CopyReport {
+  /** The names of the volumes that this call has copied. */
+  readonly copied: string[];
+  /** The volumes that still wait, and so their pods. Each message has the way on. */
+  readonly waiting: { readonly volume: string; readonly message: string }[];
+  readonly warnings: string[];
+}
+
+/** An election or a server's restart takes less. */
+const unreachableTimeoutMs = 120_000;
+const retryMs = 1000;
+
+interface Copy extends FoundDirectory {
+  readonly volume: PersistentVolume;
+  readonly operation: VolumeOperation;
+}
+
+/** Sorts the volumes that wait into those that can be copied from here, and the others. */
+async function findCopies(volumes: readonly PersistentVolume[], { oldNode }: CopyFlags) {
+  const [copies, waiting]: [Copy[], CopyReport['waiting']] = [[], []];
+  for (const volume of volumes) {
+    const operation = operationOf(volume);
+    const from = awaitedDirectoryOf(operation);
+    if (operation === undefined || from === undefined) continue;
+    const name = operation.target.volume;
+    const found = await findDirectory(name, from, oldNode).catch(errorMessage);
+    if (typeof found === 'string') waiting.push({ volume: name, message: `${subjectOf(volume)} waits: ${found}` });
+    else copies.push({ ...found, volume, operation });
+  }
+  if (copies.length > 0) requireRsync();
+  return { copies, waiting };
+}
+
+/** By what the nodes last reported. Each node checks again before it takes a volume. */
+async function whyNoRoom(copies: readonly Copy[], nodes: readonly Node[]): Promise<string[]> {
+  const problems: string[] = [];
+  for (const node of nodes) {
+    const here = copies.filter(({ operation }) => operation.target.node === node.metadata.name);
+    const directory = dirname(here[0]?.operation.target.path ?? '/');
+    const freeBytes = diskOf(node, directory)?.freeBytes ?? Number.POSITIVE_INFINITY;
+    let neededBytes = 0;
+    for (const copy of here) neededBytes += await usedBytesOf(copy);
+    if (neededBytes > freeBytes * (1 + roomTolerance))
+      problems.push(
+        `too little room: the volumes need ${formatBytes(neededBytes)}, but ${directory} on node ${node.metadata.name} has ${formatBytes(freeBytes)}: make room, or choose another disk with --volume-dir`,
+      );
+  }
+  return problems;
+}
+
+/** The problems of the volumes that this machine would copy, if they were stored. */
+export async function whyNoCopyCanStart(
+  volumes: readonly PersistentVolume[],
+  stored: readonly PersistentVolume[],
+  nodes: readonly Node[],
+  flags: CopyFlags,
+): Promise<string[]> {
+  const { copies } = await findCopies(volumes, flags);
+  if (copies.length === 0) return [];
+  const [user] = (await usersOf(copies.map(({ directory }) => directory))).values();
+  // Of one that is stored, a part may have arrived.
+  const unstored = copies.filter(({ volume }) => !stored.includes(volume));
+  return [...(user === undefined ? [] : [inUseMessage(user)]), ...(await whyNoRoom(unstored, nodes))];
+}
+
+async function requireUnused({ directory }: Copy): Promise<void> {
+  const user = (await usersOf([directory])).get(directory);
+  if (user !== undefined) throw new Error(inUseMessage(user));
+}
+
+/** Every part of a copy can be repeated. */
+async function patiently<T>(work: () => Promise<T>): Promise<T> {
+  for (let deadline: number | undefined; ; await sleep(retryMs)) {
+    try {
+      return await work();
+    } catch (error) {
+      deadline ??= performance.now() + unreachableTimeoutMs;
+      if (!mayPass(error) || performance.now() > deadline) throw error;
+    }
+  }
+}
+
+async function copyOne(control: ControlClient, client: VolumesClient, copy: Copy, flags: CopyFlags): Promise<void> {
+  const { volume, operation, directory } = copy;
+  const name = operation.target.volume;
+  if (!flags.prepare) await requireUnused(copy);
+  process.stderr.write(`Copying ${subjectOf(volume)} from ${directory} to node ${operation.target.node}\n`);
+  const show = ({ doneBytes, totalBytes }: Progress): void => void showLine(progressLine('', doneBytes, totalBytes));
+  const ends = copyEnds(client, name, copy, show);
+  if (flags.prepare) return patiently(() => copyLive(ends));
+  await patiently(() => copyBulk(ends));
+  await patiently(() => copyRest(ends));
+  // The old cluster may have been started meanwhile.
+  await requireUnused(copy);
+  await patiently(() => changeImport(control, name, { step: 'Install' }));
+  await patiently(() => waitForImport(control, name));
+}
+
+/** Returns when the volumes that this machine has files for can be used. The leader must be at work. Shows progress on standard error. */
+export async function copyVolumes(connection: ConnectionFlags, flags: CopyFlags): Promise<CopyReport> {
+  const [control, client] = [connect(connection), connect(connection, VolumesClient)];
+  try {
+    const { copies, waiting } = await findCopies(await patiently(() => listVolumes(control)), flags);
+    const copied: string[] = [];
+    for (const copy of copies) {
+      const { volume } = copy.operation.target;
+      try {
+        await copyOne(control, client, copy, flags).finally(() => showLine(''));
+        copied.push(volume);
+      } catch (error) {
+        if (mayPass(error)) throw error;
+        const cause = (error as Partial<ServiceError>).details ?? errorMessage(error);
+        waiting.push({
+          volume,
+          message: `${subjectOf(copy.volume)} waits: ${cause}. Then run: balsactl migrate volumes`,
+        });
+      }
+    }
+    const warning = copied.length > 0 && !flags.prepare ? await whyK3sComesBack() : undefined;
+    return { copied, waiting, warnings: warning === undefined ? [] : [warning] };
+  } finally {
+    control.close();
+    client.close();
+  }
+}

@@ -1,0 +1,66 @@
+// An old volume's directory on this machine. Programs read it only through a read-only mount, so not even access times change.
+import { realpath, stat, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { CopySource } from '../../../daemon/apimachinery/volume-copy.ts';
+import type { OldDirectory } from '../../../daemon/apimachinery/volume-operation.ts';
+import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { shell } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
+import { holeBytesIn, isSparse, tracksChanges } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
+import {
+  runBriefly,
+  viewsDirectory,
+  type Wrap,
+  wrapperFor,
+} from '../../../daemon/kubelet/volume-jobs/view/view-mount.ts';
+import { isThisMachine } from './this-machine.ts';
+
+const walkTimeoutMs = 3_600_000;
+export const viewPath = join(viewsDirectory, 'old');
+
+export interface FoundDirectory {
+  /** Without links. */
+  readonly directory: string;
+  /** Runs a program for which `viewPath` shows the directory. */
+  readonly wrap: Wrap;
+}
+
+function inView(wrap: Wrap, script: string): Promise<string> {
+  const [program, ...args] = shell(script, viewPath);
+  return runBriefly(wrap(program, args), { timeoutMs: walkTimeoutMs });
+}
+
+/** Returns the directory if it can be copied from here, or else why not and the way on. `oldNode`: what the user says this machine was. */
+export async function findDirectory(
+  volume: string,
+  { node, path, machine }: OldDirectory,
+  oldNode: string | undefined,
+): Promise<FoundDirectory | string> {
+  const elsewhere = `on the old node ${node}, run as root: balsactl migrate volumes`;
+  const giveUp = `balsactl volume accept ${volume}`;
+  if (process.getuid?.() !== 0 || (oldNode ?? node) !== node) return elsewhere;
+  const directory = await realpath(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+  });
+  if (directory === undefined)
+    return `${path} is not on this machine. Mount its disk, or ${elsewhere}. To give its data up: ${giveUp}`;
+  if (oldNode === undefined && machine !== undefined && !(await isThisMachine(machine)))
+    return `${path} on this machine may be an earlier copy: ${elsewhere}. If this machine was that node, add --old-node ${node}`;
+  if (!(await stat(directory)).isDirectory()) return `${path} is not a directory. To give its data up: ${giveUp}`;
+  const mounted = (await mountsBelow(directory)).find((point) => point !== directory);
+  if (mounted !== undefined) return `what is mounted on ${mounted} would be left behind: unmount it`;
+  const wrap = wrapperFor({ directory }, viewPath);
+  if ((await inView(wrap, 'find "$1" -mindepth 1 -print -quit')) === '')
+    return `${path} is empty, as it would be without its disk. Mount that, or go on with an empty volume: ${giveUp}`;
+  return { directory, wrap };
+}
+
+/** Files may vanish meanwhile. */
+export const usedBytesOf = async ({ wrap }: FoundDirectory): Promise<number> =>
+  Number.parseInt(await inView(wrap, 'du -sxk "$1" 2>/dev/null || [ $? = 1 ]'), 10) * 1024;
+
+export async function survey(found: FoundDirectory, measures: boolean, signal: AbortSignal): Promise<CopySource> {
+  const facts = { tracksChanges: await tracksChanges(found.directory, { stat, statfs }) };
+  if (!measures) return facts;
+  const size = { usedBytes: await usedBytesOf(found) };
+  return { ...facts, size, isSparse: isSparse(size, await holeBytesIn(viewPath, signal, found.wrap)) };
+}

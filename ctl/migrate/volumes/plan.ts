@@ -1,0 +1,103 @@
+// The checks of an import's volumes before anything is written, and the objects that are stored for them.
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { localPathRootOf } from '../../../daemon/apimachinery/local-path.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
+import { selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
+import { runsVolumeJobs } from '../../../daemon/apimachinery/volume-operation.ts';
+import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { UsageError } from '../../command-line/usage-error.ts';
+import { list } from '../../objects/objects.ts';
+import { listVolumes } from '../../volumes/volume-rows.ts';
+import { objectsOf } from '../export-file.ts';
+import { type CopyFlags, whyNoCopyCanStart } from './copy.ts';
+import { directoryNameOf, importedVolume } from './imported-volume.ts';
+import { mapNodes, withNewNodes } from './node-names.ts';
+import { type CopiedVolume, doomedDirectories, type Exported, isProvisioned, oldVolumesOf } from './old-volumes.ts';
+import { realPathOn } from './this-machine.ts';
+
+export interface VolumeFlags extends CopyFlags {
+  /** Pairs of `<old>=<new>`. */
+  readonly node?: readonly string[];
+  readonly volumeDir?: string;
+}
+
+export interface VolumePlan {
+  /** Sentences, each with the way out. With any, the import must write nothing. */
+  readonly problems: readonly string[];
+  /** Sentences for the user. */
+  readonly warnings: readonly string[];
+  /** All that are to be stored, in place of the export's. One that the cluster has already is as the cluster has it. */
+  readonly volumes: readonly PersistentVolume[];
+  readonly claims: readonly PersistentVolumeClaim[];
+  /** From the old nodes' names to those of their successors. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+/** The copy never takes the place of the old directory, nor becomes its neighbour. */
+async function targetPathOf({ volume, from }: CopiedVolume, node: Node, root: string): Promise<string> {
+  const [real, old] = [await realPathOn(node, root), await realPathOn(node, dirname(from.path))];
+  return join(root, real === old ? 'balsa' : '', directoryNameOf(volume));
+}
+
+/** The provisioner would have deleted the files, but not on a share that nothing here looks after. */
+function keptInPlace(volume: PersistentVolume): PersistentVolume {
+  const { hostPath, local } = volume.spec;
+  if (!isProvisioned(volume) || (hostPath ?? local) === undefined) return volume;
+  const finalizers = (volume.metadata.finalizers ?? []).filter((name) => !name.startsWith('external-provisioner.'));
+  const mustExist = hostPath && { hostPath: { ...hostPath, type: 'Directory' } };
+  const spec = { ...volume.spec, ...mustExist, persistentVolumeReclaimPolicy: 'Retain' };
+  return { ...volume, metadata: { ...volume.metadata, finalizers }, spec };
+}
+
+/** A claim without a volume lets the scheduler choose again. */
+function withNewNode(claim: PersistentVolumeClaim, mapping: ReadonlyMap<string, string>): PersistentVolumeClaim {
+  const { [selectedNode]: old, ...annotations } = claim.metadata.annotations ?? {};
+  if (old === undefined) return claim;
+  const node = claim.spec.volumeName ? mapping.get(old) : undefined;
+  return {
+    ...claim,
+    metadata: { ...claim.metadata, annotations: { ...annotations, ...(node && { [selectedNode]: node }) } },
+  };
+}
+
+/** Only reads. `target` is the new cluster. */
+export async function planVolumes(exported: Exported, target: ControlClient, flags: VolumeFlags): Promise<VolumePlan> {
+  if (flags.volumeDir !== undefined && !isAbsolute(flags.volumeDir))
+    throw new UsageError(`--volume-dir ${flags.volumeDir}: write an absolute path`);
+  const { copied, others, warnings } = oldVolumesOf(exported);
+  const [newNodes, stored] = await Promise.all([list<Node>(target, { resource: 'nodes' }), listVolumes(target)]);
+  const oldNodes = objectsOf<Node>(exported, nodes);
+  const namesOf = (all: readonly Node[]): string[] => all.map(({ metadata }) => metadata.name ?? '');
+  const oldNames = [...new Set([...namesOf(oldNodes), ...copied.map(({ from }) => from.node)])];
+  const mapping = mapNodes(oldNames, namesOf(newNodes), flags.node);
+  const problems = new Set<string>();
+  const volumes = others.map((volume) => withNewNodes(keptInPlace(volume), oldNodes, mapping));
+  for (const one of copied) {
+    const known = stored.find(({ metadata }) => metadata.uid === one.volume.metadata.uid);
+    const node = newNodes.find(({ metadata }) => metadata.name === mapping.get(one.from.node));
+    const root = flags.volumeDir ?? (node && localPathRootOf(node));
+    if (known !== undefined) volumes.push(known);
+    else if (node === undefined)
+      problems.add(
+        `the old node ${one.from.node} has volumes, and this cluster has no node of that name: join one, or choose among ${namesOf(newNodes).join(', ')} with --node ${one.from.node}=<new node>`,
+      );
+    else if (root === undefined || !runsVolumeJobs(node))
+      problems.add(`the balsad of node ${node.metadata.name} is too old to take volumes: upgrade it`);
+    else {
+      const real = await realPathOn(node, resolve(root));
+      const doomed = [...doomedDirectories(exported), ...copied.map(({ from }) => from.path)].find((path) =>
+        isBelow(real, path),
+      );
+      if (doomed !== undefined)
+        problems.add(
+          `node ${node.metadata.name} would keep the copies in the old cluster's ${doomed}: choose another place with --volume-dir`,
+        );
+      volumes.push(importedVolume(one, node.metadata.name ?? '', await targetPathOf(one, node, resolve(root))));
+    }
+  }
+  for (const problem of await whyNoCopyCanStart(volumes, stored, newNodes, flags)) problems.add(problem);
+  const claims = objectsOf(exported, persistentvolumeclaims).map((claim) => withNewNode(claim, mapping));
+  return { problems: [...problems], warnings, volumes, claims, nodes: mapping };
+}

@@ -1,0 +1,22 @@
+// Tells the user what has become of the volumes that waited for files.
+import type { ConnectionFlags } from '../../client/connection.ts';
+import { exitCodes } from '../../command-line/exit-codes.ts';
+import { type OutputFlags, tell } from '../../output/output.ts';
+import { type CopyFlags, type CopyReport, copyVolumes } from './copy.ts';
+
+/** Writes the warnings and the volumes that wait to standard error. */
+export function tellCopies({ waiting, warnings }: CopyReport): void {
+  for (const line of [...warnings, ...waiting.map(({ message }) => message)])
+    process.stderr.write(`Warning: ${line}\n`);
+}
+
+/** `balsactl migrate volumes`. */
+export async function copyAndTell(connection: ConnectionFlags, flags: CopyFlags & OutputFlags): Promise<void> {
+  const report = await copyVolumes(connection, flags);
+  const { copied, waiting } = report;
+  tellCopies(report);
+  const done = `${copied.length} ${copied.length === 1 ? 'volume' : 'volumes'} ${flags.prepare ? 'prepared' : 'copied'}`;
+  const next = flags.prepare && copied.length > 0 ? '. Stop the old pods, and then run: balsactl migrate volumes' : '';
+  tell(flags, `${done}, ${waiting.length} ${flags.prepare ? 'not' : 'waiting'}${next}`, report);
+  if (waiting.length > 0) process.exitCode = exitCodes.refused;
+}

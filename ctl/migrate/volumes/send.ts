@@ -1,0 +1,79 @@
+// balsactl as the source of a copy: the sender of `volume move`, over the control API.
+import { Duplex } from 'node:stream';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import type { CopyPass, PassResult } from '../../../daemon/apimachinery/volume-copy.ts';
+import type { Progress } from '../../../daemon/apimachinery/volume-operation.ts';
+import { ifInterrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
+import { sendPass } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
+import type { CopyEnds } from '../../../daemon/volumes/copy/passes.ts';
+import type { FillResponse, VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { type FoundDirectory, survey, viewPath } from './old-directory.ts';
+
+/** As when a server restarts, or the connection breaks. */
+export const mayPass = (error: unknown): boolean =>
+  [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED].includes((error as ServiceError).code);
+
+/** Starts a job on the volume's node. The stream is destroyed if the job fails. */
+function startJob(
+  client: VolumesClient,
+  volume: string,
+  job: string,
+  input: unknown,
+  onData?: (bytes: number) => void,
+) {
+  const call = client.fill();
+  call.write({ volume, job, input: JSON.stringify(input), chunk: Buffer.alloc(0) });
+  const stream = new Duplex({
+    read: () => void call.resume(),
+    write(chunk: Buffer, _, done) {
+      onData?.(chunk.length);
+      // The chunk is freed afterwards. A failure is the call's.
+      call.write({ volume: '', job: '', input: '', chunk: Buffer.from(chunk) }, () => done());
+    },
+    final(done) {
+      call.end();
+      done();
+    },
+  });
+  const result = new Promise<unknown>((resolve, reject) => {
+    call.on('error', reject).on('data', (reply: FillResponse) => {
+      if (reply.result !== '') resolve(JSON.parse(reply.result));
+      else if (!stream.push(reply.chunk)) call.pause();
+    });
+  }).finally(() => stream.destroy());
+  return { stream, result };
+}
+
+export function copyEnds(
+  client: VolumesClient,
+  volume: string,
+  found: FoundDirectory,
+  show: (progress: Progress) => void,
+): CopyEnds {
+  const { signal } = new AbortController();
+  async function runPass(pass: CopyPass): Promise<PassResult> {
+    let { doneBytes = 0, totalBytes = 0 } = pass.progress ?? {};
+    const { stream, result } = startJob(client, volume, 'receive', pass, (bytes) => {
+      doneBytes += bytes;
+      if (totalBytes > 0) show({ doneBytes: Math.min(doneBytes, totalBytes), totalBytes });
+    });
+    const sending = sendPass({ stream, path: viewPath, wrap: found.wrap, signal }, pass)
+      .then((): PassResult => ({}), ifInterrupted(stream))
+      .finally(() => stream.unpipe().resume().end());
+    const [received, sent] = await Promise.allSettled([result as Promise<PassResult>, sending]);
+    if (received.status === 'rejected') throw received.reason;
+    if (sent.status === 'rejected') throw sent.reason;
+    return { ...sent.value, ...received.value };
+  }
+  return {
+    signal,
+    surveySource: (input) => survey(found, input?.measures === true, signal),
+    surveyTarget(size) {
+      const { stream, result } = startJob(client, volume, 'survey-target', size);
+      stream.end();
+      return result;
+    },
+    runPass,
+    report: async (progress) => show(progress),
+  };
+}

@@ -1,0 +1,53 @@
+// Takes the import of a volume on, once its files have been sent or given up.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import {
+  awaitedDirectoryOf,
+  holdOf,
+  operationAnnotation,
+  operationOf,
+  outcomesOf,
+  type VolumeOperation,
+} from '../../daemon/apimachinery/volume-operation.ts';
+import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { get, patch } from '../objects/objects.ts';
+
+const pollIntervalMs = 100;
+
+const read = (client: ControlClient, name: string): Promise<PersistentVolume> =>
+  get<PersistentVolume>(client, { resource: 'persistentvolumes', name });
+
+/** Changes nothing unless the volume still waits for its files. */
+export async function changeImport(
+  client: ControlClient,
+  name: string,
+  change: Partial<Pick<VolumeOperation, 'step' | 'isGivenUp'>>,
+): Promise<void> {
+  const volume = await read(client, name);
+  const operation = operationOf(volume);
+  if (awaitedDirectoryOf(operation) === undefined) return;
+  const path = `/metadata/annotations/${operationAnnotation.replace('/', '~1')}`;
+  const steps = [
+    { op: 'test', path, value: volume.metadata.annotations?.[operationAnnotation] },
+    { op: 'replace', path, value: JSON.stringify({ ...operation, waitingFor: undefined, ...change }) },
+  ];
+  await patch(
+    client,
+    { resource: 'persistentvolumes', name, namespace: '' },
+    { type: PatchRequest_Type.JSON, patch: steps },
+  );
+}
+
+/** Resolves when pods may use the volume. */
+export async function waitForImport(client: ControlClient, name: string, seconds = 120): Promise<void> {
+  for (const deadline = performance.now() + seconds * 1000; ; await sleep(pollIntervalMs)) {
+    const volume = await read(client, name);
+    const hold = holdOf(volume);
+    const error = hold?.error ?? outcomesOf(volume).find(({ type }) => type === 'Import')?.error;
+    if (error !== undefined) throw new Error(error);
+    if (hold?.type !== 'Import') return;
+    if (awaitedDirectoryOf(hold) !== undefined) throw new Error(hold.waitingFor ?? 'its files have to be sent again');
+    if (performance.now() > deadline)
+      throw new Error(`the cluster goes on with it, but is not done yet: ${hold.waitingFor ?? 'see balsactl status'}`);
+  }
+}
