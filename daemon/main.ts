@@ -5,6 +5,8 @@ import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './clus
 import { requirePrivileges } from './cluster/privileges.ts';
 import { claimRunDir, holderOf } from './cluster/run-dir.ts';
 import { addConfigOptions, type Config, ConfigError, resolveConfig, withSwitchValues } from './config/config.ts';
+import { splitK3sCommand, takesValueIn, unreadK3sVariables } from './config/k3s/command-line.ts';
+import { checkK3sNotes } from './config/k3s/load.ts';
 import { kebab } from './config/options.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
@@ -58,6 +60,7 @@ const command = addCleanOptions(addConfigOptions(new Command('balsad'), warn))
     ]),
   )
   .description('Runs one node of a Balsa cluster in the foreground.')
+  .addHelpText('after', '\nbalsad server and balsad agent take the flags, variables and config.yaml of k3s.')
   .version(buildVersion)
   .helpCommand(false)
   .exitOverride()
@@ -129,9 +132,11 @@ async function move(config: Config, file: string, logger: Logger): Promise<void>
 async function run(): Promise<void> {
   resetEnvironment();
   warnOfReplacedFlags(command, warn);
-  command.parse(withSwitchValues(process.argv));
-  given = givenOptions(flags, process.env);
+  const { words, k3s } = splitK3sCommand(process.argv.slice(2), takesValueIn(command));
+  command.parse(withSwitchValues(words), { from: 'user' });
+  given = givenOptions({ ...flags, k3s }, process.env);
   let config = resolveConfig(given);
+  if (config.k3s === undefined) for (const warning of unreadK3sVariables(process.env)) warn(warning);
   if (flags['crioConfig'] === true) {
     for (const warning of warnings) warnOnStderr(warning);
     process.stdout.write(crioDropInFor(config));
@@ -192,6 +197,7 @@ async function run(): Promise<void> {
     release();
     return;
   }
+  checkK3sNotes(config.k3s, (warning) => logger.warn(warning));
   if (!wasRemoved(config.dataDir)) writeRunRecord(config, logger);
   // Every path is absolute by now. The shell's directory may be removed or unmounted later.
   process.chdir('/');

@@ -19,6 +19,8 @@ Run it again to upgrade: pods go on running and the options are kept.
   --no-start           install, but do not enable, start or restart the service
 
 To join a cluster:  install.sh <archive> --join <server> --token <token>
+From k3s:           install.sh <archive> --k3s-config /etc/rancher/k3s/config.yaml
+                    install.sh <archive> server|agent [flags of k3s]
 END
 }
 
@@ -170,6 +172,7 @@ main() {
     source='' sum='' key='' work='' release='' accepted=''
     case ${1-} in
     -h | --help) usage && exit 0 ;;
+    server | agent) [ -f "$1" ] || fail "the archive comes first: install.sh <archive> $1 [flags of k3s]" 2 ;;
     '' | -*) usage >&2 && exit 2 ;;
     esac
     source=$1
@@ -221,8 +224,12 @@ main() {
     point_at "$release"
     balsactl=$home/current/bin/balsactl
     "$balsactl" --version >/dev/null || fail "the archive's programs do not run from $home (mounted noexec?): nothing was changed"
-    # Checks the options before it writes anything.
-    "$balsactl" install --no-start "$@" >/dev/null || fail 'nothing was changed' $?
+    # Checks the options before it writes anything. The second run repeats the warnings.
+    said=$("$balsactl" install --no-start "$@" 2>&1 >/dev/null) || {
+        status=$?
+        printf '%s\n' "$said" >&2
+        fail 'nothing was changed' "$status"
+    }
     accepted=yes
     rm -rf "$work" "$home/.upgrade"
     "$balsactl" install "$@"

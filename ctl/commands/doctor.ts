@@ -7,6 +7,7 @@ import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
+import { examineK3sConfig } from '../doctor/k3s-checks.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineRuntime } from '../doctor/runtime-checks.ts';
 import { type Colour, paint } from '../output/colours.ts';
@@ -21,6 +22,7 @@ interface DoctorFlags {
   readonly containerRuntimeEndpoint?: string;
   readonly podCidr?: string;
   readonly serviceCidr?: string;
+  readonly k3sConfig?: string;
   readonly role: string;
   readonly output?: string;
 }
@@ -66,6 +68,7 @@ export function addDoctor(program: Command): void {
     .option('--container-runtime-endpoint <socket>', "balsad's --container-runtime-endpoint (default: as for --docker)")
     .option('--pod-cidr <cidrs>', "balsad's --pod-cidr (default: that of the running node, else balsad's)", cidrs)
     .option('--service-cidr <cidrs>', "balsad's --service-cidr (default: as for --pod-cidr)", cidrs)
+    .option('--k3s-config <file>', "name the keys of k3s's config.yaml that are not honoured (default: the service's)")
     .addOption(jsonOption())
     .action(async (flags: DoctorFlags) => {
       if (flags.role !== 'server' && flags.role !== 'agent')
@@ -76,6 +79,7 @@ export function addDoctor(program: Command): void {
         ...examine(await gatherHostFacts(target), usesOwnContainerd(runtime)),
         ...(await examineRuntime(runtime, ownCniConfDir(flags.dataDir))),
         ...(await examineNetwork(target)),
+        ...examineK3sConfig(flags.k3sConfig),
       ];
       process.stdout.write(
         flags.output === 'json'

@@ -7,6 +7,8 @@ import { readMembership, withMembership } from '../../daemon/cluster/join/member
 import { addConfigOptions, loadConfig } from '../../daemon/config/config.ts';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { ineffectiveOptions } from '../../daemon/config/ineffective-options.ts';
+import { takesValueIn, unreadK3sVariables } from '../../daemon/config/k3s/command-line.ts';
+import { checkK3sNotes } from '../../daemon/config/k3s/load.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { environmentWarnings } from '../../daemon/config/sources.ts';
@@ -22,6 +24,14 @@ import {
   removeOldReleases,
   upgradeUnitFile,
 } from '../installation/archive.ts';
+import { copiesDirectory, K3sCopies } from '../installation/k3s-copies.ts';
+import {
+  k3sCommandOf,
+  unreadInstallerVariables,
+  withCopies,
+  withK3sVariables,
+  withK3sWordsLast,
+} from '../installation/k3s-installer.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import {
   inheritedProxy,
@@ -97,26 +107,54 @@ function placeProgram(root: string): void {
   if (root === '/') linkNode(root, process.execPath);
 }
 
+/** Prepares balsactl's command line for its parser, if the command is `install`. */
+export function withInstallWords(program: Command, words: readonly string[]): readonly string[] {
+  if (words[0] !== 'install') return words;
+  const install = program.commands.find((command) => command.name() === 'install')!;
+  // The file is closed to other users, whom the command refuses.
+  const installed = process.getuid?.() === 0 ? readOptions(serviceOptionsFile) : {};
+  return ['install', ...withK3sWordsLast(words.slice(1), takesValueIn(program, install), process.env, installed)];
+}
+
+type InstallFlags = OutputFlags & Record<string, unknown> & { root: string; start: boolean };
+
+/** Checks the options, so that wrong ones are told now and not in the journal. Returns what the service needs. Writes nothing. */
+function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: string) {
+  const k3s = k3sCommandOf(k3sWords);
+  // An image is for another network than this shell's, and its options may name files that only exist there.
+  const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), process.env) : {};
+  const given = { ...proxy, ...variablesOf(flags) };
+  const installed = flags.root === '/' ? readOptions(options) : {};
+  const isK3sGiven = k3s !== undefined || Boolean(flags['k3sConfig']);
+  const config = loadConfig({ ...flags, k3s }, isK3sGiven ? withK3sVariables(installed, k3s, process.env) : installed);
+  const warnings = [
+    ...ineffectiveOptions(config).filter((warning) => warning.startsWith('--token ')),
+    ...environmentWarnings({ ...readOptions(options), ...given }, options),
+    ...(isK3sGiven ? unreadInstallerVariables(process.env) : unreadK3sVariables(process.env)),
+  ];
+  for (const warning of warnings) warnOnStderr(warning);
+  checkK3sNotes(config.k3s, warnOnStderr);
+  const copies = new K3sCopies(config.k3s?.dataDir);
+  return { variables: withCopies(given, config, isK3sGiven, copies), copies };
+}
+
 /** `balsactl install [balsad's options]` and `balsactl uninstall`. */
 export function addInstall(program: Command): void {
   addConfigOptions(program.command('install'))
     .description('install balsad as a systemd service with the given balsad options, and start it')
+    .argument('[k3s...]', 'server or agent, with the flags of k3s')
     .option('--root <directory>', 'put the files below this directory, as for an image; starts nothing', '/')
     .option('--no-start', 'install without starting the service')
     .addOption(jsonOption())
-    .action(async (flags: OutputFlags & Record<string, unknown> & { root: string; start: boolean }) => {
+    .action(async (k3sWords: string[], flags: InstallFlags) => {
       requireRoot();
       const options = join(flags.root, serviceOptionsFile);
-      // An image is for another network than this shell's.
-      const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), process.env) : {};
-      const variables = { ...proxy, ...variablesOf(flags) };
-      // Wrong options are told now, not in the journal. Those kept below another root may name files that only exist there.
-      const config = loadConfig(flags, flags.root === '/' ? readOptions(options) : {});
-      for (const warning of ineffectiveOptions(config)) if (warning.startsWith('--token ')) warnOnStderr(warning);
-      for (const warning of environmentWarnings({ ...readOptions(options), ...variables }, options))
-        warnOnStderr(warning);
+      const { variables, copies } = planOptions(k3sWords, flags, options);
       placeProgram(flags.root);
+      copies.write(flags.root);
       writeOptions(options, variables);
+      if (!copies.isEmpty)
+        process.stderr.write(`balsad reads its own copy of k3s's configuration, in ${copiesDirectory}\n`);
       tell(flags, `options are in ${options}`, { options, running: false });
       if (flags.root !== '/' || !flags.start) return;
       systemctl('daemon-reload');

@@ -7,7 +7,8 @@ import { nthAddress, parsePrefix } from '../lib/ip.ts';
 import { validateAcmeOptions } from './acme-options.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
-import { explainK3sFlags } from './k3s-options.ts';
+import { explainK3sFlags } from './k3s/advice.ts';
+import { isK3sDataDir } from './k3s/directories.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
 import { lastNodeName } from './last-node-name.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from './node-options.ts';
@@ -80,8 +81,11 @@ export function resolveConfig(options: GivenOptions): Config {
   values['cniBinDir'] ??= defaultCniBinDir();
   values['podLogsDir'] ??= defaultPodLogsDir(String(values['dataDir']));
   values['clusterDns'] ??= nthAddress(String(values['serviceCidr']).split(',')[0]!, 10);
+  if (given.has('k3s')) values['k3s'] = given.get('k3s')?.value;
   values['sources'] = Object.fromEntries([...given].map(([name, { source }]) => [name, source]));
   try {
+    if (isK3sDataDir(String(values['dataDir'])))
+      throw new ConfigError("--data-dir: that directory is k3s's, and k3s-uninstall.sh deletes it: choose another");
     return validateConfig(values as Config);
   } catch (error) {
     throw error instanceof ConfigError ? new ConfigError(withSources(error.message, given)) : error;

@@ -4,7 +4,7 @@ import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 import { dockerEndpointProblem, usesOwnContainerd } from './runtime-options.ts';
 
-const evictionSignals = [
+export const evictionSignals = [
   'memory.available',
   'nodefs.available',
   'nodefs.inodesFree',

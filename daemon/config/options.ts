@@ -1,3 +1,4 @@
+import type { K3sConfig } from './k3s/load.ts';
 import { apiServerOptions } from './options/api-server.ts';
 import { authOptions } from './options/auth.ts';
 import { clusterOptions } from './options/cluster.ts';
@@ -60,6 +61,8 @@ export type Config = { readonly [Row in Rows as Row['name']]: ValueOf<Row> } & {
   readonly nodeIpIsDetected: boolean;
   /** Where each option that this node was given comes from. */
   readonly sources?: Readonly<Record<string, string>>;
+  /** Present on a node that reads k3s's configuration. It holds secrets. */
+  readonly k3s?: K3sConfig;
   /** On a server that has read the cluster's settings: whether any server has an Ingress port. */
   readonly serversHaveIngressPort?: boolean;
   /** Likewise: whether any server has `--cloud-provider external`. */

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { parseDuration } from '../apimachinery/duration.ts';
 import { parseCidr } from '../lib/ip.ts';
+import { k3sPartAdvice } from './k3s/advice.ts';
 import type { OptionKind, OptionRow, PortRange } from './options.ts';
 
 /** A configuration value that breaks a rule: names where it came from, and the rule. */
@@ -104,6 +105,11 @@ const readers: Record<OptionKind, (source: string, value: unknown) => Value> = {
 export function parseOption(row: OptionRow, source: string, value: unknown): Value {
   const parsed = readers[row.kind](source, value);
   for (const item of row.choices === undefined ? [] : [parsed].flat())
-    if (!row.choices?.includes(String(item))) return fail(source, item, `is not one of ${row.choices?.join(', ')}`);
+    if (!row.choices?.includes(String(item)))
+      return fail(
+        source,
+        item,
+        `is not one of ${row.choices?.join(', ')}${row.name === 'disable' ? k3sPartAdvice(String(item)) : ''}`,
+      );
   return parsed;
 }

@@ -9,7 +9,7 @@ import { ConfigError, parseOption } from './parse.ts';
 /** Options by name, with values as a configuration file has them. */
 export type WrittenOptions = Readonly<Record<string, unknown>>;
 
-/** What a restore leaves in the data directory. Its options are defaults: flags, environment and `--config` win. */
+/** What a restore, or a first start with k3s's configuration, leaves in the data directory. Its options are defaults: flags, environment and `--config` win. */
 export interface RestoredOptions {
   readonly format: 1;
   readonly options: WrittenOptions;

@@ -2,7 +2,7 @@ import { type Config, kebab, optionGroups } from './options.ts';
 import { ConfigError } from './parse.ts';
 
 export const s3OptionRows = optionGroups['Snapshots in S3'];
-export type S3Options = Pick<Config, (typeof s3OptionRows)[number]['name']>;
+export type S3Options = Pick<Config, (typeof s3OptionRows)[number]['name'] | 'k3s'>;
 
 export const usesS3 = (options: S3Options): boolean => options.etcdS3Bucket !== '';
 

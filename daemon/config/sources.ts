@@ -4,7 +4,9 @@ import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { lineOfVariable, serviceOptionsFile } from './environment-file.ts';
-import { k3sAdvice } from './k3s-options.ts';
+import { k3sAdvice } from './k3s/advice.ts';
+import { k3sFlags } from './k3s/flags.ts';
+import { type K3sCommand, withK3sOptions } from './k3s/load.ts';
 import { environmentName, kebab, optionRows } from './options.ts';
 import { ConfigError } from './parse.ts';
 
@@ -21,7 +23,9 @@ const spelling = (key: string): string => key.toLowerCase().replace(/^balsa_|[-_
 
 function unknownKey(key: string): string {
   const meant = optionRows.find(({ name }) => spelling(name) === spelling(key));
-  return `unknown option ${JSON.stringify(key)}${meant === undefined ? k3sAdvice(kebab(key)) : `: write ${meant.name}`}`;
+  const advice = meant === undefined ? k3sAdvice(kebab(key)) : `: write ${meant.name}`;
+  const hint = k3sFlags.has(key.replace(/\+$/, '')) ? "\nhint: give k3s's config.yaml with --k3s-config" : '';
+  return `unknown option ${JSON.stringify(key)}${advice}${hint}`;
 }
 
 function readConfigFile({ value, source }: GivenOption): GivenOptions {
@@ -57,8 +61,8 @@ function sourceOfVariable(name: string, value: string, environmentFile: string):
 }
 
 /**
- * Returns what flags, environment and configuration file set, in that order of precedence. `environmentFile` sets nothing: it
- * only gives variables their lines. Throws ConfigError.
+ * Returns what flags, environment, configuration file and k3s's configuration set, in that order of precedence. `flags.k3s` is a
+ * K3sCommand. `environmentFile` sets nothing: it only gives variables their lines. Throws ConfigError.
  */
 export function givenOptions(
   flags: Readonly<Record<string, unknown>>,
@@ -77,7 +81,7 @@ export function givenOptions(
     const option = flagOrVariable(name);
     if (option !== undefined) given.set(name, option);
   }
-  return given;
+  return withK3sOptions(given, flags['k3s'] as K3sCommand | undefined, environment);
 }
 
 /** A message about options starts with their flags. Returns it with the places where the user set them instead. */

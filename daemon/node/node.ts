@@ -22,6 +22,7 @@ import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 import type { StartedNode } from './follow-address.ts';
+import { keepK3sDefaults } from './k3s-files.ts';
 import { loadServer } from './load-server.ts';
 import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import { OfflineMode } from './offline.ts';
@@ -84,6 +85,7 @@ export async function startNode(
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);
   warnIfRenamed(configured, logger);
+  keepK3sDefaults(configured);
   // A join that is cut off can be repeated.
   const membership = await unlessAborted(
     joinedCluster(configured, logger.child({ component: 'join' }), startup),

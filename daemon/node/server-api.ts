@@ -10,6 +10,7 @@ import { type ApiAddressHolder, holdApiAddress } from '../cluster/api-address.ts
 import { revokeFormerServers } from '../cluster/backup/former-servers.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
+import { applyK3sObjects } from '../cluster/k3s-objects.ts';
 import { applyNewClusterDefaults } from '../cluster/new-cluster.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { writeSecretFile } from '../cluster/pki/pki.ts';
@@ -27,6 +28,7 @@ import { live } from '../transport/tls/live.ts';
 import { apiOptionsOf } from './api-options.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import { writeK3sKubeconfig } from './k3s-files.ts';
 
 export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: string; ca: string } =>
   live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.cas.ca.cert });
@@ -124,6 +126,7 @@ export function followServerList(
     const each = [...new Set([server, ...servers])];
     const all = each.length > 1 || shared !== undefined ? { servers: each } : {};
     const context = { server: shared ?? own, ...all, ca: pki.cas.ca.cert, ...pki.leaves.admin };
+    writeK3sKubeconfig(config, { ca: context.ca, ...pki.leaves.admin }, logger);
     try {
       writeSecretFile(adminKubeconfigPath(config), writeKubeconfig('balsa', 'kubernetes-admin', context));
     } catch (err) {
@@ -163,8 +166,12 @@ export async function followCertificateChanges(
 /** What is owed once, after a cluster was made, restored or reset. */
 export async function applyClusterDefaults(
   { store: { running }, api }: NodeNeeds<'store' | 'api'>,
-  { logger }: NodeContext,
+  { config: { k3s }, logger }: NodeContext,
 ): Promise<void> {
   for (const step of [applyNewClusterDefaults, revokeFormerServers])
     await startStep(() => step(running.store, api.clientFor(administrator)), logger);
+  if (k3s === undefined) return;
+  await applyK3sObjects(api.clientFor(administrator), k3s).catch((err: unknown) =>
+    logger.warn({ err }, "cannot apply k3s's etcd-snapshot-* or default-local-storage-path: restart balsad"),
+  );
 }

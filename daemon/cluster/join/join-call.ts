@@ -22,10 +22,12 @@ export interface JoinAddress {
   readonly port: number;
 }
 
-/** Reads the value of `--join`. */
+/** Reads the value of `--join`. An https:// URL is that of the API, as in a kubeconfig or K3S_URL, so its port does not count. */
 export function parseJoinAddress(text: string): JoinAddress {
+  if (text.startsWith('https://') && URL.canParse(text)) return { host: hostOf(text), port: defaultJoinPort };
   const url = `balsa://${text}`;
-  if (!URL.canParse(url)) throw new Error(`--join: ${JSON.stringify(text)} is not <host>[:<port>]`);
+  if (text.includes('://') || !URL.canParse(url))
+    throw new Error(`--join: ${JSON.stringify(text)} is not <host>[:<port>]`);
   const { port } = new URL(url);
   return { host: hostOf(url), port: port === '' ? defaultJoinPort : Number(port) };
 }

@@ -244,7 +244,9 @@ export async function joinedCluster(
   }
   if (config.token === '' && fromFile === undefined)
     throw new Error(
-      '--join needs a --token: make one with `balsactl token create` on a server of the cluster, or use --token-file',
+      config.k3s
+        ? "joining needs the servers' token, of 32 random characters or more, or one of `balsactl token create`: set the key token or K3S_TOKEN"
+        : '--join needs a --token: make one with `balsactl token create` on a server of the cluster, or use --token-file',
     );
   let membership: Membership;
   try {

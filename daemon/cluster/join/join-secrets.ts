@@ -4,6 +4,7 @@ import { statSync } from 'node:fs';
 import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { newSecretAdvice } from '../../config/secret-strength.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tokenKey, tokenSecret } from './bootstrap-tokens.ts';
@@ -11,7 +12,6 @@ import { type TokenRole, tokenRoles } from './token.ts';
 import {
   isJoinSecret,
   type JoinSecret,
-  newSecretAdvice,
   readTokenFile,
   type TokenFiles,
   tokenFileFlags,
@@ -52,8 +52,11 @@ async function storeFile(options: JoinSecretsOptions, role: TokenRole): Promise<
   const [flag, path] = [tokenFileFlags[role], tokenFileOf(files, role)];
   if (path === '') return;
   const stats = statSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) return logger.warn(`${flag}: ${path} is missing; the cluster's join secrets are unchanged`);
-  if (stats.mode & 0o004) logger.warn(`${flag}: every user may read the secret: chmod 600 ${path}`);
+  // k3s's token may come from a flag, a variable or another file than config.yaml.
+  const isInFile = files.k3s?.secrets[role === 'server' ? 'serverTokenFile' : 'tokenFile'] === undefined;
+  if (isInFile && stats === undefined)
+    return logger.warn(`${flag}: ${path} is missing; the cluster's join secrets are unchanged`);
+  if (isInFile && stats!.mode & 0o004) logger.warn(`${flag}: every user may read the secret: chmod 600 ${path}`);
   const secret = readTokenFile(files, role);
   if (!isJoinSecret(secret)) return;
   if (role === 'server' && options.isReadableInEtcd)

@@ -3,10 +3,11 @@
 import { scryptSync } from 'node:crypto';
 import { readTextFile } from '../../apimachinery/text-file.ts';
 import type { Config } from '../../config/config.ts';
+import { newSecretAdvice, secretWeakness } from '../../config/secret-strength.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { type JoinToken, parseToken, type TokenRole, tokenPart, tokenRoles } from './token.ts';
 
-export type TokenFiles = Pick<Config, 'tokenFile' | 'serverTokenFile'>;
+export type TokenFiles = Pick<Config, 'tokenFile' | 'serverTokenFile' | 'k3s'>;
 
 /** What is derived from a join secret: a bootstrap token, and the key of the proofs. */
 export interface JoinSecret {
@@ -16,25 +17,12 @@ export interface JoinSecret {
 }
 
 export const tokenFileFlags = { agent: '--token-file', server: '--server-token-file' } as const;
-export const newSecretAdvice = 'create one with `openssl rand -hex 32`';
-
-const minLength = 32;
-const minVariety = 20;
 
 export const tokenFileOf = (files: TokenFiles, role: TokenRole): string =>
   role === 'server' ? files.serverTokenFile : files.tokenFile;
 
-/** Counts the different pairs of steps from character to character. Repetitions and runs such as `abcd` have few. */
-function variety(text: string): number {
-  const step = (at: number): number => text.charCodeAt(at + 1) - text.charCodeAt(at);
-  return new Set(Array.from({ length: text.length - 2 }, (_, at) => `${step(at)},${step(at + 1)}`)).size;
-}
-
-function weakness(text: string): string | undefined {
-  if (!/^[!-~]*$/.test(text)) return 'must be one line of ASCII without spaces';
-  if (text.length < minLength) return `is too weak, with fewer than ${minLength} characters`;
-  return variety(text) < minVariety ? 'is too weak, as it follows a pattern' : undefined;
-}
+const weakness = (text: string): string | undefined =>
+  /^[!-~]*$/.test(text) ? secretWeakness(text) : 'must be one line of ASCII without spaces';
 
 /** Every release must derive the same. scrypt slows down an impostor that tries guesses against a node's proof. */
 function derive(text: string): JoinSecret {
@@ -50,6 +38,8 @@ function derive(text: string): JoinSecret {
 export function readTokenFile(files: TokenFiles, role: TokenRole): JoinSecret | JoinToken | undefined {
   const [path, flag] = [tokenFileOf(files, role), tokenFileFlags[role]];
   if (path === '') return undefined;
+  const fromK3s = files.k3s?.secrets[role === 'server' ? 'serverTokenFile' : 'tokenFile'];
+  if (fromK3s !== undefined) return derive(fromK3s);
   let text: string;
   try {
     text = readTextFile(path).trim();

@@ -39,6 +39,10 @@ export function formatToken({ id, secret, caHash: hash }: JoinToken): string {
 
 /** Throws an Error that says what a token looks like; the message never holds the token. */
 export function parseToken(text: string, flag = '--token'): JoinToken {
+  if (text.trim().startsWith('K10'))
+    throw new Error(
+      `${flag}: this is a token of k3s. Use one of \`balsactl token create\`; or, if the servers have k3s's token, run: balsad agent --server <URL> --token <token>`,
+    );
   const [, id, secret, hash] = /^([a-z0-9]{6})\.([a-z0-9]{16})@sha256:([0-9a-f]{64})$/.exec(text.trim()) ?? [];
   if (id === undefined || secret === undefined || hash === undefined)
     throw new Error(

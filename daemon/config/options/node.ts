@@ -19,6 +19,13 @@ export const nodeOptions = {
       help: 'directory for sockets and PID files; keep its path short',
     },
     {
+      name: 'k3sConfig',
+      scope: 'node',
+      kind: 'path',
+      fallback: '',
+      help: "k3s's config.yaml, read with its drop-ins and the registries.yaml beside it; other options override it",
+    },
+    {
       name: 'role',
       scope: 'node',
       kind: 'list',

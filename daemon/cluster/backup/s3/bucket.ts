@@ -119,7 +119,7 @@ export class Bucket {
     try {
       const ca = etcdS3EndpointCa === '' ? undefined : readTextFile(etcdS3EndpointCa);
       const client = new (await import('s3mini')).S3mini({
-        ...readCredentials(etcdS3CredentialsFile),
+        ...readCredentials(etcdS3CredentialsFile, this.#options.k3s?.secrets.etcdS3CredentialsFile),
         endpoint: s3BucketUrl(this.#options).href,
         region: etcdS3Region,
         fetch: httpFetch({ ca, idleTimeoutMs: etcdS3Timeout, signal: this.#signal }),

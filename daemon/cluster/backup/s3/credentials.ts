@@ -15,10 +15,10 @@ function bareValue(text: string): string {
  * Reads the profile `default` of an AWS credentials file; the line `[default]` may be absent. No other source of credentials is
  * ever asked. Throws InputError, which never quotes the file.
  */
-export function readCredentials(file: string): S3Credentials {
+export function readCredentials(file: string, content: string = readTextFile(file)): S3Credentials {
   const values = new Map<string, { value: string; line: number }>();
   let profile = 'default';
-  for (const [index, text] of readTextFile(file).split('\n').entries()) {
+  for (const [index, text] of content.split('\n').entries()) {
     const line = text.trim();
     if (line === '' || /^[#;]/.test(line)) continue;
     const at = line.indexOf('=');

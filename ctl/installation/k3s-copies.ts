@@ -1,0 +1,103 @@
+// k3s-uninstall.sh deletes /etc/rancher/k3s and k3s's data directory, so the service gets copies of what it reads there.
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { stringify } from 'yaml';
+import { isK3sPath, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
+import { k3sFlags } from '../../daemon/config/k3s/flags.ts';
+import type { K3sSettings } from '../../daemon/config/k3s/settings.ts';
+import { replaceFile } from '../../daemon/lib/replace-file.ts';
+
+export const copiesDirectory = '/etc/balsa/k3s';
+export const copiedK3sConfig = join(copiesDirectory, 'config.yaml');
+
+/** The keys whose value is a path that is read, and the flags of components that end in one. */
+const inputKey =
+  /^((agent-)?token-file|resolv-conf|private-registry|etcd-s3-endpoint-ca|image-credential-provider-.*)$/;
+const inputArg = /^(\s*-*(?:[\w-]*(?:config|config-dir|file|-conf|bin-dir)|pod-manifest-path)[=\s]\s*)(\/.*)$/;
+/** A field of a YAML or JSON file whose value may be a path. */
+const field = /^\s*#.*|(:[ \t]*["']?)([\w./@+-]+)/gm;
+const maxScannedBytes = 1 << 20;
+
+const statOf = (path: string) => statSync(path, { throwIfNoEntry: false });
+
+/** Plans the copies, and writes them only when asked. */
+export class K3sCopies {
+  /** By the path of the copy. */
+  readonly #files = new Map<string, { readonly content: Buffer | string; readonly mode: number }>();
+  readonly #k3sDataDir: string | undefined;
+
+  constructor(k3sDataDir: string | undefined) {
+    this.#k3sDataDir = k3sDataDir;
+  }
+
+  get isEmpty(): boolean {
+    return this.#files.size === 0;
+  }
+
+  /** Returns the path at which the service finds a file or directory. A file is copied if it, or a file that it names, is k3s's. */
+  keep(path: string): string {
+    const stats = statOf(path);
+    const isK3s = isK3sPath(path, this.#k3sDataDir);
+    const inConfig = relative(k3sConfigDirectory, path);
+    const copy = inConfig.startsWith('..')
+      ? join(copiesDirectory, 'files', resolve(path))
+      : join(copiesDirectory, inConfig);
+    if (copy === copiedK3sConfig) return path;
+    if (this.#files.has(copy)) return copy;
+    if (stats?.isDirectory() && isK3s) {
+      for (const name of readdirSync(path).filter((entry) => statOf(join(path, entry))?.isFile()))
+        this.#add(join(copy, name), join(path, name));
+      return copy;
+    }
+    if (!stats?.isFile() || (!isK3s && stats.size > maxScannedBytes)) return path;
+    // Before the scan, since files may name each other.
+    const text = this.#add(copy, path).toString();
+    const rewritten = stats.size > maxScannedBytes ? text : this.#withKeptPaths(text, dirname(path));
+    if (rewritten !== text) this.#files.set(copy, { content: rewritten, mode: 0o600 });
+    else if (!isK3s) this.#files.delete(copy);
+    return this.#files.has(copy) ? copy : path;
+  }
+
+  /** Plans one config.yaml with all of k3s's settings, from whichever file, flag or variable. Returns its path. */
+  keepSettings(settings: K3sSettings): string {
+    const entries = [...settings]
+      .filter(([name, values]) => name !== 'config' && values.length > 0)
+      .map(([name, values]) => {
+        const texts = [...new Set(values.map(({ text }) => this.#withKeptValue(name, text)).reverse())].reverse();
+        return [name, k3sFlags.get(name)?.kind === 'list' ? texts : texts[0]];
+      });
+    const header =
+      "# k3s's configuration, as balsactl install has copied it. After an edit: systemctl restart balsad\n";
+    const body = entries.length === 0 ? '' : stringify(Object.fromEntries(entries), { lineWidth: 0 });
+    this.#files.set(copiedK3sConfig, { content: header + body, mode: 0o600 });
+    return copiedK3sConfig;
+  }
+
+  /** config.yaml is last, so that it never names a file that is not there. */
+  write(root: string): void {
+    const files = [...this.#files].sort(([a], [b]) => Number(a === copiedK3sConfig) - Number(b === copiedK3sConfig));
+    for (const [path, { content, mode }] of files)
+      replaceFile(join(root, path), content, mode, { directoryMode: 0o755 });
+  }
+
+  #add(copy: string, path: string): Buffer {
+    const content = readFileSync(path);
+    this.#files.set(copy, { content, mode: statSync(path).mode & 0o100 ? 0o700 : 0o600 });
+    return content;
+  }
+
+  #withKeptValue(name: string, text: string): string {
+    if (inputKey.test(name) && text !== '') return this.keep(resolve(text));
+    return name.endsWith('-arg')
+      ? text.replace(inputArg, (_, flag: string, path: string) => flag + this.keep(path))
+      : text;
+  }
+
+  #withKeptPaths(text: string, directory: string): string {
+    return text.replace(field, (all, before?: string, word?: string) => {
+      const path = resolve(directory, word ?? '');
+      if (word === undefined || !existsSync(path) || !statSync(path).isFile()) return all;
+      return isK3sPath(path, this.#k3sDataDir) ? before + this.keep(path) : all;
+    });
+  }
+}

@@ -1,0 +1,100 @@
+// Gives `balsactl install` the command line and the variables of k3s's install.sh.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { defaultDataDir } from '../../daemon/config/default-directories.ts';
+import { splitK3sCommand } from '../../daemon/config/k3s/command-line.ts';
+import { defaultK3sConfig } from '../../daemon/config/k3s/directories.ts';
+import type { K3sCommand } from '../../daemon/config/k3s/load.ts';
+import { isK3sRole, k3sConfigFiles, readK3sArguments, readK3sVariables } from '../../daemon/config/k3s/settings.ts';
+import { type Config, environmentName, optionRows } from '../../daemon/config/options.ts';
+import { UsageError } from '../command-line/usage-error.ts';
+import type { K3sCopies } from './k3s-copies.ts';
+
+type Variables = Record<string, string>;
+
+const skipsStart = ['INSTALL_K3S_SKIP_START', 'INSTALL_K3S_SKIP_ENABLE'];
+
+/** Splits at spaces outside quotes, as k3s's script does. */
+const wordsOf = (text: string): string[] =>
+  (text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2'));
+
+/** Variables alone do not turn a node that was set up without k3s into one with its configuration. */
+function isAskedByVariables(words: readonly string[], environment: NodeJS.ProcessEnv, installed: Variables): boolean {
+  const isOtherNode =
+    installed[environmentName('k3sConfig')] === undefined &&
+    existsSync(join(installed[environmentName('dataDir')] ?? defaultDataDir, 'pki'));
+  const hasOwnWay = words.some((word) => /^--(join|k3s-config)(=|$)/.test(word));
+  return readK3sVariables(environment).size > 0 && !isOtherNode && !hasOwnWay;
+}
+
+/**
+ * Returns the words of `balsactl install` with those of k3s after `--`, where the parser leaves them alone. `installed` are the
+ * service's variables. As in k3s's script, INSTALL_K3S_EXEC adds words, and K3S_URL makes the node an agent.
+ */
+export function withK3sWordsLast(
+  words: readonly string[],
+  takesValue: (word: string) => boolean,
+  environment: NodeJS.ProcessEnv,
+  installed: Variables,
+): string[] {
+  const exec = wordsOf(environment['INSTALL_K3S_EXEC'] ?? '');
+  const implied = environment['K3S_URL'] ? 'agent' : 'server';
+  let split = splitK3sCommand(words, takesValue, exec.slice(isK3sRole(exec[0]) ? 1 : 0));
+  if (split.k3s === undefined && (exec.length > 0 || isAskedByVariables(words, environment, installed)))
+    split = splitK3sCommand([...(isK3sRole(exec[0]) ? [] : [implied]), ...exec, ...words], takesValue);
+  if (split.k3s === undefined) return [...words];
+  const flags = [...split.k3s.settings].flatMap(([name, values]) => values.map(({ text }) => `--${name}=${text}`));
+  const start = skipsStart.some((name) => environment[name] === 'true') ? ['--no-start'] : [];
+  return [...split.words, ...start, '--', split.k3s.role, ...flags];
+}
+
+/** Reads the operands that `withK3sWordsLast` has made. */
+export function k3sCommandOf([role, ...words]: readonly string[]): K3sCommand | undefined {
+  if (role === undefined) return undefined;
+  if (!isK3sRole(role)) throw new UsageError('install takes options only, or the word server or agent of k3s');
+  return { role, settings: readK3sArguments(words).settings };
+}
+
+/** Returns the variables to check the options with. k3s's command reads k3s's file again while there is one, and else the copy. */
+export function withK3sVariables(
+  installed: Variables,
+  command: K3sCommand | undefined,
+  environment: NodeJS.ProcessEnv,
+): Variables {
+  const variables = { ...installed };
+  for (const { source, text } of [...readK3sVariables(environment).values()].flat()) variables[source] = text;
+  if (command === undefined) return variables;
+  delete variables[environmentName('role')];
+  if (command.settings.has('config') || variables['K3S_CONFIG_FILE'] || k3sConfigFiles(defaultK3sConfig).length > 0)
+    delete variables[environmentName('k3sConfig')];
+  return variables;
+}
+
+export const unreadInstallerVariables = (environment: NodeJS.ProcessEnv): string[] =>
+  Object.keys(environment)
+    .filter(
+      (name) =>
+        name.startsWith('INSTALL_K3S_') &&
+        environment[name] &&
+        name !== 'INSTALL_K3S_EXEC' &&
+        !skipsStart.includes(name),
+    )
+    .map((name) => `${name}: not honoured: the archive decides the release, its paths and the service's name, balsad`);
+
+/** The options that name a file which balsad only reads. */
+const inputs = optionRows.filter(
+  ({ name, kind }) => kind === 'path' && /(File|file|Config|Conf|Ca|Registry)$/.test(name),
+);
+
+/** Returns the service's new variables, with copies in place of k3s's files. `isGivenNow`: k3s's configuration is new too. */
+export function withCopies(variables: Variables, config: Config, isGivenNow: boolean, copies: K3sCopies): Variables {
+  const kept = { ...variables };
+  for (const name of inputs.filter(({ name }) => name !== 'k3sConfig').map(({ name }) => environmentName(name)))
+    if (kept[name]) kept[name] = copies.keep(kept[name]);
+  if (config.k3s === undefined || !isGivenNow) return kept;
+  return {
+    ...kept,
+    [environmentName('k3sConfig')]: copies.keepSettings(config.k3s.settings),
+    [environmentName('role')]: config.role.join(),
+  };
+}

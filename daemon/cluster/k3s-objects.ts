@@ -1,0 +1,38 @@
+// The keys of k3s's configuration that Balsa keeps in objects. Each is applied when it is added or edited, as a flag is.
+import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { configmaps, storageclasses } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { K3sConfig } from '../config/k3s/load.ts';
+import { createDefaultSchedule, readScheduleConfig, scheduleName } from './backup/schedule-config.ts';
+
+/** Holds the value that was applied last. */
+const annotation = 'balsa.io/k3s-config';
+
+async function applySchedule(client: ApiClient, schedule: NonNullable<K3sConfig['schedule']>): Promise<void> {
+  const applied = JSON.stringify(schedule);
+  if ((await readScheduleConfig(client))?.metadata.annotations?.[annotation] === applied) return;
+  await createDefaultSchedule(client);
+  const data = Object.fromEntries(Object.entries(schedule).map(([name, value]) => [name, String(value)]));
+  const patch = { metadata: { annotations: { [annotation]: applied } }, data };
+  await client.patch(configmaps, { namespace: 'kube-system', name: scheduleName }, patch, { type: 'merge' });
+}
+
+/** The parameters of a class cannot be changed, so it is replaced. Should the start be cut off, the next creates it again. */
+async function applyLocalPath(client: ApiClient, path: string): Promise<void> {
+  const name = 'local-path';
+  const present = await unlessNotFound(client.get(storageclasses, { name }));
+  if (present === undefined || present.metadata.annotations?.[annotation] === path) return;
+  if (present.provisioner !== 'balsa.io/local-path') return;
+  const { labels = {}, annotations } = present.metadata;
+  await unlessNotFound(client.delete(storageclasses, { name }));
+  await client.create(storageclasses, {
+    ...present,
+    metadata: { name, labels, annotations: { ...annotations, [annotation]: path } },
+    parameters: { ...present.parameters, path },
+  });
+}
+
+export async function applyK3sObjects(client: ApiClient, { schedule, localPath }: K3sConfig): Promise<void> {
+  if (schedule !== undefined) await applySchedule(client, schedule);
+  if (localPath !== undefined) await applyLocalPath(client, localPath);
+}

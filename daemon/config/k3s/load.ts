@@ -1,0 +1,150 @@
+// Adds k3s's configuration to the options that Balsa was given.
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { defaultDataDir } from '../default-directories.ts';
+import { hostAddresses } from '../host-facts.ts';
+import { ConfigError } from '../parse.ts';
+import { restoredOptionsName, type WrittenOptions } from '../restored-options.ts';
+import type { GivenOption, GivenOptions } from '../sources.ts';
+import { defaultK3sConfig, defaultK3sDataDir } from './directories.ts';
+import {
+  type K3sNote,
+  type K3sRole,
+  type K3sSettings,
+  k3sConfigFiles,
+  mergeK3sSettings,
+  readK3sConfigFiles,
+  readK3sVariables,
+} from './settings.ts';
+import { guessRole, translate } from './translate.ts';
+import type { K3sExtras, K3sHost, Translation } from './translation.ts';
+
+/** `server` or `agent` on a command line, and the flags of k3s that follow it. */
+export interface K3sCommand {
+  readonly role: K3sRole;
+  readonly settings: K3sSettings;
+}
+
+/** The part of a node's configuration that comes from k3s's, and that no option holds. */
+export interface K3sConfig extends Readonly<K3sExtras> {
+  /** All that was read, with its secrets. */
+  readonly settings: K3sSettings;
+  readonly dataDir: string;
+  /** k3s's defaults, which a new node keeps in its data directory. */
+  readonly newDefaults: WrittenOptions | undefined;
+}
+
+/** Balsa's own flag adds to these lists, as a flag of k3s would. It replaces any other option. */
+const addingUp = ['disable', 'tlsSan', 'nodeLabel', 'nodeTaint'];
+
+/** k3s evicts pods when 5% of the disk are left. Balsa's own thresholds could empty a node that k3s has filled. */
+const nodeDefaults = {
+  evictionHard:
+    'memory.available<100Mi,nodefs.available<5%,nodefs.inodesFree<5%,imagefs.available<5%,imagefs.inodesFree<5%,pid.available<5%',
+};
+
+function newDefaultsOf(translation: Translation): WrittenOptions {
+  if (translation.role === 'agent' || translation.option('join')) return nodeDefaults;
+  const anonymous = translation.option('authenticationConfig') ? {} : { anonymousAuth: false };
+  return { ...nodeDefaults, podCidr: '10.42.0.0/16', serviceCidr: '10.43.0.0/16', ...anonymous };
+}
+
+const hostWith = (given: GivenOptions): K3sHost => ({
+  readText: readTextFile,
+  exists: existsSync,
+  list: (directory) => readdirSync(directory).sort(),
+  addressOf: (name) => hostAddresses().find(({ link }) => link === name)?.address,
+  ownOption: (name) => (given.has(name) ? String(given.get(name)?.value) : undefined),
+});
+
+/** Only a file that the user has named must exist. Throws ConfigError. */
+function readFiles(named: GivenOption | undefined, path: string, notes: K3sNote[]): K3sSettings {
+  try {
+    const files = k3sConfigFiles(path);
+    if (files.length === 0 && named !== undefined) throw new Error('there is no such file');
+    return readK3sConfigFiles(files, notes);
+  } catch (error) {
+    if (error instanceof InputError) throw new ConfigError(error.message);
+    throw new ConfigError(`${named?.source ?? 'k3s'}: cannot read ${path}: ${errorMessage(error)}`);
+  }
+}
+
+/** Adds the files that k3s reads unasked. A new first server takes the token of the k3s before it, which the other nodes have. */
+function addImpliedFiles(settings: K3sSettings, path: string, isNewCluster: boolean): void {
+  const imply = (flag: string, file: string, ...unless: string[]): void => {
+    if (![flag, ...unless].some((name) => settings.get(name)?.at(-1)?.text) && existsSync(file))
+      settings.set(flag, [{ text: file, source: file }]);
+  };
+  imply('private-registry', join(dirname(path), 'registries.yaml'));
+  const dataDir = settings.get('data-dir')?.at(-1)?.text || defaultK3sDataDir;
+  if (isNewCluster) imply('token-file', join(dataDir, 'server/token'), 'token', 'cluster-secret', 'server');
+}
+
+function roleOf(given: GivenOptions, command: K3sCommand | undefined, settings: K3sSettings): K3sRole {
+  const role = given.get('role')?.value;
+  if (role === undefined) return command?.role ?? guessRole(settings);
+  return String(role).includes('server') ? 'server' : 'agent';
+}
+
+function withTranslation(given: GivenOptions, translation: Translation, path: string): Map<string, GivenOption> {
+  const all = new Map<string, GivenOption>([...translation.options, ...given]);
+  for (const [name, option] of translation.options)
+    if (addingUp.includes(name) && given.has(name))
+      all.set(name, { ...given.get(name)!, value: `${option.value},${given.get(name)!.value}` });
+  for (const name of Object.keys(translation.extras.secrets)) all.set(name, { value: path, source: path });
+  const roles = translation.role === 'agent' ? 'agent' : translation.isOn('disable-agent') ? 'server' : 'server,agent';
+  if (!all.has('role')) all.set('role', { value: roles, source: path });
+  return all;
+}
+
+/**
+ * Returns `given` with what k3s's variables, files and flags set, and with a `K3sConfig` under the name `k3s`. Nothing of k3s is
+ * read without `--k3s-config` or a `command`. Throws ConfigError.
+ */
+export function withK3sOptions(
+  given: GivenOptions,
+  command: K3sCommand | undefined,
+  environment: NodeJS.ProcessEnv,
+): GivenOptions {
+  const option = given.get('k3sConfig')?.value ? given.get('k3sConfig') : undefined;
+  if (option === undefined && command === undefined) return given;
+  const variables = readK3sVariables(environment);
+  const flag = (command?.settings.get('config') ?? variables.get('config'))?.at(-1);
+  const named = option ?? (flag && { value: flag.text, source: flag.source });
+  const path = resolve(String(named?.value ?? defaultK3sConfig));
+  const notes: K3sNote[] = [];
+  const settings = mergeK3sSettings(variables, readFiles(named, path, notes), command?.settings ?? new Map());
+  const has = (name: string): boolean => existsSync(join(String(given.get('dataDir')?.value ?? defaultDataDir), name));
+  const hasJoined = has('cluster.json');
+  const hasOwnCluster = !hasJoined && (has('store') || has('external-etcd.json'));
+  const isNew = !hasJoined && !hasOwnCluster;
+  const role = roleOf(given, command, settings);
+  addImpliedFiles(settings, path, isNew && role === 'server');
+  const translation = translate(settings, role, hostWith(given));
+  const other = translation.options.get('join');
+  if (other !== undefined && hasOwnCluster && role === 'server') {
+    translation.options.delete('join');
+    translation.note(other.source, 'this server keeps the cluster that it has created, as in k3s');
+  }
+
+  const all = withTranslation(given, translation, path);
+  const newDefaults = isNew && !has(restoredOptionsName) ? newDefaultsOf(translation) : undefined;
+  for (const [name, value] of Object.entries(newDefaults ?? {}))
+    if (!all.has(name)) all.set(name, { value, source: `${restoredOptionsName}: ${name}` });
+  const { extras, k3sDataDir: dataDir } = translation;
+  const k3s: K3sConfig = { ...extras, notes: [...notes, ...extras.notes], settings, dataDir, newDefaults };
+  return all.set('k3s', { value: k3s, source: path });
+}
+
+export const describeNote = ({ source, reason }: K3sNote): string => `${source}: not honoured: ${reason}`;
+
+/** Reports what is not honoured. Throws ConfigError if the node must not run without it. */
+export function checkK3sNotes(k3s: K3sConfig | undefined, warn: (warning: string) => void): void {
+  const { notes = [] } = k3s ?? {};
+  for (const note of notes) if (!note.isVital) warn(describeNote(note));
+  const vital = notes.filter(({ isVital }) => isVital);
+  if (vital.length > 0)
+    throw new ConfigError(vital.map(({ source, reason }) => `${source}: cannot be ignored: ${reason}`).join('\n'));
+}
