@@ -1,10 +1,12 @@
 import { type Command, Option } from 'commander';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { UsageError } from '../command-line/usage-error.ts';
 import { checkCluster } from '../migrate/check/check.ts';
 import { type ExportFlags, exportCluster } from '../migrate/export/export.ts';
 import { type ReadCluster, readCluster } from '../migrate/export/read-cluster.ts';
 import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
-import { addCopyFlags, type CopyFlags, copyAndTell } from '../migrate/volumes/index.ts';
+import { abortImport, type ImportFlags, importCluster } from '../migrate/import/import.ts';
+import { addCopyFlags, addVolumeFlags, type CopyFlags, copyAndTell } from '../migrate/volumes/index.ts';
 import { jsonOption, type OutputFlags } from '../output/output.ts';
 
 interface SourceFlags {
@@ -42,6 +44,17 @@ export function addMigrate(program: Command): void {
     .action(async (file: string, flags: SourceFlags & ExportFlags) =>
       exportCluster(await readSource(program, flags), file, flags),
     );
+  addVolumeFlags(migrate.command('import [file]'))
+    .description('fill a new cluster from an export; if it is interrupted, repeat it')
+    .option('--skip-refused', 'go on without the objects that the cluster refuses')
+    .option('--timeout <time>', 'how long to wait for the pods of admission webhooks', '5m')
+    .option('--abort', 'give up an unfinished import, and remove the objects that it created')
+    .addOption(jsonOption())
+    .action((file: string | undefined, flags: ImportFlags & { abort?: boolean }) => {
+      if (flags.abort) return abortImport(program, flags);
+      if (file === undefined) throw new UsageError('name the file that balsactl migrate export wrote');
+      return importCluster(program, file, flags);
+    });
   addCopyFlags(migrate.command('volumes'))
     .description('copy the files of the volumes that wait for this machine; run it as root on each old node')
     .option('--prepare', 'copy while the old cluster still runs, so that the last copy is short')

@@ -95,7 +95,6 @@ export function fatesOf(exported: ClusterExport): Fates {
   }
 
   const isRecreated: Readonly<Record<string, (object: KubernetesObject) => boolean>> = {
-    pods: (pod) => controllerOf(pod) !== undefined,
     endpoints: (endpoints) => selecting.has(keyOf(endpoints)),
     'endpointslices.discovery.k8s.io': ({ metadata }) =>
       sliceControllers.includes(metadata?.labels?.['endpointslice.kubernetes.io/managed-by'] ?? ''),

@@ -35,9 +35,9 @@ export const controlPlane: ReplacedPart = {
   name: 'the control plane and its own objects',
   by: 'balsad',
   resources:
-    /^(nodes|(csinodes|volumeattachments|csistoragecapacities)\.storage\.k8s\.io|(ipaddresses|servicecidrs)\.networking\.k8s\.io|certificatesigningrequests\.certificates\.k8s\.io|resourceslices\.resource\.k8s\.io|.*\.internal\.apiserver\.k8s\.io|leasecandidates\..*)$/,
+    /^(nodes|(csinodes|volumeattachments|csistoragecapacities)\.storage\.k8s\.io|ipaddresses\.networking\.k8s\.io|certificatesigningrequests\.certificates\.k8s\.io|resourceslices\.resource\.k8s\.io|.*\.internal\.apiserver\.k8s\.io|leasecandidates\..*)$/,
   objects:
-    /^((Service|Endpoints|EndpointSlice)\/default\/kubernetes|ConfigMap\/[^/]+\/kube-root-ca\.crt|ConfigMap\/kube-system\/(extension-apiserver-authentication|kube-apiserver-legacy-service-account-token-tracking)|PriorityClass\/\/system-(node|cluster)-critical|Secret\/kube-system\/bootstrap-token-.*)$/,
+    /^((Service|Endpoints|EndpointSlice)\/default\/kubernetes|ServiceCIDR\/\/kubernetes|ConfigMap\/[^/]+\/kube-root-ca\.crt|ConfigMap\/kube-system\/(extension-apiserver-authentication|kube-apiserver-legacy-service-account-token-tracking)|PriorityClass\/\/system-(node|cluster)-critical|Secret\/kube-system\/bootstrap-token-.*)$/,
   marks: {
     'kubernetes.io/bootstrapping': /^rbac-defaults$/,
     'kube-aggregator.kubernetes.io/automanaged': anything,

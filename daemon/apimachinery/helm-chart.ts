@@ -8,6 +8,8 @@ export const managedByAnnotation = 'helmcharts.cattle.io/managed-by';
 export const helmControllerName = 'balsa';
 /** Set by the user: the uids of the claims that an upgrade may delete, separated by commas. */
 export const deleteClaimsAnnotation = 'helm.balsa.io/delete-claims';
+/** Set by an import: `<revision>/<generation>`, if that revision of the release has the spec of that generation. */
+export const adoptRevisionAnnotation = 'helm.balsa.io/adopt-revision';
 /** Set by the user: any new value deploys the chart again. */
 export const redeployAnnotation = 'helm.balsa.io/redeploy';
 

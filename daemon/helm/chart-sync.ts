@@ -11,6 +11,7 @@ import {
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { readAdoptedHistory } from './adopt-release.ts';
 import type { Attempts } from './attempts.ts';
 import { UpgradeBlockedError } from './blocked-upgrade.ts';
 import { claim, claimed, dropClaim, hasFinalizer, recordDeployed, wasDeployed } from './chart-claim.ts';
@@ -91,7 +92,7 @@ export class ChartSync {
     const hash = hashOf(this.spec, values, metadata.annotations?.[redeployAnnotation]);
     const inputs = [metadata.uid, release.namespace, release.driver, hash].join('/');
     const waitMs = this.#context.settleMs - attempts.observe(`${inputs} ${metadata.generation}`);
-    const history = await readHistory(this.#client, release);
+    const history = await readAdoptedHistory(this.#client, this.#chart, release, hash);
     await this.#refuseSharing(release, ownerOf(history));
     const drift = driftOf(history, hash, wasDeployed(this.#chart, inputs));
     if (drift !== undefined) {

@@ -48,8 +48,17 @@ export const maxRecordBytes = 64 << 20;
 export const storageOf = ({ driver }: Pick<Release, 'driver'>): Resource<Secret | ConfigMap> =>
   driver === 'configmap' ? configmaps : secrets;
 
+/** The labels of a revision that Balsa has deployed. */
+export const ownLabels = (owner: string, hash: string, revision: number): Record<string, string> => ({
+  [`${prefix}/owner`]: owner,
+  [`${prefix}/hash`]: hash,
+  [`${prefix}/revision`]: String(revision),
+});
+
 export const labelsArgument = (owner: string, hash: string, revision: number): string =>
-  `--labels=${prefix}/owner=${owner},${prefix}/hash=${hash},${prefix}/revision=${revision}`;
+  `--labels=${Object.entries(ownLabels(owner, hash, revision))
+    .map((pair) => pair.join('='))
+    .join()}`;
 
 /** Newest first. */
 export async function readHistory(client: ApiClient, release: Release): Promise<Revision[]> {

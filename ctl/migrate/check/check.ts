@@ -42,7 +42,7 @@ export function formatReport({
   const parts = [
     oneLine(`${source.distribution} ${source.version} at ${source.server}`),
     ...section(
-      'Moves, and pods are created again:',
+      'Moves, and pods start again:',
       Object.entries(moves).map(([resource, count]) => `${String(count).padStart(width)} ${resource}`),
     ),
     ...section(

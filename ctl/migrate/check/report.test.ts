@@ -47,7 +47,7 @@ t.test("k3s's own objects are replaced with what they control, and users' object
     'Deployment shop/web': 'moves',
     'ReplicaSet kube-system/coredns-1': 'replaced',
     'Pod kube-system/dns': 'replaced',
-    'Pod shop/web': 'recreated',
+    'Pod shop/web': 'moves',
     'Pod shop/bare': 'moves',
     'Service shop/web': 'moves',
     'Service shop/nas': 'moves',

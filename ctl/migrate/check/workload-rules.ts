@@ -66,7 +66,9 @@ export const workloadRules: readonly Rule[] = [
     find: ({ moving }) =>
       [
         ...objectsOf(moving, jobs).filter(({ status }) => (status?.active ?? 0) > 0),
-        ...objectsOf(moving, pods).filter((pod) => !isFinished(pod) && pod.spec.restartPolicy !== 'Always'),
+        ...objectsOf(moving, pods).filter(
+          (pod) => !isFinished(pod) && pod.spec.restartPolicy !== 'Always' && controllerOf(pod)?.kind !== 'Job',
+        ),
       ].map(describeObject),
   },
   {

@@ -1,0 +1,169 @@
+// What an import changes in an object, by resource: all that was only true of the old cluster's nodes, keys and controllers.
+import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
+import {
+  adoptRevisionAnnotation,
+  type HelmChart,
+  helmControllerName,
+  managedByAnnotation,
+} from '../../../daemon/apimachinery/helm-chart.ts';
+import { accountUidAnnotation, tokenSecretType } from '../../../daemon/apimachinery/legacy-token.ts';
+import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { CustomResourceDefinition } from '../../../daemon/apimachinery/types/apiextensions-v1.ts';
+import type { DaemonSet, Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
+import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
+import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
+import { configmaps, daemonsets, nodes, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import type { Notes } from './notes.ts';
+
+interface Context {
+  readonly exported: ClusterExport;
+  /** From the old nodes' names to the new ones'. */
+  readonly successors: ReadonlyMap<string, string>;
+  readonly notes: Notes;
+  /** The keys of the Services that k3s's ServiceLB served. */
+  readonly ofServiceLb: ReadonlySet<string>;
+  readonly nodeAddresses: ReadonlySet<string>;
+}
+
+/** Those of k3s's own controllers. A cloud's controller puts the last one back. */
+const staleFinalizers =
+  /^(wrangler\.cattle\.io\/(on-helm-chart-remove|helm-controller)|svccontroller\.k3s\.cattle\.io\/.*|service\.kubernetes\.io\/load-balancer-cleanup)$/;
+
+function dropFinalizers({ metadata = {} }: KubernetesObject, pattern: RegExp): void {
+  const kept = metadata.finalizers?.filter((name) => !pattern.test(name)) ?? [];
+  if (kept.length > 0) metadata.finalizers = kept;
+  else delete metadata.finalizers;
+}
+
+/** The scheduler's binding belongs to no manager. */
+const namesItsNode = ({ metadata }: Pod): boolean =>
+  metadata.managedFields?.some(
+    ({ fieldsV1 }) => 'f:nodeName' in ((fieldsV1 as Record<string, object>)?.['f:spec'] ?? {}),
+  ) ?? false;
+
+/** A pod is scheduled again as it was admitted, so it needs no webhook. A finished one is on no node, where nothing can start it. */
+function unbindPod(pod: Pod, { successors, notes }: Context): void {
+  const isFinished = isPodTerminal(pod);
+  if (isFinished || !namesItsNode(pod)) delete pod.spec.nodeName;
+  if (isFinished) return;
+  const named = pod.spec.nodeName ?? pod.spec.nodeSelector?.['kubernetes.io/hostname'];
+  if (named !== undefined && successors.get(named) !== named)
+    notes.add(
+      'These ask for a node by a name that no node here has. Join one of that name, or change their workloads',
+      pod,
+    );
+  delete pod.spec.ephemeralContainers;
+  pod.status = { phase: 'Pending', qosClass: pod.status?.qosClass };
+}
+
+function resetReadiness({ status }: Deployment): void {
+  if (status === undefined) return;
+  delete status.readyReplicas;
+  delete status.availableReplicas;
+  status.conditions &&= status.conditions.filter(({ type }) => type !== 'Available');
+}
+
+function resetDaemonSet({ status }: DaemonSet): void {
+  if (status !== undefined) Object.assign(status, { numberReady: 0, numberAvailable: 0 });
+}
+
+function noteUnfinishedJob(job: Job, { notes }: Context): void {
+  const isFinished = ['Complete', 'Failed'].some((type) => isConditionTrue(job.status?.conditions, type));
+  if (!isFinished && job.status?.active) notes.add('These were running at the export, so their pods start again', job);
+}
+
+/** Another load balancer, such as MetalLB, finds its assignments in the status. */
+function dropNodeAddresses(service: Service, { ofServiceLb, nodeAddresses }: Context): void {
+  const ingress = service.status?.loadBalancer?.ingress ?? [];
+  if (ofServiceLb.has(keyOf(service)) || ingress.some(({ ip = '' }) => nodeAddresses.has(ip)))
+    service.status = { loadBalancer: {} };
+}
+
+/** The token controller fills in what is missing. */
+function dropOldToken(secret: Secret, { notes }: Context): void {
+  if (secret.type !== tokenSecretType) return;
+  delete secret.data?.['token'];
+  delete secret.data?.['ca.crt'];
+  delete secret.metadata.annotations?.[accountUidAnnotation];
+  notes.add(
+    "These get new tokens, since the old cluster's key signed theirs. Replace any copies outside the cluster",
+    secret,
+  );
+}
+
+/** Objects can be stored without the conversion webhook only in the version in which they were exported. */
+function storeExportedVersion(crd: CustomResourceDefinition, { exported, notes }: Context): void {
+  const version = exported.resources.find(({ type }) => resourceName(type) === crd.metadata.name)?.type.version;
+  const isStored = crd.spec.versions.some(({ name, storage }) => storage && name === version);
+  if (crd.spec.conversion?.strategy !== 'Webhook' || version === undefined || isStored) return;
+  for (const each of crd.spec.versions) each.storage = each.name === version;
+  crd.status = { ...crd.status, storedVersions: [version] };
+  notes.add('These get another storage version, because theirs is not served', crd);
+}
+
+function releaseDevices(claim: ResourceClaim): void {
+  claim.status = {};
+  dropFinalizers(claim, /^resource\.kubernetes\.io\/delete-protection$/);
+}
+
+/** The number of the release's newest revision, if that is deployed. */
+function deployedRevision({ metadata, spec = {} }: HelmChart, exported: ClusterExport): string | undefined {
+  const [latest] = objectsOf<KubernetesObject>(exported, spec.driver === 'configmap' ? configmaps : secrets)
+    .filter((record) => record.metadata?.namespace === (spec.targetNamespace || metadata.namespace))
+    .map((record) => record.metadata?.labels ?? {})
+    .filter(({ owner, name }) => owner === 'helm' && name === metadata.name)
+    .sort((one, other) => Number(other['version']) - Number(one['version']));
+  return latest?.['status'] === 'deployed' ? latest['version'] : undefined;
+}
+
+function handOverChart(chart: HelmChart, { exported }: Context): void {
+  const revision = deployedRevision(chart, exported);
+  const chartContent = own(exported.charts, keyOf(chart));
+  chart.metadata.annotations = {
+    ...chart.metadata.annotations,
+    [managedByAnnotation]: helmControllerName,
+    ...(revision !== undefined && { [adoptRevisionAnnotation]: `${revision}/${chart.metadata.generation ?? 0}` }),
+  };
+  Object.assign(chart, { status: {} }, chartContent !== undefined && { spec: { ...chart.spec, chartContent } });
+}
+
+const adaptations: Readonly<Record<string, (object: never, context: Context) => void>> = {
+  pods: unbindPod,
+  'deployments.apps': resetReadiness,
+  'replicasets.apps': resetReadiness,
+  'statefulsets.apps': resetReadiness,
+  replicationcontrollers: resetReadiness,
+  'daemonsets.apps': resetDaemonSet,
+  'jobs.batch': noteUnfinishedJob,
+  services: dropNodeAddresses,
+  secrets: dropOldToken,
+  'customresourcedefinitions.apiextensions.k8s.io': storeExportedVersion,
+  'resourceclaims.resource.k8s.io': releaseDevices,
+  'helmcharts.helm.cattle.io': handOverChart,
+};
+
+/** Returns a function that changes an object of the export in place. */
+export function adapter(
+  exported: ClusterExport,
+  successors: ReadonlyMap<string, string>,
+  notes: Notes,
+): (type: ResourceType, object: KubernetesObject) => void {
+  const serviceOf = ({ metadata: { namespace, labels = {} } }: DaemonSet): string =>
+    `${labels['svccontroller.k3s.cattle.io/svcnamespace'] ?? namespace}/${labels['svccontroller.k3s.cattle.io/svcname']}`;
+  const addresses = objectsOf(exported, nodes).flatMap(({ status }) => status?.addresses ?? []);
+  const context: Context = {
+    exported,
+    successors,
+    notes,
+    ofServiceLb: new Set(objectsOf(exported, daemonsets).map(serviceOf)),
+    nodeAddresses: new Set(addresses.map(({ address }) => address)),
+  };
+  return (type, object) => {
+    dropFinalizers(object, staleFinalizers);
+    own(adaptations, resourceName(type))?.(object as never, context);
+  };
+}

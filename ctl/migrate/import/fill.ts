@@ -1,0 +1,94 @@
+// The work of an import: the checks before the hold, and the writes under it.
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
+import { changeSettings, listOptions } from '../../cluster/settings.ts';
+import { escapeControls } from '../../output/terminal.ts';
+import { fatesOf } from '../fates.ts';
+import { planVolumes } from '../volumes/index.ts';
+import { keepDefaultClasses } from './default-classes.ts';
+import type { Import } from './import.ts';
+import { copyNodeSettings } from './nodes.ts';
+import { nameOf } from './notes.ts';
+import { placeOf, plannedOf, planObjects, type TypedObject } from './plan.ts';
+import { freeServiceAddresses } from './service-addresses.ts';
+import { checkFixedSettings, settingChanges } from './settings.ts';
+import { type Refusal, storeObjects } from './store-objects.ts';
+import { retrying } from './target.ts';
+import { exemptStartOfWebhooks } from './webhooks.ts';
+
+export interface Prepared {
+  readonly moving: readonly TypedObject[];
+  readonly changes: SettingChange[];
+  /** From the old nodes' names to those of their successors. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+const refusalsShown = 50;
+
+/** Only reads. Throws if the export does not fit the cluster. */
+export async function prepare({ program, flags, exported, client, notes }: Import): Promise<Prepared> {
+  const fates = fatesOf(exported);
+  const reply = await retrying(() => listOptions(program));
+  const options = new Map(reply.options.map(({ name, value }) => [name, value]));
+  const exportedMoving = fates.objects.filter(({ fate }) => fate.is === 'moves');
+  const movingServices = plannedOf(exportedMoving, services);
+  checkFixedSettings(exported, fates, movingServices, options, notes);
+  const volumes = await retrying(() => planVolumes(exported, client, flags));
+  if (volumes.problems.length > 0) throw new Error(['nothing was imported:', ...volumes.problems].join('\n- '));
+  for (const warning of volumes.warnings) notes.add(warning);
+  const changed = new Map([...volumes.volumes, ...volumes.claims].map((object) => [object.metadata.uid, object]));
+  const moving = exportedMoving.map(({ type, object }) => {
+    const { apiVersion, kind, metadata } = object;
+    return { type, object: changed.has(metadata?.uid) ? { ...changed.get(metadata?.uid), apiVersion, kind } : object };
+  });
+  return { moving, changes: settingChanges(exported, fates, movingServices, options), nodes: volumes.nodes };
+}
+
+/** The metadata of the new cluster's objects that have the type of an imported one. */
+async function readExisting(
+  { target }: Import,
+  moving: readonly TypedObject[],
+): Promise<Map<string, KubernetesObject>> {
+  const existing = new Map<string, KubernetesObject>();
+  for (const type of new Set(moving.map((one) => one.type)))
+    for (const { metadata } of await target.list(type)) {
+      const object = { metadata: { ...metadata, managedFields: undefined } };
+      existing.set(placeOf({ type, object }), object);
+    }
+  return existing;
+}
+
+function refusalError(refusals: readonly Refusal[]): Error {
+  const lines = refusals.slice(0, refusalsShown).map(({ object, reason }) => `  ${nameOf(object)}: ${reason}`);
+  const more = refusals.length > refusalsShown ? [`  and ${refusals.length - refusalsShown} more`] : [];
+  const wayOut =
+    'To go on without them, repeat the command with --skip-refused. Or abort, correct them in the old cluster, and export again';
+  return new Error(['the cluster refuses these objects:', ...lines.map(escapeControls), ...more, wayOut].join('\n'));
+}
+
+/** Returns the number of stored objects. */
+export async function fillCluster(run: Import, { moving, changes, nodes }: Prepared): Promise<number> {
+  const { program, flags, exported, target, notes } = run;
+  if (changes.length > 0) for (const warning of await changeSettings(program, changes)) notes.add(warning);
+  for (const { name, value } of changes) notes.add("The cluster's settings were changed", `${name}=${value}`);
+  await copyNodeSettings(target, exported, nodes, notes);
+  const existing = await readExisting(run, moving);
+  const skipped = new Set<string>();
+  // Each round without the objects that were refused, so that what they own loses that owner.
+  for (;;) {
+    const planned = planObjects({ exported, moving, existing, skipped, nodes, notes });
+    exemptStartOfWebhooks(planned);
+    await freeServiceAddresses(target, plannedOf(planned, services), notes);
+    const refusals = await storeObjects(target, planned, notes);
+    if (refusals.length === 0) {
+      await keepDefaultClasses(target, exported, planned);
+      return planned.length;
+    }
+    if (!flags.skipRefused) throw refusalError(refusals);
+    for (const refusal of refusals) {
+      skipped.add(placeOf(refusal));
+      notes.add('These were refused, and are left out', `${nameOf(refusal.object)}: ${refusal.reason}`);
+    }
+  }
+}

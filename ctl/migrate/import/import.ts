@@ -1,0 +1,107 @@
+// `balsactl migrate import`. docs/internals/migration.md has the design.
+import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { status } from '@grpc/grpc-js';
+import type { Command } from 'commander';
+import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import {
+  type AbortImportResponse,
+  type ImportState,
+  ImportsClient,
+} from '../../../proto/generated/balsa/control/v1/imports.ts';
+import { call, withServer } from '../../client/call.ts';
+import { type ConnectionFlags, connect } from '../../client/connection.ts';
+import { flagSeconds } from '../../command-line/durations.ts';
+import { exitCodes } from '../../command-line/exit-codes.ts';
+import { type OutputFlags, tell } from '../../output/output.ts';
+import { type ClusterExport, readExport } from '../export-file.ts';
+import { copyVolumes, tellCopies, type VolumeFlags } from '../volumes/index.ts';
+import { fillCluster, prepare } from './fill.ts';
+import { Notes } from './notes.ts';
+import { requireNewCluster, requireServersThatHold } from './preconditions.ts';
+import { hasCode, retrying, type Target, targetOf } from './target.ts';
+import { endExemptions } from './webhooks.ts';
+
+export interface ImportFlags extends OutputFlags, VolumeFlags {
+  readonly skipRefused?: boolean;
+  /** For the pods of webhooks. */
+  readonly timeout: string;
+}
+
+/** What the steps of an import work with. */
+export interface Import {
+  readonly program: Command;
+  readonly flags: ImportFlags;
+  readonly exported: ClusterExport;
+  readonly client: ControlClient;
+  readonly target: Target;
+  readonly notes: Notes;
+}
+
+async function withImports<T>(program: Command, work: (client: ImportsClient) => Promise<T>): Promise<T> {
+  const client = connect(program.opts<ConnectionFlags>(), ImportsClient);
+  try {
+    return await work(client);
+  } catch (error) {
+    if (hasCode(error, status.UNIMPLEMENTED)) throw new Error('the server is too old to import: upgrade every server');
+    throw error;
+  } finally {
+    client.close();
+  }
+}
+
+/** The same for each copy of a file, and another for each export. */
+const idOf = ({ source }: ClusterExport): string =>
+  createHash('sha256').update(JSON.stringify(source)).digest('hex').slice(0, 32);
+
+/** Returns the number of stored objects, or undefined if this export was imported before. */
+async function importObjects(run: Import, imports: ImportsClient, file: string): Promise<number | undefined> {
+  const id = idOf(run.exported);
+  const last = await call<ImportState>((done) => imports.get({}, done));
+  if (last.id === id && last.state === 'imported') return undefined;
+  // Begin refuses while another import is unfinished, and says how to go on.
+  if (last.state === '' || last.state === 'imported') await requireNewCluster(run.target);
+  await requireServersThatHold(run.client, run.program.opts<ConnectionFlags>());
+  const prepared = await prepare(run);
+  await retrying(() => call((done) => imports.begin({ id, file: resolve(file) }, done)), status.FAILED_PRECONDITION);
+  try {
+    const count = await fillCluster(run, prepared);
+    // Before the end, since a repeated command would not say them again.
+    if (run.flags.output !== 'json') process.stdout.write(run.notes.format());
+    await retrying(() => call((done) => imports.finish({ id }, done)), status.FAILED_PRECONDITION);
+    return count;
+  } catch (error) {
+    const paused = 'The import is unfinished, and the scheduler and the controllers stay paused.';
+    process.stderr.write(`${paused} Repeat the command, or run: balsactl migrate import --abort\n`);
+    throw error;
+  }
+}
+
+export async function importCluster(program: Command, file: string, flags: ImportFlags): Promise<void> {
+  const timeoutMs = flagSeconds('--timeout', flags.timeout) * 1000;
+  const exported = readExport(file);
+  await withServer(program, async (client) => {
+    const run = { program, flags, exported, client, target: targetOf(client, idOf(exported)), notes: new Notes() };
+    const stored = await withImports(program, (imports) => importObjects(run, imports, file));
+    const volumes = await copyVolumes(program.opts<ConnectionFlags>(), flags);
+    tellCopies(volumes);
+    const webhooks = await endExemptions(run.target, timeoutMs);
+    for (const service of webhooks)
+      process.stderr.write(
+        `Warning: the webhook Service ${service} has no ready pod, so the control plane still passes that webhook in the webhooks' namespaces. Once it has one, repeat this command\n`,
+      );
+    const objects = stored === undefined ? 'This export was imported before' : `Imported ${stored} objects`;
+    const waiting = volumes.waiting.length > 0 ? `, ${volumes.waiting.length} waiting` : '';
+    const text = `${objects}; volumes: ${volumes.copied.length} copied${waiting}. Next: balsactl status`;
+    tell(flags, text, { objects: stored ?? 0, notes: run.notes.list(), volumes, waitingWebhooks: webhooks });
+    if (volumes.waiting.length + webhooks.length > 0) process.exitCode = exitCodes.refused;
+  });
+}
+
+export async function abortImport(program: Command, flags: OutputFlags): Promise<void> {
+  const { removed } = await withImports(program, (imports) =>
+    call<AbortImportResponse>((done) => imports.abort({}, done)),
+  );
+  const kept = "Settings, nodes' labels and what it changed in existing objects stay";
+  tell(flags, `The import is aborted, and the ${removed} objects that it created are removed. ${kept}`, { removed });
+}

@@ -1,0 +1,31 @@
+import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { escapeControls } from '../../output/terminal.ts';
+
+const namesShown = 10;
+
+export const nameOf = (object: KubernetesObject): string => `${object.kind} ${keyOf(object)}`;
+
+/** What the user is told about an import: each text once, with the objects that it is about. */
+export class Notes {
+  readonly #names = new Map<string, Set<string>>();
+
+  add(text: string, about?: KubernetesObject | string): void {
+    const names = this.#names.get(text) ?? new Set();
+    if (about !== undefined) names.add(typeof about === 'string' ? about : nameOf(about));
+    this.#names.set(text, names);
+  }
+
+  list(): { text: string; objects: string[] }[] {
+    return [...this.#names].map(([text, names]) => ({ text, objects: [...names] }));
+  }
+
+  format(): string {
+    const lines = this.list().flatMap(({ text, objects }) => [
+      `- ${text}${objects.length > 0 ? ':' : ''}`,
+      ...objects.slice(0, namesShown).map((name) => `    ${name}`),
+      ...(objects.length > namesShown ? [`    and ${objects.length - namesShown} more; -o json lists all`] : []),
+    ]);
+    return lines.map((line) => `${escapeControls(line)}\n`).join('');
+  }
+}

@@ -1,0 +1,86 @@
+// Writes the planned objects to the held cluster, in an order in which each can be stored.
+import { setTimeout as delay } from 'node:timers/promises';
+import { status } from '@grpc/grpc-js';
+import { isObject } from '../../../daemon/apimachinery/json-value.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+import { showLine } from '../../output/progress.ts';
+import { resourceName } from '../export-file.ts';
+import type { Notes } from './notes.ts';
+import type { TypedObject } from './plan.ts';
+import { hasCode, type Target } from './target.ts';
+
+export type Refusal = TypedObject & { readonly reason: string };
+
+const writesAtOnce = 32;
+const crds = 'customresourcedefinitions.apiextensions.k8s.io';
+/** Other objects need these. */
+const first = new Set(['namespaces', crds, 'servicecidrs.networking.k8s.io']);
+const servedPollMs = 100;
+const servedTimeoutMs = 30_000;
+
+/** The answer is about this object, so the next one may succeed. */
+const isRefusal = (error: unknown): boolean =>
+  hasCode(error, status.INVALID_ARGUMENT, status.NOT_FOUND, status.PERMISSION_DENIED, status.UNKNOWN);
+
+/** The paths of the values that `stored` lacks. The API leaves out empty values, which are no loss. */
+export function lostFields(sent: unknown, stored: unknown, path = ''): string[] {
+  const hasContent = (value: unknown): boolean =>
+    typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
+  if (stored === undefined || stored === null) return hasContent(sent) ? [path] : [];
+  if (Array.isArray(sent) && Array.isArray(stored))
+    return sent.flatMap((item, index) => lostFields(item, stored[index], `${path}[]`));
+  if (!isObject(sent) || !isObject(stored)) return [];
+  return Object.entries(sent).flatMap(([name, value]) => lostFields(value, own(stored, name), `${path}.${name}`));
+}
+
+async function storeAll(target: Target, objects: readonly TypedObject[], notes: Notes): Promise<Refusal[]> {
+  const refusals: Refusal[] = [];
+  let next = 0;
+  async function work(): Promise<void> {
+    while (next < objects.length) {
+      const { type, object } = objects[next++]!;
+      if (next % 100 === 0) showLine(`storing object ${next} of ${objects.length}`);
+      try {
+        const lost = lostFields({ ...object, status: undefined }, await target.store(type, object));
+        for (const path of lost) notes.add(`The field ${path.slice(1)} is unknown here, and was dropped`, object);
+      } catch (error) {
+        if (isRefusal(error)) refusals.push({ type, object, reason: (error as { details: string }).details });
+        else {
+          next = objects.length;
+          throw error;
+        }
+      }
+    }
+  }
+  try {
+    await Promise.all(Array.from({ length: writesAtOnce }, work));
+  } finally {
+    showLine('');
+  }
+  return refusals;
+}
+
+/** The objects of a CRD that is still not served are then refused by name. */
+async function waitUntilServed(target: Target, objects: readonly TypedObject[], names: Set<unknown>): Promise<void> {
+  const since = performance.now();
+  for (const type of new Set(objects.map((one) => one.type)))
+    while (names.has(resourceName(type)) && !(await target.serves(type)) && performance.now() - since < servedTimeoutMs)
+      await delay(servedPollMs);
+}
+
+/** A kubelet starts a pod that names its node at once, so such pods are stored only once all else is. */
+const startsAtOnce = ({ type, object }: TypedObject): boolean =>
+  resourceName(type) === 'pods' && Boolean((object as { spec?: { nodeName?: string } }).spec?.nodeName);
+
+/** Returns the objects that the cluster has refused. Storing an object again changes nothing. */
+export async function storeObjects(target: Target, planned: readonly TypedObject[], notes: Notes): Promise<Refusal[]> {
+  const early = planned.filter(({ type }) => first.has(resourceName(type)));
+  const others = planned.filter((one) => !first.has(resourceName(one.type)) && !startsAtOnce(one));
+  const refusals = await storeAll(target, early, notes);
+  const storedCrds = early.filter(
+    ({ type, object }) => resourceName(type) === crds && !refusals.some((one) => one.object === object),
+  );
+  await waitUntilServed(target, others, new Set(storedCrds.map(({ object }) => object.metadata?.name)));
+  const all = [...refusals, ...(await storeAll(target, others, notes))];
+  return all.length > 0 ? all : storeAll(target, planned.filter(startsAtOnce), notes);
+}
