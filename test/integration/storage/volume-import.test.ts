@@ -1,0 +1,141 @@
+// `balsactl migrate volumes`: the files of another cluster's volumes fill the volumes that wait for them.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { importedVolume } from '../../../ctl/migrate/volumes/imported-volume.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import {
+  claim,
+  deploymentWithClaim,
+  inVolume,
+  manifestOf,
+  mountFileSystem,
+  volumeOf,
+  writeOddFiles,
+} from '../../harness/volumes.ts';
+
+requireRoot();
+t.setTimeout(600_000);
+
+t.test('volumes are filled from the directories of another cluster', async (t) => {
+  t.setTimeout(600_000);
+  const node = createTestNode(t);
+  const storage = mkdtempSync(join(tmpdir(), 'balsa-old-'));
+  t.teardown(() => rmSync(storage, { recursive: true, force: true }));
+  const smallDisk = mountFileSystem(t, 'ext4', 16);
+  await node.start(180_000);
+
+  const oldOf = (name: string): string => join(storage, name);
+  const newOf = (name: string, root = join(node.dataDir, 'local-path')) => join(root, `pvc-${name}_default_${name}`);
+  const sh = (name: string, script: string) => execFileSync('sh', ['-ec', script], { cwd: oldOf(name), encoding: 'utf8' });
+  const copy = (...flags: string[]) => node.balsactl('migrate', 'volumes', ...flags);
+  function waiting(name: string, { root, spec, machine }: { root?: string; spec?: object; machine?: string[] } = {}) {
+    const volume = {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name: `pvc-${name}`, annotations: { 'pv.kubernetes.io/provisioned-by': 'rancher.io/local-path' } },
+      spec: {
+        capacity: { storage: '1Mi' },
+        accessModes: ['ReadWriteOnce'],
+        storageClassName: 'local-path',
+        persistentVolumeReclaimPolicy: 'Delete',
+        claimRef: { namespace: 'default', name },
+        local: { path: oldOf(name) },
+        ...spec,
+      },
+    };
+    return importedVolume({ volume, from: { node: 'old', path: oldOf(name), machine } }, node.name, newOf(name, root));
+  }
+  const create = (...items: object[]) =>
+    node.kubectl(['create', '-f', '-'], { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) });
+
+  mkdirSync(oldOf('db'));
+  writeOddFiles(oldOf('db'));
+  sh('db', 'echo 1111 > row; chown 70:71 .; chmod 2770 .');
+  await create(waiting('db'), claim('db'), deploymentWithClaim('db'));
+  await volumeOf(node, 'db');
+
+  await t.test('a volume that waits is explained', async (t) => {
+    const status = await node.balsactl('status');
+    t.equal(status.code, 1);
+    const advice = /default\/db: it waits for the files in \S+db on the old node old.* balsactl migrate volumes/;
+    t.match(status.stdout, advice);
+    const { stdout, stderr } = await node.balsactl('volume', 'list');
+    t.match(stdout, new RegExp(`${newOf('db')} .* Import:Fill`));
+    t.match(stderr, advice);
+    const why = async () => /balsactl migrate volumes/.test((await node.balsactl('why', 'deployment/db')).stdout);
+    await eventually('why names the command', why, 60_000, 500);
+  });
+
+  await t.test('while an old pod runs, the copy is only prepared', async (t) => {
+    const script = 'mount --bind "$1" /mnt; echo mounted; exec cat';
+    const pod = spawn('unshare', ['-m', 'sh', '-ec', script, 'sh', oldOf('db')]);
+    try {
+      await once(pod.stdout, 'data');
+      const refused = await copy();
+      t.equal(refused.code, 1);
+      t.match(refused.stderr, new RegExp(`the process ${pod.pid} .* mounted on /mnt.*k3s-killall.sh`));
+      const prepared = await copy('--prepare');
+      t.equal(prepared.code, 0, prepared.stderr);
+      t.notOk(existsSync(newOf('db')));
+      t.equal(await node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[*].spec.nodeName}']), '');
+    } finally {
+      pod.stdin.end();
+      await once(pod, 'close');
+    }
+  });
+
+  await t.test('the copy equals the old directory, which does not change', async (t) => {
+    sh('db', 'cp -p row /tmp/row.$$; echo 2222 > row; touch -r /tmp/row.$$ row; rm /tmp/row.$$ nothing');
+    const manifest = manifestOf(oldOf('db'));
+    // A read would change an access time that is older than the mtime. So would that of `find`, which is why it is set last.
+    sh('db', 'touch -a -d 1990-01-01 . deep row random');
+    const times = () => sh('db', "stat -c '%n %x %y %z %h' . deep row random");
+    const before = times();
+    const { code, stdout, stderr } = await copy();
+    t.same([code, stdout], [0, '1 volume copied, 0 waiting\n'], stderr);
+    t.equal(times(), before);
+    t.same(manifestOf(newOf('db')), manifest);
+    t.equal(await inVolume(node, 'db', 'cat row; echo 3333 > row'), '2222\n');
+    t.equal((await copy()).stdout, '0 volumes copied, 0 waiting\n');
+    t.equal(readFileSync(join(newOf('db'), 'row'), 'utf8'), '3333\n');
+    await node.kubectl(['delete', 'deployment/db', 'pvc/db', 'pv/pvc-db']);
+    t.notOk(existsSync(newOf('db')));
+    t.same(manifestOf(oldOf('db')), manifest);
+  });
+
+  await t.test('a volume whose files cannot be copied waits, and holds up no other', async (t) => {
+    for (const name of ['empty', 'large', 'retained', 'foreign']) mkdirSync(oldOf(name));
+    for (const name of ['retained', 'foreign']) writeFileSync(join(oldOf(name), 'row'), name);
+    sh('large', 'fallocate -l 20M file');
+    const claimRef = { namespace: 'default', name: 'retained', uid: 'gone' };
+    await create(
+      ...['empty', 'missing'].flatMap((name) => [waiting(name), claim(name)]),
+      waiting('large', { root: smallDisk }),
+      waiting('retained', { spec: { claimRef, persistentVolumeReclaimPolicy: 'Retain' } }),
+      waiting('foreign', { machine: ['another-machine'], spec: { claimRef: undefined } }),
+    );
+    await node.kubectl(['wait', 'pv/pvc-retained', '--for=jsonpath={.status.phase}=Released', '--timeout=90s']);
+    const { code, stdout, stderr } = await copy();
+    t.same([code, stdout], [1, '1 volume copied, 4 waiting\n'], stderr);
+    t.match(stderr, /empty is empty.* balsactl volume accept pvc-empty/);
+    t.match(stderr, /missing is not on this machine.* balsactl volume accept pvc-missing/);
+    t.match(stderr, /default\/large waits: .*too little room/);
+    t.match(stderr, /foreign on this machine may be an earlier copy.* --old-node old/);
+    await copy('--old-node', 'old');
+    for (const name of ['retained', 'foreign']) t.equal(readFileSync(join(newOf(name), 'row'), 'utf8'), name);
+    for (const name of ['empty', 'missing']) t.notOk(existsSync(newOf(name)));
+  });
+
+  await t.test('a volume that waits can be given up, or deleted', async (t) => {
+    const { code, stderr } = await node.balsactl('volume', 'accept', 'pvc-empty');
+    t.equal(code, 0, stderr);
+    t.same(readdirSync(newOf('empty')), []);
+    await volumeOf(node, 'missing');
+    await node.kubectl(['delete', 'pvc/missing', 'pv/pvc-missing']);
+    t.notOk(existsSync(newOf('missing')));
+  });
+});
