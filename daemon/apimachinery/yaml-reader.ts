@@ -32,11 +32,16 @@ export interface YamlDocument {
 
 /**
  * `kubernetes` is YAML 1.1, in which `no` is false and `0644` is 420. In `plain` (YAML 1.2) they are a word and 644, which
- * suits files of names, such as a kubeconfig.
+ * suits files of names, such as a kubeconfig. In `text` every scalar but null is the text that was written, which suits passwords.
  */
-export type Dialect = 'kubernetes' | 'plain';
+export type Dialect = 'kubernetes' | 'plain' | 'text';
 
-const dialects = { kubernetes: kubernetesYaml, plain: { merge: true, uniqueKeys: false, logLevel: 'silent' } } as const;
+const plain = { merge: true, uniqueKeys: false, logLevel: 'silent' } as const;
+const dialects = {
+  kubernetes: kubernetesYaml,
+  plain,
+  text: { ...plain, schema: 'failsafe', customTags: ['null' as const] },
+};
 const maxAliasCount = 100;
 
 function readDocument(document: Document.Parsed, lineAt: (position: number) => number): YamlDocument {

@@ -84,6 +84,7 @@ export interface KubeletSettings {
   readonly logs: LogLimits;
   readonly shutdown: ShutdownPolicy;
   readonly credentials: CredentialPaths;
+  readonly privateRegistry: { readonly file: string; readonly isOwnContainerd: boolean };
   /** The same as fields of KubeletConfiguration, for `/configz`. */
   readonly configz: object;
 }
@@ -237,6 +238,7 @@ export function kubeletSettings(config: Config): KubeletSettings {
     logs: logs(config),
     shutdown: shutdown(config),
     credentials: credentials(config),
+    privateRegistry: { file: config.privateRegistry, isOwnContainerd: usesOwnContainerd(config) },
     configz: configz(config),
   };
 }

@@ -1,6 +1,8 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { isInUserNamespace } from '../lib/id-maps.ts';
 import { architecture } from './node/host-facts.ts';
+import { renderLogins } from './registries/containerd-registries.ts';
+import type { Registries } from './registries/registries-file.ts';
 
 import type { CgroupDriver } from './runtime.ts';
 import type { RuntimeHandler } from './runtime-handlers.ts';
@@ -28,6 +30,8 @@ export interface ContainerdConfig {
   readonly disableAppArmor?: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
   readonly registryConfigDirs: readonly string[];
+  /** Its logins become part of the file. */
+  readonly registries?: Registries | undefined;
   /** Besides runc. */
   readonly runtimeHandlers: readonly RuntimeHandler[];
 }
@@ -120,7 +124,7 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = ${text(config.registryConfigDirs.join(':'))}
-
+${config.registries === undefined ? '' : renderLogins(config.registries)}
 # containerd 2.1 would pull through its transfer service, which reads config_path as one directory.
 [plugins."io.containerd.cri.v1.images"]
   use_local_image_pull = true

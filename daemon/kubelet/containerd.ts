@@ -25,6 +25,8 @@ import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
 import { shareMounts } from './mount-table.ts';
 import { retryStop } from './pods/retry-stop.ts';
+import { type RegistrySettings, writeHostsFiles } from './registries/containerd-registries.ts';
+import { usersHostsDirectories } from './registries/private-registry.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
 export interface ContainerdOptions {
@@ -39,6 +41,8 @@ export interface ContainerdOptions {
   readonly binary?: string;
   readonly snapshotter?: string;
   readonly defaultRuntime?: string;
+  /** From --private-registry. */
+  readonly registrySettings?: RegistrySettings | undefined;
 }
 
 export interface Containerd {
@@ -99,6 +103,9 @@ async function writeConfig(
   const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
   for (const path of [directory, state, registryConfigDir, options.cniConfDir]) mkdirSync(path, { recursive: true });
+  const { registrySettings } = options;
+  const writtenHostsDir = join(state, 'registries');
+  if (registrySettings !== undefined) writeHostsFiles(writtenHostsDir, registrySettings);
   const { runtimeHandlers, defaultRuntime } = await chooseRuntimes({
     wanted: options.defaultRuntime,
     dropIns,
@@ -123,13 +130,14 @@ async function writeConfig(
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),
     disableAppArmor: isInUserNamespace(),
-    registryConfigDirs: [registryConfigDir, '/etc/containerd/certs.d'],
+    registryConfigDirs: [...usersHostsDirectories(options.dataDir), ...(registrySettings ? [writtenHostsDir] : [])],
+    registries: registrySettings?.registries,
     runtimeHandlers,
     defaultRuntime,
   });
   const config = hasDropIns ? await mergeDropIns(base, dropIns) : base;
   try {
-    // A drop-in may hold a registry's password.
+    // It may hold a registry's password.
     return { hasChanged: replaceFile(configFile, config, 0o600), base };
   } catch (error) {
     // Without containerd nobody could evict the pod that filled the disk.

@@ -23,6 +23,7 @@ import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
 import type { CloudOptions } from '../kubelet/node/cloud-provider.ts';
 import { hostChecker } from '../kubelet/node/host-checks.ts';
+import { readPrivateRegistry } from '../kubelet/registries/private-registry.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { hostOf } from '../lib/host-port.ts';
@@ -68,7 +69,23 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
   // For every call of ctr: imports, image volumes and containers' layers.
   process.env['CONTAINERD_SNAPSHOTTER'] = snapshotter;
   const cni = cniDirectoriesOf(config, isDisabled(config, 'network'));
-  return startContainerd({ dataDir, runDir, ...cni, snapshotter, defaultRuntime, pauseImage, logger });
+  const registrySettings =
+    config.privateRegistry === ''
+      ? undefined
+      : {
+          registries: readPrivateRegistry(config.privateRegistry),
+          withoutDefaultEndpoint: config.disableDefaultRegistryEndpoint,
+        };
+  return startContainerd({
+    dataDir,
+    runDir,
+    ...cni,
+    snapshotter,
+    defaultRuntime,
+    registrySettings,
+    pauseImage,
+    logger,
+  });
 }
 
 export function startOwnCriDockerd(_: unknown, { config, logger }: Context): Promise<CriDockerd> {

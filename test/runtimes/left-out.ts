@@ -16,7 +16,11 @@ const table: readonly LeftOut[] = [
   { file: 'power-cuts', why: "it cuts the power under containerd's store" },
   { file: 'default-runtime', why: "--default-runtime configures Balsa's own containerd" },
   { file: 'host-containerd', why: "it is about the host's containerd" },
-  { file: 'registry', tests: /private CA is not trusted|pulled without a restart/, why: "hosts.toml is containerd's" },
+  {
+    file: 'registry',
+    tests: /private CA is not trusted|pulled without a restart|registries\.yaml/,
+    why: "hosts.toml is containerd's",
+  },
   { file: 'kubelet-limits', tests: /logs are rotated/, runtimes: ['docker'], why: 'Docker rotates logs itself' },
   { file: 'registry', tests: /an image volume/, runtimes: ['docker'], why: 'Docker has no image volumes' },
 ];

@@ -6,6 +6,7 @@ import type { Informer, SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { BackOff } from '../back-off.ts';
+import type { ConfigSource } from '../container/environment.ts';
 import { publicSocketName } from '../containerd-paths.ts';
 import type { KubeletContext } from '../context.ts';
 import type { Csi } from '../csi/csi.ts';
@@ -16,7 +17,8 @@ import { ClaimManager } from '../devices/claim-manager.ts';
 import { DeviceManager } from '../devices/device-manager.ts';
 import { DraDrivers } from '../devices/dra-drivers.ts';
 import { PreparedClaims } from '../devices/prepared-claims.ts';
-import { createImageManager } from '../images/image-manager.ts';
+import type { KubeletEvents } from '../events.ts';
+import { createImageManager, type ImageManager } from '../images/image-manager.ts';
 import { ImportedImages, importRecordFile } from '../images/imported-images.ts';
 import { createNodeCredentials } from '../images/node-credentials.ts';
 import { allocate, type NodeAllocation } from '../node/allocatable.ts';
@@ -27,6 +29,8 @@ import type { KubeletPaths } from '../paths.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
 import { createSandboxQueue } from '../pods/sandbox-queue.ts';
 import { ProbeManager } from '../probes/probe-manager.ts';
+import { createPrivateRegistry } from '../registries/private-registry.ts';
+import type { ContainerRuntime } from '../runtime.ts';
 import { cachedFeatures } from '../runtime-features.ts';
 import { traitsOf } from '../runtime-traits.ts';
 import { isStatic } from '../static-pods/manifest.ts';
@@ -72,6 +76,32 @@ const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => (
   privateNetns: options.privateNetnsDir,
   runtimeSocket: publicSocketName(options.host.runtimeSocket),
 });
+
+interface ImageParts {
+  readonly runtime: ContainerRuntime;
+  readonly sources: ConfigSource;
+  readonly events: KubeletEvents;
+  readonly importedImages: ImportedImages;
+}
+
+function imageManagerFor(
+  { runtime, sources, events, importedImages }: ImageParts,
+  runtimeName: string,
+  { options, settings }: Pick<KubeletComponentContext, 'options' | 'settings'>,
+): ImageManager {
+  const privateRegistry = createPrivateRegistry(settings.privateRegistry, options.dataDir, options.logger);
+  const images = createImageManager(
+    runtime,
+    sources,
+    events,
+    join(pathsOf(options).root, 'image-pulls'),
+    createNodeCredentials(settings.credentials, options.logger, privateRegistry.loginFor),
+    (name) => importedImages.idOf(name),
+    runtimeName,
+    privateRegistry.advice,
+  );
+  return options.offline === undefined ? images : preferringLocalImages(images);
+}
 
 export function createPodParts(
   {
@@ -130,17 +160,10 @@ export function createPodParts(
     file: importRecordFile(options.dataDir),
     onImport: () => workers.wakeAll(),
   });
-  const nodeCredentials = createNodeCredentials(settings.credentials, logger);
-  const images = createImageManager(
-    runtime,
-    sources,
-    events,
-    join(paths.root, 'image-pulls'),
-    nodeCredentials,
-    (name) => importedImages.idOf(name),
-    version.runtimeName,
-  );
-  const imageManager = options.offline === undefined ? images : preferringLocalImages(images);
+  const imageManager = imageManagerFor({ runtime, sources, events, importedImages }, version.runtimeName, {
+    options,
+    settings,
+  });
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
   const imageVolumes = imageVolumesFor({ images: imageManager, runtime, socket, runtimeName: version.runtimeName });
   const localPaths = new LocalPathGuard({ ...options, reportRoom: () => node().reportRoom() });

@@ -1,5 +1,4 @@
 // What the events about an image add to the runtime's words: the way out.
-import { existsSync } from 'node:fs';
 import { own } from '../../lib/own-keys.ts';
 import { architecture } from '../node/host-facts.ts';
 import { registryOf } from './reference.ts';
@@ -62,12 +61,6 @@ export function pullAdvice(image: string, error: string, triedLogin: boolean, ru
   ];
   const found = advice.find(([pattern]) => pattern.test(error));
   return found === undefined ? inspectAdvice(error) : `. ${found[1]}`;
-}
-
-/** Returns a sentence to append to the error of a pull on a host that has k3s's file, or ''. */
-export function k3sRegistriesAdvice(file = '/etc/rancher/k3s/registries.yaml'): string {
-  if (!existsSync(file)) return '';
-  return `. Balsa does not read ${file}: give its mirrors and CAs to the container runtime, and its logins to --registry-auth-file`;
 }
 
 /** The 32-bit architecture that a 64-bit one also runs. */

@@ -9,7 +9,7 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
 import { imageAccess } from './image-access.ts';
-import { inspectAdvice, k3sRegistriesAdvice, pullAdvice } from './image-advice.ts';
+import { inspectAdvice, pullAdvice } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { PullRecords } from './pull-records.ts';
 import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
@@ -87,6 +87,7 @@ export function createImageManager(
   nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
   importedId: (image: string) => string | undefined = () => undefined,
   runtimeName = 'containerd',
+  registriesAdvice: () => string = () => '',
 ): ImageManager {
   const records = new PullRecords(recordsDirectory, runtime);
   const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
@@ -121,7 +122,7 @@ export function createImageManager(
       }
     }
     const message = errorMessage(last);
-    const advice = pullAdvice(image, message, triedLogin, runtimeName) + k3sRegistriesAdvice();
+    const advice = pullAdvice(image, message, triedLogin, runtimeName) + registriesAdvice();
     events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
     throw new ImageError('ErrImagePull', message);
   }

@@ -48,7 +48,11 @@ function readAuthFile(path: string, logger: Logger): Entries {
 }
 
 /** The auth file is read at each pull, and the providers' configuration once. Throws when either cannot be used now. */
-export function createNodeCredentials(paths: CredentialPaths, logger: Logger): NodeCredentials {
+export function createNodeCredentials(
+  paths: CredentialPaths,
+  logger: Logger,
+  lastLoginFor?: (image: string) => RegistryAuth | undefined,
+): NodeCredentials {
   const { authFile, providerConfig, providerBinDir } = paths;
   const sources: Source[] = [];
   if (authFile !== '') {
@@ -76,6 +80,7 @@ export function createNodeCredentials(paths: CredentialPaths, logger: Logger): N
         problems.push(`${name}: ${errorMessage(err)}`);
       }
     }
-    return { auths: found.sort((a, b) => b.rank - a.rank).map(({ auth }) => auth), problems };
+    const auths = found.sort((a, b) => b.rank - a.rank).map(({ auth }) => auth);
+    return { auths: auths.concat(lastLoginFor?.(image) ?? []), problems };
   };
 }

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
@@ -216,4 +216,74 @@ await t.test('a registry that stalls holds up neither other pulls nor the deleti
   await node.kubectl(['patch', 'pod', 'overdue', '-p', '{"spec":{"activeDeadlineSeconds":2}}']);
   await node.kubectl(['wait', '--for=jsonpath={.status.reason}=DeadlineExceeded', 'pod/overdue', '--timeout=45s']);
   await eventually('the pull is cancelled at the deadline', async () => said.includes('closed'));
+});
+
+await t.test("k3s's registries.yaml", async (t) => {
+  const [guarded, mutual, loggedIn] = [5001, 5444, 5003].map((port) => `${namespace.address}:${port}`);
+  startRegistry('mutual', { addr: mutual, tls: { certificate, key, clientcas: [certificate] } });
+  startRegistry('second', { addr: loggedIn }, { htpasswd: { realm: 'second', path: join(directory, 'htpasswd') } });
+  const closed = `http://${namespace.address}:1`;
+  write(
+    join(directory, 'registries.yaml'),
+    `mirrors:
+  docker.io:
+    endpoint: ["${closed}", "http://${guarded}/v2/first", "http://${plain}/v2/second"]
+  rewritten.invalid:
+    endpoint: ["${mutual}"]
+    rewrite: {"^team/(.*)": "cache/team/$1", "^old/(.*)": "new/$1"}
+  other-host.invalid:
+    endpoint: ["http://${loggedIn}"]
+  two.invalid:
+    endpoint: ["${closed}"]
+  "${mutual}":
+    endpoint: ["${closed}"]
+  unverified.invalid:
+    endpoint: ["https://${secure}"]
+configs:
+  "${guarded}":
+    auth: {username: anna, password: secret}
+  other-host.invalid:
+    auth: {auth: "${btoa('anna:secret')}"}
+  "${mutual}":
+    tls: {ca_file: registry.crt, cert_file: "${certificate}", key_file: "${key}"}
+  "${secure}":
+    tls: {insecure_skip_verify: true}
+`,
+  );
+  const restartWith = async (flag: string): Promise<void> => {
+    await node.stop();
+    node.configure(flag);
+    await node.start();
+  };
+  const names = ['first/library/both', 'second/library/both', 'second/library/last', 'cache/team/app', 'as-it-is'];
+  for (const name of names) await push(name);
+  await restartWith(`--private-registry=${join(directory, 'registries.yaml')}`);
+  const pull = (name: string, image: string) => outcome(name, image, '--image-pull-policy=Always');
+  const pulls = {
+    'first-mirror': ['both:1', 'first/library/both\n'],
+    'last-mirror': ['last:1', 'second/library/last\n'],
+    rewritten: ['rewritten.invalid/team/app:1', 'cache/team/app\n'],
+    'not-rewritten': ['rewritten.invalid/as-it-is:1', 'as-it-is\n'],
+    unverified: ['unverified.invalid/as-it-is:1', 'as-it-is\n'],
+    'registry-itself': [`${mutual}/as-it-is:1`, 'as-it-is\n'],
+    'own-hosts-file': ['two.invalid/as-it-is:1', 'as-it-is\n'],
+    'login-of-other-host': ['other-host.invalid/as-it-is:1', needsLogin],
+  };
+  await Promise.all(
+    Object.entries(pulls).map(async ([name, [image, expected]]) => t.match(await pull(name, image), expected, name)),
+  );
+  await eventually('the event of a failed pull names what has no effect', async () =>
+    /two\.invalid is used instead.*registries\.yaml:6: the rewrite of \^old/.test(
+      await node.kubectl(['get', 'events', '--field-selector=involvedObject.name=login-of-other-host']),
+    ),
+  );
+  t.equal(statSync(join(node.dataDir, 'containerd/config.toml')).mode & 0o077, 0, 'the logins are private');
+
+  await restartWith('--disable-default-registry-endpoint');
+  const [itself, mirrored] = await Promise.all([
+    pull('no-default', `${mutual}/as-it-is:1`),
+    pull('only-mirrors', 'rewritten.invalid/as-it-is:1'),
+  ]);
+  t.match(itself, /connection refused/);
+  t.equal(mirrored, 'as-it-is\n');
 });
