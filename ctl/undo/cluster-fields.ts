@@ -1,4 +1,5 @@
 // The fields that the cluster sets. An undo takes them from the present object, or leaves them out if there is none.
+
 import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
 import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
@@ -9,6 +10,7 @@ import {
   makeOrderAnnotation,
 } from '../../daemon/apimachinery/local-path.ts';
 import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/local-path-size.ts';
+import { controlPlaneLabel, k3sRolesLabel } from '../../daemon/apimachinery/node-roles.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ManagedFieldsEntry } from '../../daemon/apimachinery/types/meta-v1.ts';
 import {
@@ -77,7 +79,7 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
   Namespace: (_old, present) => (present ? [['spec']] : []),
   Node: (...both) => [
     ...below('spec', 'podCIDR', 'podCIDRs', 'providerID'),
-    ...['node-role.kubernetes.io/control-plane', servingLabel]
+    ...[controlPlaneLabel, k3sRolesLabel, servingLabel]
       .map((label) => ['metadata', 'labels', label])
       .filter((path) => valueAt(both[1], ...path) !== undefined),
     ...annotationsLike(/^(balsa\.io|(node\.alpha|volumes|csi\.volume)\.kubernetes\.io)\//, ...both),

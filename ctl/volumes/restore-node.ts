@@ -1,7 +1,13 @@
 // `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
 import { basename, dirname, join } from 'node:path';
 import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
-import { isMissing, type LocalPath, localPathOf, localPathRootOf } from '../../daemon/apimachinery/local-path.ts';
+import {
+  classDirectoryOf,
+  isMissing,
+  type LocalPath,
+  localPathOf,
+  localPathRootOf,
+} from '../../daemon/apimachinery/local-path.ts';
 import { diskOf } from '../../daemon/apimachinery/local-path-room.ts';
 import { whyNodeTakesNoVolume } from '../../daemon/apimachinery/move-target.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
@@ -39,7 +45,7 @@ interface LostVolume {
 /** Where a volume goes on a node whose default directory of volumes is `root`. */
 export function placeOn(node: string, root: string, volume: PersistentVolume, classes: readonly StorageClass[]) {
   const local = localPathOf(volume)!;
-  const parent = classes.find(({ metadata }) => metadata.name === classOf(volume))?.parameters?.['path'] ?? root;
+  const parent = classDirectoryOf(classes.find(({ metadata }) => metadata.name === classOf(volume))) ?? root;
   return { ...local, node, path: join(parent, basename(local.path)) };
 }
 

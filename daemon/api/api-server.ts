@@ -76,6 +76,8 @@ export interface ApiServerOptions {
   readonly plugins?: LoadedPlugins | undefined;
   /** The StorageClass `local-path` is not created. */
   readonly withoutLocalPath?: boolean;
+  /** `--k3s-names`. */
+  readonly k3sNames?: boolean;
   /** `metrics.k8s.io` is not served. */
   readonly withoutMetrics?: boolean;
   /** Those of `--disable`, which `componentstatuses` leaves out. */

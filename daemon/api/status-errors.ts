@@ -30,8 +30,12 @@ function resourceDetails(resource: GroupResource, name: string, extra: Partial<S
   };
 }
 
-export function notFound(resource: GroupResource, name: string): ApiError {
-  return apiError('NotFound', `${qualifiedResource(resource)} "${name}" not found`, resourceDetails(resource, name));
+export function notFound(resource: GroupResource, name: string, advice = ''): ApiError {
+  return apiError(
+    'NotFound',
+    `${qualifiedResource(resource)} "${name}" not found${advice}`,
+    resourceDetails(resource, name),
+  );
 }
 
 export function alreadyExists(resource: GroupResource, name: string): ApiError {

@@ -1,10 +1,13 @@
 import { basename, dirname, isAbsolute } from 'node:path';
 import type { Node, PersistentVolume } from './types/core-v1.ts';
+import type { StorageClass } from './types/storage-v1.ts';
 
 // What the controller, the kubelet and balsactl agree on about local-path volumes; docs/internals/storage.md has the protocol.
 
 /** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
 export const localPathProvisioner = 'balsa.io/local-path';
+/** k3s's provisioner, for which Balsa's stands in. */
+export const rancherProvisioner = 'rancher.io/local-path';
 /** Keeps a volume with the policy Delete in the API until its node has removed the directory. */
 export const localPathFinalizer = 'balsa.io/local-path-directory';
 /** Annotation of a volume: the controller's order to remove the directory. */
@@ -35,6 +38,16 @@ export function localPathRootOf({ metadata }: Node): string | undefined {
   const root = metadata.annotations?.[localPathRootAnnotation] ?? '';
   return isAbsolute(root) ? root : undefined;
 }
+
+export const isLocalPathClass = ({ provisioner }: StorageClass): boolean =>
+  provisioner === localPathProvisioner || provisioner === rancherProvisioner;
+
+/** The parameter of a class that says where its volumes go. */
+export const directoryParameterOf = ({ provisioner }: StorageClass): string =>
+  provisioner === rancherProvisioner ? 'nodePath' : 'path';
+
+export const classDirectoryOf = (storageClass: StorageClass | undefined): string | undefined =>
+  storageClass?.parameters?.[directoryParameterOf(storageClass)];
 
 /** The source that a volume has in its spec. Backup agents skip `hostPath` volumes. */
 export type VolumeType = 'hostPath' | 'local';

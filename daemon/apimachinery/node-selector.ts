@@ -1,4 +1,4 @@
-import { own } from '../lib/own-keys.ts';
+import { isServerRole, nodeLabelFor } from './node-roles.ts';
 import type { Node, NodeSelectorRequirement, NodeSelectorTerm, Pod } from './types/core-v1.ts';
 
 const integer = /^[+-]?[0-9]+$/;
@@ -34,7 +34,9 @@ export function nodeMatchesTerm(node: Node, { matchExpressions = [], matchFields
   }
   const labels = node.metadata.labels ?? {};
   return (
-    matchExpressions.every((requirement) => meets(own(labels, requirement.key), requirement)) &&
+    matchExpressions.every((requirement) =>
+      meets(nodeLabelFor(labels, requirement.key, requirement.values ?? []), requirement),
+    ) &&
     matchFields.every(
       (requirement) => requirement.key === 'metadata.name' && meets(node.metadata.name ?? '', requirement),
     )
@@ -46,7 +48,8 @@ export function nodeMatchesPod(pod: Pod, node: Node): boolean {
   const { nodeSelector, affinity } = pod.spec;
   const labels = node.metadata.labels;
   for (const key in nodeSelector) {
-    if (labels?.[key] !== nodeSelector[key]) {
+    const value = nodeSelector[key]!;
+    if (labels?.[key] !== value && !(isServerRole(key) && nodeLabelFor(labels, key, [value]) === value)) {
       return false;
     }
   }

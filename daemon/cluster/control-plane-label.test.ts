@@ -1,4 +1,5 @@
 import t from 'tap';
+import { nodeMatchesPod } from '../apimachinery/node-selector.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
@@ -21,4 +22,34 @@ t.test('servers have the label of the control plane, and who is none any more lo
   t.same((await client.get(nodes, { name: 'server' })).metadata.labels, { zone: 'a', [label]: '' });
   t.notOk((await client.get(nodes, { name: 'agent' })).metadata.labels?.[label]);
   t.notOk(label in ((await client.get(nodes, { name: 'agent' })).metadata.labels ?? {}));
+});
+
+t.test("with k3s's names, pods choose and avoid servers by k3s's labels and by kubeadm's", async (t) => {
+  const logger = createLogger('test', 'silent');
+  const client = new FakeClient();
+  for (const name of ['agent', 'server']) await client.create(nodes, { metadata: { name }, spec: {} });
+  const choices = async (k3sNames: boolean) => {
+    const informers = createSharedInformers(client, logger);
+    const serverNames = async () => ['server'];
+    const labelled = labelServers({ client, nodes: informers.informer(nodes), serverNames, k3sNames, logger });
+    await informers.start();
+    await labelled.stop();
+    await informers.stop();
+    const { items } = await client.list(nodes);
+    return specs.map((spec) =>
+      items.flatMap((node) => (nodeMatchesPod({ spec }, node) ? node.metadata.name : [])).join(),
+    );
+  };
+  const required = (key: string, operator: string, values?: string[]) => {
+    const nodeSelectorTerms = [{ matchExpressions: [{ key: `node-role.kubernetes.io/${key}`, operator, values }] }];
+    return { affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } } };
+  };
+  const specs = [
+    { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } },
+    { nodeSelector: { 'node-role.kubernetes.io/control-plane': 'true', 'node-role.kubernetes.io/etcd': 'true' } },
+    required('control-plane', 'NotIn', ['true']),
+    required('master', 'DoesNotExist'),
+  ];
+  t.strictSame(await choices(true), ['server', 'server', 'agent', 'agent']);
+  t.strictSame(await choices(false), ['server', '', 'agent,server', 'agent,server']);
 });

@@ -35,6 +35,8 @@ export interface ControllerSettings {
   readonly localPathDirectory: string;
   /** It makes no new volumes. Those that exist are still reclaimed. */
   readonly withoutLocalPath?: boolean;
+  /** It also serves the classes of Rancher's provisioner. */
+  readonly k3sNames?: boolean;
   /** Resources the API serves, custom and aggregated ones included, each in one version. */
   readonly resources: () => readonly Resource[];
   /** Group versions of aggregated APIs that cannot be asked now: `resources` may lack theirs. */

@@ -41,6 +41,7 @@ export interface ControllersOptions {
   readonly maxStoredBytes?: number;
   readonly localPathDirectory?: string;
   readonly withoutLocalPath?: boolean;
+  readonly k3sNames?: boolean;
   /** What the API serves, custom resources included; the built-in resources unless told. */
   readonly resources?: () => readonly Resource[];
   readonly unavailableApis?: ControllerSettings['unavailableApis'];
@@ -108,6 +109,7 @@ function settingsOf(options: ControllersOptions): ControllerSettings {
       options.terminatedPodThreshold === undefined && options.maxStoredBytes !== undefined
         ? options.maxStoredBytes / 4
         : Number.POSITIVE_INFINITY,
+    k3sNames: options.k3sNames,
     withoutLocalPath: options.withoutLocalPath,
     localPathDirectory: options.localPathDirectory ?? '/var/lib/balsa/local-path',
     resources: options.resources ?? (() => builtInResources),

@@ -17,10 +17,16 @@ const known: readonly { readonly program: string; readonly name: string; readonl
   { program: 'crun', name: 'crun', type: runcShim },
   { program: 'youki', name: 'youki', type: runcShim },
   { program: 'nvidia-container-runtime', name: 'nvidia', type: runcShim },
+  { program: 'nvidia-container-runtime-experimental', name: 'nvidia-experimental', type: runcShim },
+  { program: 'nvidia-container-runtime.cdi', name: 'nvidia-cdi', type: runcShim },
   { program: 'containerd-shim-runsc-v1', name: 'runsc', type: 'io.containerd.runsc.v1' },
   { program: 'containerd-shim-kata-v2', name: 'kata', type: 'io.containerd.kata.v2' },
   { program: 'containerd-shim-spin-v2', name: 'spin', type: 'io.containerd.spin.v2' },
-  { program: 'containerd-shim-wasmtime-v1', name: 'wasmtime', type: 'io.containerd.wasmtime.v1' },
+  ...['lunatic', 'slight', 'wasmedge', 'wasmer', 'wasmtime', 'wws'].map((name) => ({
+    program: `containerd-shim-${name}-v1`,
+    name,
+    type: `io.containerd.${name}.v1`,
+  })),
 ];
 
 /** The runtimes besides runc that are in `path` (as the environment's PATH: directories between colons). */

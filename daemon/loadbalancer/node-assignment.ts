@@ -16,6 +16,8 @@ export interface ClusterView {
   readonly nodes: readonly Node[];
   /** Only Balsa's own service proxy serves a node's addresses. */
   readonly lacksProxy?: boolean;
+  /** A Service's label `lbpool` chooses its nodes. */
+  readonly hasNodePools?: boolean;
   slicesOf(service: Service): readonly EndpointSlice[];
   /** Returns a pod that has this port, such as `80/TCP`, as a hostPort on the node. */
   hostPortUser(nodeName: string, port: string): string | undefined;
@@ -31,6 +33,8 @@ export interface Assignment {
 
 /** As in k3s: once a node has it, only nodes with the value `true` serve. */
 const enableLabel = 'svccontroller.k3s.cattle.io/enablelb';
+/** As in k3s: among those nodes, a Service with this label gets the ones with the same value. */
+const poolLabel = 'svccontroller.k3s.cattle.io/lbpool';
 /** A Service with one of these reasons keeps its ports, even while it has no address. */
 const holdingReasons = ['Served', 'Waiting', 'HostPortConflict'];
 const conflictsShown = 3;
@@ -70,19 +74,25 @@ function takenPorts({ services, nodes }: ClusterView): Map<string, Service> {
 }
 
 interface Candidate {
+  readonly pool: string | undefined;
   readonly addresses: readonly string[];
   readonly ports: ReadonlyMap<string, string>;
 }
 
+const hasEnableLabel = ({ metadata }: Node): boolean => metadata.labels?.[enableLabel] !== undefined;
+
 function candidateNodes(nodes: readonly Node[]): Map<string, Candidate> {
-  const isLimited = nodes.some(({ metadata }) => metadata.labels?.[enableLabel] !== undefined);
+  const isLimited = nodes.some(hasEnableLabel);
   const eligible = new Set(eligibleNodes(nodes));
   return new Map(
     nodes
       .filter(
         ({ metadata: { name = '', labels } }) => eligible.has(name) && (!isLimited || labels?.[enableLabel] === 'true'),
       )
-      .map((node) => [node.metadata.name ?? '', { addresses: publicIpsOf(node), ports: portStatesOf(node) }]),
+      .map((node) => [
+        node.metadata.name ?? '',
+        { pool: node.metadata.labels?.[poolLabel], addresses: publicIpsOf(node), ports: portStatesOf(node) },
+      ]),
   );
 }
 
@@ -133,6 +143,10 @@ export function assignNodes(view: ClusterView): Map<Service, Assignment> {
   const foreign = view.services.find((one) => isClassless(one) && hasForeignAddress(one) && !asksForAwsController(one));
   const taken = takenPorts(view);
   const nodes = candidateNodes(view.nodes);
+  const hasPools = view.hasNodePools === true && view.nodes.some(hasEnableLabel);
+  const poolOf = ({ metadata }: Service): string => (hasPools && metadata.labels?.[poolLabel]) || '';
+  /** By port, the Services that have it within a pool. */
+  const takenInPools = new Map<string, Service[]>();
   const assign = (service: Service): Assignment => {
     if (!isClassless(service)) return refused('Unsupported', `the class ${poolClass} needs --load-balancer-pool`);
     const other = view.otherLoadBalancer(service) ?? (foreign && `it gave ${keyOf(foreign)} an address`);
@@ -144,16 +158,23 @@ export function assignNodes(view: ClusterView): Map<Service, Assignment> {
         'Unsupported',
         'with --disable proxy, an address needs --load-balancer-pool or another load balancer',
       );
+    const pool = poolOf(service);
     for (const port of portsOf(service)) {
-      const owner = taken.get(port) ?? service;
+      const owner = taken.get(port) ?? takenInPools.get(port)?.find((one) => !pool || poolOf(one) === pool) ?? service;
       if (owner !== service)
         return refused(
           'PortConflict',
           `port ${port} of the nodes is used by the Service ${keyOf(owner)}: choose another port, or set --load-balancer-pool`,
         );
     }
-    const assignment = onNodes(service, nodes, view);
-    if (holdingReasons.includes(assignment.reason)) for (const port of portsOf(service)) taken.set(port, service);
+    const ofPool = pool ? new Map([...nodes].filter(([, node]) => node.pool === pool)) : nodes;
+    const assignment =
+      pool && ofPool.size === 0
+        ? refused('Waiting', `no Ready node has the labels ${enableLabel}=true and ${poolLabel}=${pool}`)
+        : onNodes(service, ofPool, view);
+    for (const port of holdingReasons.includes(assignment.reason) ? portsOf(service) : [])
+      if (pool) takenInPools.set(port, [...(takenInPools.get(port) ?? []), service]);
+      else taken.set(port, service);
     return assignment;
   };
   // One that is being deleted keeps its ports until it is gone.

@@ -26,6 +26,7 @@ export interface NodeBalancerControllerOptions {
   /** The API groups of the CRDs that are installed. */
   readonly customGroups: () => readonly string[];
   readonly lacksProxy?: boolean;
+  readonly hasNodePools?: boolean;
   /** This server has `--cloud-provider external`. Any node that has it counts too. */
   readonly isInCloud?: boolean;
   readonly logger: Logger;
@@ -143,6 +144,7 @@ export async function startNodeBalancerController(
     const assignments = assignNodes({
       services: all,
       lacksProxy: options.lacksProxy === true,
+      hasNodePools: options.hasNodePools,
       nodes: nodeInformer.lister.list(),
       slicesOf: (service) => sliceInformer.lister.byIndex(byService, keyOf(service)),
       hostPortUser: (node, port) => podInformer.lister.byIndex(byHostPort, `${node} ${port}`).map(keyOf)[0],

@@ -72,6 +72,25 @@ t.test('which nodes serve', async (t) => {
   t.same(assign([service('web', [80], { loadBalancerClass: 'example.com/lb' })]), [undefined]);
 });
 
+t.test("k3s's pools of nodes, each with its own ports", async (t) => {
+  const [enable, pool] = ['enablelb', 'lbpool'].map((name) => `svccontroller.k3s.cattle.io/${name}`);
+  const inPool = (name: string, value: string) => {
+    const one = service(name, [80]);
+    return { ...one, metadata: { ...one.metadata, labels: { [pool]: value } } };
+  };
+  const pooled = ['1', '2'].map((n) => node(n, `192.0.2.${n}`, { labels: { [enable]: 'true', [pool]: n } }));
+  const all = [inPool('a', '1'), inPool('b', '2'), inPool('c', '2'), inPool('d', '3'), service('e', [80])];
+  t.match(assign(all, { nodes: pooled, hasNodePools: true }), [
+    { 0: '192.0.2.1', length: 1 },
+    { 0: '192.0.2.2', length: 1 },
+    /used by the Service default\/b/,
+    /no Ready node has .*lbpool=3/,
+    /used by the Service default\/a/,
+  ]);
+  t.same(assign([all[0]], { nodes: pooled }), [['192.0.2.1', '192.0.2.2']], "not without k3s's names");
+  t.same(assign([all[0]], { hasNodePools: true }), [both], 'not until a node has enablelb, as in k3s');
+});
+
 t.test('a port stays with the Service that has it', async (t) => {
   const holder = service('z-holder', [80], {}, servedStatus(80));
   const conflict = /port 80\/TCP of the nodes is used by the Service default\/z-holder/;

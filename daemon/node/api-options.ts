@@ -22,6 +22,7 @@ export function apiOptionsOf(
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
     disabledParts: config.disable,
+    k3sNames: config.k3sNames,
     withoutLocalPath: isDisabled(config, 'local-path'),
     withoutMetrics: isDisabled(config, 'metrics'),
     requestTimeoutMs: config.requestTimeout,

@@ -155,6 +155,7 @@ export function startServerLabels(
     client: leader.clientFor(administrator),
     nodes: informers.informer(nodes),
     serverNames: async () => (await store.running.store.members()).map(({ name }) => name),
+    k3sNames: context.config.k3sNames,
     logger: context.logger,
   });
   return withInformers(labeller, informers, context);
@@ -179,6 +180,7 @@ export function startLeaderControllers(
     signingCa: pki.cas.ca,
     signToken: api.signToken,
     localPathDirectory: join(config.dataDir, 'local-path'),
+    k3sNames: config.k3sNames,
     withoutLocalPath: isDisabled(config, 'local-path'),
     ...discoveryOf(api),
     clusterPodCidr: config.podCidr,
@@ -244,6 +246,7 @@ export function startNodeLoadBalancer(
     customGroups,
     isInCloud: config.serversAreInCloud ?? config.cloudProvider === 'external',
     lacksProxy: isDisabled(config, 'proxy'),
+    hasNodePools: config.k3sNames,
     logger,
   });
 }

@@ -156,6 +156,12 @@ t.test('filters', async (t) => {
       "1 node(s) didn't match Pod's node affinity/selector.",
     ],
     [
+      "k3s's role label",
+      node('n', { labels: { 'node-role.kubernetes.io/control-plane': '' } }),
+      pendingPod('p', { spec: { nodeSelector: { 'node-role.kubernetes.io/master': 'true' } } }),
+      "1 node(s) didn't match Pod's node affinity/selector (servers have k3s's role labels after: balsactl config set k3s-names=true).",
+    ],
+    [
       'pod affinity',
       node('n'),
       pendingPod('p', {

@@ -568,6 +568,7 @@ const optionRows: readonly Row[] = [
   options(integration('network/network-host'), 'proxyMode'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
   options(unit('kubelet/docker/docker'), 'docker'),
+  options(unit('api/k3s-names'), 'k3sNames'),
   options(
     integration('kubelet/registry'),
     `registryAuthFile privateRegistry disableDefaultRegistryEndpoint imageCredentialProviderConfig

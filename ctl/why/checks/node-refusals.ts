@@ -1,6 +1,7 @@
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { collide } from '../../../daemon/apimachinery/host-ports.ts';
 import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
+import { k3sLabelAdvice, nodeLabelFor } from '../../../daemon/apimachinery/node-roles.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../../daemon/apimachinery/taints.ts';
@@ -148,7 +149,10 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
   [
     /node affinity\/selector/,
     ({ pod: { pod } }, node) => {
-      const lacking = Object.entries(pod.spec.nodeSelector ?? {}).filter(([key, value]) => node.label(key) !== value);
+      const labels = node.node?.metadata.labels;
+      const lacking = Object.entries(pod.spec.nodeSelector ?? {}).filter(
+        ([key, value]) => nodeLabelFor(labels, key, [value]) !== value,
+      );
       const required = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
       if (lacking.length === 0)
         return {
@@ -157,7 +161,7 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
         };
       return lacking.map(([key, value]) => ({
         text: `lacks the nodeSelector's label ${key}=${value}${node.label(key) === undefined ? '' : ` (it has ${node.label(key)})`}`,
-        next: "correct the pod's nodeSelector, or label a node",
+        next: k3sLabelAdvice(labels, key, value) ?? "correct the pod's nodeSelector, or label a node",
       }));
     },
   ],

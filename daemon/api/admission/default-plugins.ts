@@ -14,6 +14,7 @@ import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
 import { helmChartAccess } from './helm-chart-access.ts';
+import { k3sNames } from './k3s-names.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
@@ -39,6 +40,7 @@ export interface AdmissionContext {
   /** Names of the plug-ins to add that are off by default. */
   readonly enabled: readonly string[];
   readonly disabled: readonly string[];
+  readonly hasK3sNames: boolean;
   readonly config: AdmissionConfig;
   /** Webhooks and policies, which come after the plug-ins that are built in. */
   readonly dynamic: readonly AdmissionPlugin[];
@@ -55,6 +57,7 @@ export function defaultPlugins({
   authorizer,
   enabled,
   disabled,
+  hasK3sNames,
   config,
   dynamic,
 }: AdmissionContext): AdmissionPlugin[] {
@@ -76,7 +79,7 @@ export function defaultPlugins({
     storageObjectInUse,
     ...optional(ownerReferencesPermission(registry, authorizer)),
     claimResize(registry),
-    runtimeClass(registry),
+    runtimeClass(registry, hasK3sNames),
     certificateApproval(authorizer),
     certificateSigning(authorizer),
     certificateSubjectRestriction,
@@ -87,6 +90,7 @@ export function defaultPlugins({
     rbacEscalation(rbac, authorizer),
     deviceAdminAccess(registry),
     helmChartAccess(registry, authorizer),
+    k3sNames(registry, hasK3sNames),
     ...dynamic,
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),

@@ -1,24 +1,31 @@
 import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { k3sRuntimeClasses } from '../../apimachinery/k3s-runtimes.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import { own } from '../../lib/own-keys.ts';
+import { k3sNamesAdvice } from '../k3s-advice.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
-/** A pod takes over what its runtime class says it costs and where it runs. */
-export function runtimeClass(registry: () => Registry): AdmissionPlugin {
+/**
+ * A pod takes over what its runtime class says it costs and where it runs. k3s's classes are implied rather than created, so that
+ * charts can create their own of those names.
+ */
+export function runtimeClass(registry: () => Registry, hasK3sNames: boolean): AdmissionPlugin {
   const classOf = async (request: AdmissionRequest): Promise<RuntimeClass | undefined> => {
     const name = (request.object as Pod).spec?.runtimeClassName;
     if (name === undefined) return undefined;
     const classes = registry().require('node.k8s.io', 'v1', 'runtimeclasses');
     const found = registry().objects.cached(classes, name) ?? (await registry().objects.current(classes, name));
-    if (found === undefined) throw refusal(request, `pod rejected: RuntimeClass ${JSON.stringify(name)} not found`);
-    return found.object as RuntimeClass;
+    const isOfK3s = k3sRuntimeClasses.has(name);
+    if (found !== undefined || (isOfK3s && hasK3sNames)) return found?.object as RuntimeClass | undefined;
+    const advice = isOfK3s ? `. Create it with the handler ${name}, or ${k3sNamesAdvice}` : '';
+    throw refusal(request, `pod rejected: RuntimeClass ${JSON.stringify(name)} not found${advice}`);
   };
   return {
     name: 'RuntimeClass',

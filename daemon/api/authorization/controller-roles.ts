@@ -178,6 +178,8 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
       rule('storage.k8s.io', ['storageclasses'], read),
       // Patch is Balsa's: it tells a node which local-path volumes to delete.
       rule('', ['nodes'], ['list', 'patch', 'watch']),
+      // Balsa's too.
+      rule('', ['configmaps'], ['get'], ['local-path-config']),
       rule('', ['events'], ['watch']),
       ...events,
     ],

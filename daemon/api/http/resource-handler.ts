@@ -8,6 +8,7 @@ import { notesOn } from '../audit/notes.ts';
 import { decodeBody } from '../codec/decode-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
 import { observeDeprecated } from '../filters/request-metrics.ts';
+import { emptyListAdvice } from '../k3s-advice.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
@@ -153,6 +154,8 @@ export class ResourceHandler {
       ...listParameters(query),
       selection: selectionFrom(row, request, query),
     });
+    const advice = emptyListAdvice(request.resource, request.namespace, query.get('labelSelector') ?? '');
+    if (advice !== undefined && page.items.length === 0) context.warnings.push(advice);
     await this.#sendList(context, page, representation);
   }
 

@@ -2,6 +2,7 @@ import { Mutex } from '../../lib/mutex.ts';
 import { inTimeSlices } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
+import { missingObjectAdvice } from '../k3s-advice.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, expired, notFound, timeout, tooLargeResourceVersion, unexplained } from '../status-errors.ts';
 import type { ReadBarrier } from '../watchcache/read-barrier.ts';
@@ -59,7 +60,11 @@ export class Reads {
     }
     const cache = this.#hub.cacheOf(row);
     const stored = cache.get(key);
-    if (stored === undefined) throw cache.unreadableAt(key)?.error() ?? notFound(row.handle, name);
+    if (stored === undefined)
+      throw (
+        cache.unreadableAt(key)?.error() ??
+        notFound(row.handle, name, missingObjectAdvice(row.handle.resource, namespace, name))
+      );
     return viewOf(stored, row);
   }
 

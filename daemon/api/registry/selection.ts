@@ -1,6 +1,7 @@
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { type FieldMatcher, FieldSelectorError, parseFieldSelector } from '../../apimachinery/field-selector.ts';
-import { type LabelMatcher, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
+import { LabelMatcher, type Labels, parseLabelSelector, SelectorError } from '../../apimachinery/label-selector.ts';
+import { isServerRole, nodeLabelFor } from '../../apimachinery/node-roles.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest } from '../status-errors.ts';
 import type { CacheEvent } from '../watchcache/resource-cache.ts';
@@ -32,6 +33,16 @@ function fieldsOf(row: ResourceDescriptor): ReadonlySet<string> {
   return fields;
 }
 
+/** Selects nodes as the scheduler does, by k3s's role labels too. */
+class NodeRoleMatcher extends LabelMatcher {
+  override matches(labels: Labels | undefined): boolean {
+    return this.requirements.every((requirement) => {
+      const value = nodeLabelFor(labels, requirement.key, requirement.values);
+      return new LabelMatcher([requirement]).matches(value === undefined ? {} : { [requirement.key]: value });
+    });
+  }
+}
+
 /** Parses the selectors of a list or watch. Fails with 400 in Kubernetes' words. */
 export function selectionOf(
   row: ResourceDescriptor,
@@ -48,6 +59,9 @@ export function selectionOf(
     throw error;
   }
   if (labels?.isEverything) labels = undefined;
+  const isOfNodes = row.handle.group === '' && row.handle.resource === 'nodes';
+  if (isOfNodes && labels?.requirements.some(({ key }) => isServerRole(key)))
+    labels = new NodeRoleMatcher(labels.requirements);
   if (fields?.isEverything) fields = undefined;
   for (const requirement of fields?.requirements ?? []) {
     if (!fieldsOf(row).has(requirement.field)) {

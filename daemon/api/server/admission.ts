@@ -42,6 +42,7 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
     authorizer: () => auth().authorizer,
     enabled: options.enableAdmissionPlugins ?? [],
     disabled: options.disableAdmissionPlugins ?? [],
+    hasK3sNames: options.k3sNames ?? false,
     config: readAdmissionConfig(options),
     dynamic: [
       unreadablePolicies(registry),

@@ -88,3 +88,15 @@ t.test('a directory that is missing, appears, and is replaced', async (t) => {
     await until(() => api.applied.includes(name));
   }
 });
+
+t.test("k3s's own files are left out of a directory that is k3s's", async (t) => {
+  const files = (place: string) => ({
+    'coredns.yaml': object('ConfigMap', `coredns-${place}`),
+    'metrics-server': { 'auth-reader.yaml': object('ConfigMap', `metrics-${place}`) },
+    'traefik-config.yaml': object('ConfigMap', `config-${place}`),
+  });
+  const ccm = object('ConfigMap', 'k3s-cloud-controller-manager');
+  const { api } = start(t, t.testdir({ k3s: { ...files('k3s'), 'ccm.yaml': ccm }, own: files('own') }));
+  await until(() => api.applied.includes('config-own'));
+  t.strictSame(api.applied, ['config-k3s', 'coredns-own', 'metrics-own', 'config-own']);
+});

@@ -4,6 +4,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type FileProblems, type FoundFile, WatchedDirectory } from '../../lib/watched-directory.ts';
 import { collectionPath, type JsonReader, lookupKind, type ServedResource } from '../control/resource-lookup.ts';
+import { k3sPackagedFiles } from './k3s-packaged.ts';
 import { type Manifest, type ManifestWithBody, manifestFiles, readManifestFile } from './manifest-files.ts';
 
 export interface ManifestDirectoryOptions {
@@ -53,6 +54,7 @@ export class ManifestDirectory {
   #files = new Map<string, ReadFile>();
   /** The stamps of the files that were there at the start. */
   #firstStamps: ReadonlySet<string> | undefined;
+  #reportedPackaged = '';
 
   constructor(options: ManifestDirectoryOptions) {
     const { directory, create, logger } = options;
@@ -61,7 +63,7 @@ export class ManifestDirectory {
       directory,
       create,
       retry,
-      sync: (files, signal) => this.#sync(manifestFiles(files), signal),
+      sync: async (files, signal) => this.#sync(await this.#usersFiles(files), signal),
       onProblem: (file, problem) => logger.warn({ directory, file, problem }, 'cannot apply a manifest; will retry'),
       logger,
     });
@@ -74,6 +76,17 @@ export class ManifestDirectory {
 
   stop(): Promise<void> {
     return this.#directory.stop();
+  }
+
+  async #usersFiles(files: readonly FoundFile[]): Promise<FoundFile[]> {
+    const packaged = await k3sPackagedFiles(files);
+    if (packaged.length > 0 && packaged.join() !== this.#reportedPackaged)
+      this.#options.logger.info(
+        { files: packaged },
+        "k3s's own manifests are left out: Balsa has those parts built in, and Traefik with --ingress-controller traefik",
+      );
+    this.#reportedPackaged = packaged.join();
+    return manifestFiles(files).filter(({ name }) => !packaged.includes(name));
   }
 
   async #sync(found: readonly FoundFile[], signal: AbortSignal): Promise<FileProblems> {

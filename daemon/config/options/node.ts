@@ -60,6 +60,13 @@ export const nodeOptions = {
       help: `built-in parts to disable: ${partNames.join(', ')}`,
     },
     {
+      name: 'k3sNames',
+      scope: 'cluster',
+      kind: 'boolean',
+      fallback: false,
+      help: "understand k3s's role labels, RuntimeClasses, provisioner and lbpool label; a new cluster sets it to true",
+    },
+    {
       name: 'nodeExternalIp',
       scope: 'node',
       kind: 'list',

@@ -1,6 +1,6 @@
 import { isAbsolute, resolve } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { localPathProvisioner } from '../../apimachinery/local-path.ts';
+import { classDirectoryOf, isLocalPathClass } from '../../apimachinery/local-path.ts';
 import { classPathsAnnotation, roomAnnotation } from '../../apimachinery/local-path-room.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes, storageclasses } from '../../apimachinery/types/resources.ts';
@@ -12,8 +12,8 @@ const maxPaths = 32;
 
 function pathsOf(classes: readonly StorageClass[]): string | undefined {
   const paths = classes
-    .filter(({ provisioner }) => provisioner === localPathProvisioner)
-    .map(({ parameters }) => parameters?.['path'] ?? '')
+    .filter(isLocalPathClass)
+    .map((storageClass) => classDirectoryOf(storageClass) ?? '')
     .filter((path) => isAbsolute(path) && path.length <= 512 && !path.includes('\0'))
     .map((path) => resolve(path));
   return paths.length === 0 ? undefined : JSON.stringify([...new Set(paths)].sort().slice(0, maxPaths));

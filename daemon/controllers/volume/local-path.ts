@@ -35,8 +35,8 @@ export function volumeTypeOf(claim: PersistentVolumeClaim, { metadata }: Storage
 }
 
 /**
- * The volume for a claim: a directory of its own on the chosen node, made by the kubelet when it is first mounted. The
- * class's parameter `path` overrides where. Undefined while no node has been chosen: the class must wait for one.
+ * The volume for a claim: a directory of its own on the chosen node, made by the kubelet when it is first mounted.
+ * Undefined while no node has been chosen: the class must wait for one.
  */
 export function localPathVolume(
   claim: PersistentVolumeClaim,
@@ -48,8 +48,7 @@ export function localPathVolume(
   if (node === undefined) return undefined;
   const { namespace = '', name = '', uid = '' } = claim.metadata;
   const volumeName = `pvc-${uid}`;
-  const parent = storageClass.parameters?.['path'] ?? directory;
-  const path = join(parent, `${volumeName}_${namespace}_${name}`);
+  const path = join(directory, `${volumeName}_${namespace}_${name}`);
   return localPathObject(
     { volume: volumeName, node, path },
     {

@@ -6,6 +6,7 @@ import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import {
+  deployments,
   nodes,
   persistentvolumeclaims,
   persistentvolumes,
@@ -35,6 +36,7 @@ import { tellClassPaths } from './local-path-classes.ts';
 import { LocalPathReclaimer } from './local-path-reclaimer.ts';
 import { clonedClaimOf } from './local-path-source.ts';
 import { provision } from './provision.ts';
+import { isRancherProvisioner } from './rancher-local-path.ts';
 import { claimKeys } from './volume-protection.ts';
 
 /** A claim reports that it waits for a pod only if the scheduler has not selected a node by then. */
@@ -90,6 +92,13 @@ class PersistentVolumeBinder {
       onAdd: (storageClass) => this.#queueUnboundClaims(storageClass.metadata.name ?? ''),
       onUpdate: (storageClass) => this.#queueUnboundClaims(storageClass.metadata.name ?? ''),
     });
+    if (context.settings.k3sNames)
+      context.watch(deployments, {
+        onDelete: (deployment) => {
+          if (!isRancherProvisioner(deployment)) return;
+          for (const claim of this.#claims.lister.byIndex('volume', '')) this.#claimQueue.add(keyOf(claim));
+        },
+      });
     this.#pods = context.watch(pods, {
       onAdd: (pod) => {
         if (!pod.spec.nodeName) for (const key of claimKeys(pod)) this.#claimQueue.addAfter(key, unscheduledReportMs);

@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import {
   directoryOf,
+  directoryParameterOf,
   firstGeneration,
   identitiesAnnotation,
   localPathOf,
@@ -19,6 +20,7 @@ import { withOperation } from '../../client/volume-operations.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
 import { firstFillOf } from './local-path-source.ts';
+import { chooseDirectory, provisionerFor, standInAdvice } from './rancher-local-path.ts';
 
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(
@@ -32,7 +34,7 @@ export async function provision(
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
   }
-  const { provisioner } = storageClass;
+  const provisioner = provisionerFor(context, claim, storageClass);
   if (provisioner.startsWith('kubernetes.io/')) {
     const instead =
       provisioner === noProvisioner ? 'create a PersistentVolume for the claim' : 'use the class of a CSI driver';
@@ -52,7 +54,13 @@ export async function provision(
   }
   if (provisioner === localPathProvisioner) return provisionLocalPath(context, claim, storageClass, node);
   const message = `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. If volume creation is delayed, please verify that the provisioner is running and correctly registered.`;
-  context.event(persistentvolumeclaims, claim, 'Normal', 'ExternalProvisioning', message);
+  context.event(
+    persistentvolumeclaims,
+    claim,
+    'Normal',
+    'ExternalProvisioning',
+    message + standInAdvice(context, provisioner),
+  );
 }
 
 /** As upstream's provisioners do, asks for another node by removing the one that was selected. */
@@ -90,7 +98,14 @@ async function provisionLocalPath(
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
   const root = node && localPathRootOf(node);
   const type = node === undefined || root !== undefined ? wanted : 'hostPath';
-  const volume = localPathVolume(claim, storageClass, root ?? context.settings.localPathDirectory, type);
+  const chosen = await chooseDirectory(context, claim, storageClass);
+  if (chosen.problem !== undefined) {
+    context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', chosen.problem);
+    // Nothing watches the ConfigMap, so the claim is retried.
+    throw new Error(chosen.problem);
+  }
+  const parent = chosen.directory ?? root ?? context.settings.localPathDirectory;
+  const volume = localPathVolume(claim, storageClass, parent, type);
   if (volume === undefined) {
     const message = 'configuration error, no node was specified: the class must wait for the first consumer';
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
@@ -118,11 +133,10 @@ async function provisionLocalPath(
       const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
-    const ignored = Object.keys(storageClass.parameters ?? {}).filter(
-      (name) => !['path', enforceSizeParameter].includes(name),
-    );
+    const known = [directoryParameterOf(storageClass), enforceSizeParameter];
+    const ignored = Object.keys(storageClass.parameters ?? {}).filter((name) => !known.includes(name));
     if (ignored.length > 0) {
-      const text = `${localPathProvisioner} has only the parameters "path" and "${enforceSizeParameter}": ${ignored.join(', ')} of the class had no effect`;
+      const text = `${localPathProvisioner} has only the parameters "${known.join('" and "')}": ${ignored.join(', ')} of the class had no effect`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
   } catch (error) {

@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
+import { k3sRuntimeClasses } from '../../apimachinery/k3s-runtimes.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -191,8 +192,9 @@ async function runtimeHandler(context: KubeletContext, pod: Pod): Promise<string
   try {
     return (await context.client.get(runtimeclasses, { name })).handler;
   } catch (error) {
-    if (isApiError(error, 'NotFound')) throw new Error(`RuntimeClass.node.k8s.io ${JSON.stringify(name)} not found`);
-    throw error;
+    if (!isApiError(error, 'NotFound')) throw error;
+    if (k3sRuntimeClasses.has(name)) return name;
+    throw new Error(`RuntimeClass.node.k8s.io ${JSON.stringify(name)} not found`);
   }
 }
 

@@ -1,9 +1,11 @@
+import { isK3sLabel, k3sLabelAdvice } from '../../apimachinery/node-roles.ts';
 import { nodeMatchesPod, nodeMatchesTerm } from '../../apimachinery/node-selector.ts';
-import type { NodeSelectorTerm, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, NodeSelectorTerm, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodeOf } from '../cluster-event.ts';
-import { normalizeToMax, rejection, type SchedulerPlugin } from '../plugin.ts';
+import { normalizeToMax, type Rejection, rejection, type SchedulerPlugin } from '../plugin.ts';
 
-const mismatch = rejection("node(s) didn't match Pod's node affinity/selector", true);
+const mismatchText = "node(s) didn't match Pod's node affinity/selector";
+const mismatch = rejection(mismatchText, true);
 const conflict = rejection('pod affinity terms conflict', true);
 
 /** Required: `nodeSelector` and node affinity must match. Preferred: nodes gain the weights of the terms they match. */
@@ -28,8 +30,9 @@ export const nodeAffinity: SchedulerPlugin = {
     if (only?.size === 0) {
       return conflict;
     }
+    const whyNot = mismatchOf(pod);
     return {
-      filter: (node) => (node.node !== undefined && nodeMatchesPod(pod, node.node) ? undefined : mismatch),
+      filter: ({ node }) => (node === undefined ? mismatch : nodeMatchesPod(pod, node) ? undefined : whyNot(node)),
       ...(only === undefined ? {} : { only }),
     };
   },
@@ -52,6 +55,23 @@ export const nodeAffinity: SchedulerPlugin = {
     };
   },
 };
+
+/** The rejection names Balsa's way to a label of k3s's. */
+function mismatchOf({ spec }: Pod): (node: Node) => Rejection {
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
+  const ofTerms = terms
+    .flatMap(({ matchExpressions = [] }) => matchExpressions)
+    .filter(({ operator }) => operator === 'In' || operator === 'Exists')
+    .map(({ key, values }) => [key, values?.[0] ?? ''] as const);
+  const wanted = [...Object.entries(spec.nodeSelector ?? {}), ...ofTerms].filter(([key, value]) =>
+    isK3sLabel(key, value),
+  );
+  if (wanted.length === 0) return () => mismatch;
+  return ({ metadata }) => {
+    const advice = wanted.map(([key, value]) => k3sLabelAdvice(metadata.labels, key, value)).find(Boolean);
+    return advice === undefined ? mismatch : rejection(`${mismatchText} (${advice})`, true);
+  };
+}
 
 function preferredTerms(pod: Pod) {
   return pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];

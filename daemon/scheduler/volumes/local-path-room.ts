@@ -1,6 +1,12 @@
 // Whether a node has room for a pod's new local-path volumes. docs/guide/storage.md has the rules.
 import { dirname, resolve } from 'node:path';
-import { generationOf, localPathOf, localPathProvisioner, localPathRootOf } from '../../apimachinery/local-path.ts';
+import {
+  classDirectoryOf,
+  generationOf,
+  isLocalPathClass,
+  localPathOf,
+  localPathRootOf,
+} from '../../apimachinery/local-path.ts';
 import { imageBytesFor } from '../../apimachinery/local-path-image-size.ts';
 import { type DiskRoom, diskOf, disksOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
 import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
@@ -43,13 +49,13 @@ export interface DiskDemand {
 
 function localClassOf({ listers }: Cycle, claim: PersistentVolumeClaim): StorageClass | undefined {
   const storageClass = listers.storageClasses.lister.get(classOf(claim));
-  return storageClass?.provisioner === localPathProvisioner ? storageClass : undefined;
+  return storageClass !== undefined && isLocalPathClass(storageClass) ? storageClass : undefined;
 }
 
-const demandOf = (claim: PersistentVolumeClaim, { parameters }: StorageClass): Demand => ({
-  directory: parameters?.['path'],
+const demandOf = (claim: PersistentVolumeClaim, storageClass: StorageClass): Demand => ({
+  directory: classDirectoryOf(storageClass),
   bytes: bytesOf(claim.spec.resources?.requests?.['storage']),
-  isFirm: parameters?.[enforceSizeParameter] === 'true',
+  isFirm: storageClass.parameters?.[enforceSizeParameter] === 'true',
 });
 
 const chosenNodeOf = ({ cache }: Cycle, claim: PersistentVolumeClaim): string | undefined =>

@@ -1,4 +1,5 @@
 import { equalJson } from '../../../apimachinery/json-value.ts';
+import { isLocalPathClass } from '../../../apimachinery/local-path.ts';
 import { dns1123Subdomain, inclusiveRange, notNegative, qualifiedName } from '../../../apimachinery/name-syntax.ts';
 import type { TopologySelectorTerm } from '../../../apimachinery/types/core-v1.ts';
 import type {
@@ -91,7 +92,9 @@ function keep<T extends object>(now: T, old: T, names: readonly (keyof T & strin
 
 export function validateStorageClassUpdate(now: StorageClass, old: StorageClass, errors: Errors): void {
   validateStorageClass(now, errors);
-  keep(now, old, ['parameters', 'provisioner', 'reclaimPolicy'], errors);
+  // k3s's manifest of the class local-path can be applied over Balsa's class.
+  const provisioner = isLocalPathClass(now) && isLocalPathClass(old) ? old.provisioner : now.provisioner;
+  keep({ ...now, provisioner }, old, ['parameters', 'provisioner', 'reclaimPolicy'], errors);
   if (now.volumeBindingMode !== old.volumeBindingMode) {
     invalid(errors, 'volumeBindingMode', now.volumeBindingMode, immutableMessage);
   }

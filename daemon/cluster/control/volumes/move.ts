@@ -4,7 +4,13 @@ import { VolumeOperation as OperationReply } from '../../../../proto/generated/b
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { claimsOf } from '../../../apimachinery/claim-users.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
-import { isMissing, type LocalPath, localPathOf, localPathRootOf } from '../../../apimachinery/local-path.ts';
+import {
+  classDirectoryOf,
+  isMissing,
+  type LocalPath,
+  localPathOf,
+  localPathRootOf,
+} from '../../../apimachinery/local-path.ts';
 import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../../../apimachinery/move-target.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
@@ -56,7 +62,7 @@ const goesWithPod = ({ metadata }: PersistentVolumeClaim): boolean =>
 async function targetOf({ client, node }: Request, { volume, local }: LocalClaim): Promise<LocalPath> {
   const name = classOf(volume);
   const storageClass = name === '' ? undefined : await unlessNotFound(client.get(storageclasses, { name }));
-  const parent = storageClass?.parameters?.['path'] ?? localPathRootOf(node);
+  const parent = classDirectoryOf(storageClass) ?? localPathRootOf(node);
   if (parent === undefined) throw refusal(`node ${node.metadata.name} has not said where its volumes go`);
   return { volume: local.volume, node: node.metadata.name ?? '', path: join(parent, basename(local.path)) };
 }

@@ -11,7 +11,12 @@ import { VolumeOperation } from '../../../../proto/generated/balsa/control/v1/vo
 import { apiError, isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
-import { type LocalPath, localPathProvisioner, localPathRootOf } from '../../../apimachinery/local-path.ts';
+import {
+  classDirectoryOf,
+  isLocalPathClass,
+  type LocalPath,
+  localPathRootOf,
+} from '../../../apimachinery/local-path.ts';
 import { freeBytesOf } from '../../../apimachinery/local-path-room.ts';
 import { whyNodeTakesNoVolume } from '../../../apimachinery/move-target.ts';
 import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
@@ -120,11 +125,11 @@ async function newClaim(client: ApiClient, backup: Backup, name: string): Promis
   const storageClass = storageClassName
     ? await unlessNotFound(client.get(storageclasses, { name: storageClassName }))
     : undefined;
-  if (storageClass?.provisioner !== localPathProvisioner) {
+  if (storageClass === undefined || !isLocalPathClass(storageClass)) {
     const remedy = `create it, or a claim of another with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
-  const node = await nodeFor(client, backup, storageClass.parameters?.['path']);
+  const node = await nodeFor(client, backup, classDirectoryOf(storageClass));
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',

@@ -1,0 +1,54 @@
+// What would work in k3s and cannot work here is refused or gets a warning, with Balsa's way.
+import { rancherProvisioner } from '../../apimachinery/local-path.ts';
+import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { k3sNamesAdvice } from '../k3s-advice.ts';
+import type { Registry } from '../registry/registry.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
+
+const upgradeImage = /(^|\/)rancher\/k3s-upgrade([:@]|$)/;
+const noK3s = 'rancher/k3s-upgrade upgrades k3s, and this cluster is Balsa: delete its Plan, and see guide/upgrade.md';
+
+export function k3sNames(registry: () => Registry, isOn: boolean): AdmissionPlugin {
+  const hasOwnDns = (): boolean => {
+    const service = registry().objects.cached(registry().require('', 'v1', 'services'), 'kube-system/kube-dns');
+    return service?.object.metadata?.labels?.['service.kubernetes.io/service-proxy-name'] === 'balsa-dns';
+  };
+  const checks: Readonly<Record<string, (request: AdmissionRequest) => void>> = {
+    // Such a pod would cordon or drain its node, and then fail.
+    pods(request) {
+      const { containers } = (request.object as Pod).spec;
+      if (isOn && request.old === undefined && containers.some(({ image = '' }) => upgradeImage.test(image)))
+        throw refusal(request, noK3s);
+    },
+    'plans.upgrade.cattle.io'({ object, warn }) {
+      if (upgradeImage.test(String(Object(object).spec?.upgrade?.image))) warn(noK3s);
+    },
+    // Validation lets the one local-path provisioner replace the other.
+    'storageclasses.storage.k8s.io'(request) {
+      const [now, old] = [request.object, request.old] as (StorageClass | undefined)[];
+      if (!isOn && old !== undefined && now?.provisioner !== old.provisioner)
+        throw refusal(
+          request,
+          `the provisioner of a class cannot change. To let Balsa stand in for ${rancherProvisioner}, ${k3sNamesAdvice}`,
+        );
+    },
+    configmaps({ namespace, name, warn }) {
+      if (namespace === 'kube-system' && name === 'coredns' && hasOwnDns())
+        warn("Balsa's DNS does not read this ConfigMap: put forwarders, hosts and rewrites into coredns-custom");
+    },
+    services({ namespace, object, warn }) {
+      if (namespace === 'kube-system' && (object as Service).spec.selector?.['k8s-app'] === 'kube-dns' && hasOwnDns())
+        warn("spec.selector: Balsa's DNS has no pods. To run CoreDNS instead, use --disable dns");
+    },
+  };
+  return {
+    name: 'K3sNames',
+    operations: ['CREATE', 'UPDATE'],
+    resources: Object.keys(checks),
+    validate(request) {
+      const { group, resource } = request.row.handle;
+      if (request.subresource === '') checks[group === '' ? resource : `${resource}.${group}`]?.(request);
+    },
+  };
+}

@@ -1,0 +1,71 @@
+import t from 'tap';
+import { TestingHttp } from './testing/http.ts';
+import { startTestingServer } from './testing/server.ts';
+
+async function start(k3sNames: boolean) {
+  const server = await startTestingServer({ settings: { k3sNames, disableAdmissionPlugins: ['ServiceAccount'] } });
+  const http = new TestingHttp(server);
+  t.teardown(() => http.close().then(() => server.stop()));
+  return http;
+}
+
+const [on, off] = await Promise.all([start(true), start(false)]);
+const system = '/api/v1/namespaces/kube-system';
+const createPod = (http, spec: object, image = 'app') =>
+  http.post(`${system}/pods`, {
+    metadata: { generateName: 'p' },
+    spec: { containers: [{ name: 'c', image }], ...spec },
+  });
+
+t.test("selectors of nodes take k3s's role labels and kubeadm's", async (t) => {
+  const role = 'node-role.kubernetes.io/';
+  const all = {
+    agent: { 'balsa.io/k3s-roles': '' },
+    marked: { [`${role}control-plane`]: '', 'balsa.io/k3s-roles': '' },
+    plain: { [`${role}control-plane`]: '' },
+  };
+  for (const [name, labels] of Object.entries(all)) await on.post('/api/v1/nodes', { metadata: { name, labels } });
+  for (const [selector, expected] of Object.entries({
+    [`${role}control-plane=`]: 'marked,plain',
+    [`${role}control-plane=true`]: 'marked',
+    [`${role}master=true,${role}etcd`]: 'marked',
+    [`${role}master=false`]: '',
+    [`${role}control-plane!=true`]: 'agent,plain',
+    [`!${role}master,balsa.io/k3s-roles`]: 'agent',
+  })) {
+    const { body } = await on.get(`/api/v1/nodes?labelSelector=${encodeURIComponent(selector)}`);
+    t.equal(body.items.map(({ metadata }) => metadata.name).join(), expected, selector);
+  }
+});
+
+t.test("k3s's RuntimeClasses are implied, and one of the same name counts instead", async (t) => {
+  t.equal((await createPod(on, { runtimeClassName: 'nvidia' })).code, 201);
+  t.match((await createPod(on, { runtimeClassName: 'gvisor' })).body.message, /"gvisor" not found$/);
+  t.match((await createPod(off, { runtimeClassName: 'nvidia' })).body.message, /not found.*k3s-names=true/);
+  const scheduling = { nodeSelector: { gpu: 'yes' } };
+  await on.post('/apis/node.k8s.io/v1/runtimeclasses', { metadata: { name: 'nvidia' }, handler: 'nvidia', scheduling });
+  t.match((await createPod(on, { runtimeClassName: 'nvidia' })).body.spec, scheduling);
+});
+
+t.test("the class local-path takes k3s's provisioner only where Balsa stands in for it", async (t) => {
+  const change = (http, provisioner: string) =>
+    http.patch('/apis/storage.k8s.io/v1/storageclasses/local-path', 'merge-patch+json', { provisioner });
+  t.equal((await change(on, 'example.com/disk')).code, 422);
+  t.equal((await change(on, 'rancher.io/local-path')).body.provisioner, 'rancher.io/local-path');
+  t.match((await change(off, 'rancher.io/local-path')).body.message, /k3s-names=true/);
+});
+
+t.test("who looks for k3s's workloads is told Balsa's way", async (t) => {
+  const missing = async (namespace: string) =>
+    (await on.get(`/apis/apps/v1/namespaces/${namespace}/deployments/coredns`)).body;
+  t.match(await missing('kube-system'), { reason: 'NotFound', message: /"coredns" not found\. .*balsactl status/ });
+  t.equal((await missing('default')).message, 'deployments.apps "coredns" not found');
+  t.match((await on.get(`${system}/pods?labelSelector=k8s-app%3Dkube-dns`)).headers.warning, /has no pods/);
+  t.match((await createPod(on, {}, 'rancher/k3s-upgrade:v1.34.1-k3s1')).body.message, /delete its Plan/);
+
+  const corefile = () => on.post(`${system}/configmaps?dryRun=All`, { metadata: { name: 'coredns' } });
+  t.notOk((await corefile()).headers.warning, 'CoreDNS may be what runs');
+  const labels = { 'service.kubernetes.io/service-proxy-name': 'balsa-dns' };
+  await on.post(`${system}/services`, { metadata: { name: 'kube-dns', labels }, spec: { ports: [{ port: 53 }] } });
+  t.match((await corefile()).headers.warning, /coredns-custom/);
+});
