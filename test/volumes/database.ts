@@ -32,22 +32,27 @@ export function assertHasRows(found: readonly number[], wanted: readonly number[
     );
 }
 
+type DatabaseSite = Pick<Site, 'client' | 'machines' | 'retry' | 'server'>;
+
 /** A PostgreSQL in the cluster. Every process that has its volume is watched, and written to wherever it runs. */
 export class Database {
   readonly name: string;
   readonly claim: string;
   /** The rows that it has acknowledged, and that no restore has taken back. */
   acknowledged: number[] = [];
+  /** When the last of those was acknowledged, and the longest time between two. */
+  acknowledgedAt: number | undefined;
+  longestPauseMs = 0;
   /** The number of the last row that was sent. */
   lastRow = 0;
   /** The newest that has been checked. */
   backup: Backup | undefined;
-  readonly #site: Site;
+  readonly #site: DatabaseSite;
   readonly #writers = new Map<Machine, Promise<void>>();
   #twoNodes: string | undefined;
   #watch: NodeJS.Timeout | undefined;
 
-  constructor(site: Site, name: string) {
+  constructor(site: DatabaseSite, name: string) {
     this.#site = site;
     this.name = name;
     this.claim = `data-${name}-0`;
@@ -119,13 +124,20 @@ export class Database {
         );
   }
 
+  #acknowledge(row: number): void {
+    const now = performance.now();
+    this.longestPauseMs = Math.max(this.longestPauseMs, now - (this.acknowledgedAt ?? now));
+    this.acknowledgedAt = now;
+    this.acknowledged.push(row);
+  }
+
   /** Writes until the connection ends. psql echoes a row's number only after its commit. */
   async #write(pid: number): Promise<void> {
     const psql = spawn(...clientBeside(pid, 'psql', psqlFlags), { stdio: ['pipe', 'pipe', 'ignore'] });
     psql.stdin.on('error', (error: NodeJS.ErrnoException) => assert.equal(error.code, 'EPIPE'));
     psql.stdin.write('\\echo\n');
     for await (const line of createInterface({ input: psql.stdout })) {
-      if (line !== '') this.acknowledged.push(Number(line));
+      if (line !== '') this.#acknowledge(Number(line));
       await delay(writeIntervalMs);
       if (this.#watch === undefined) break;
       const row = ++this.lastRow;

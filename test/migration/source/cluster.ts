@@ -86,9 +86,9 @@ export class SourceCluster {
     return this.#run('helm', args);
   }
 
-  async apply(manager: string, items: readonly object[]): Promise<void> {
+  apply(manager: string, items: readonly object[]): Promise<string> {
     const flags = ['--server-side', '--force-conflicts', '--validate=false', `--field-manager=${manager}`];
-    await this.kubectl(['apply', ...flags, '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+    return this.kubectl(['apply', ...flags, '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   }
 
   async #writeFiles(): Promise<void> {
@@ -116,9 +116,12 @@ export class SourceCluster {
     this.#processes = await startApi(this.host);
     if (isNew) await this.#writeFiles();
     if (agent) await startContainerd(this.host);
-    await eventually('kube-apiserver serves', () => this.client.get(namespaces, { name: 'default' }), timeoutMs).catch(
-      (cause) => Promise.reject(new Error(this.#processes.map((each) => each.tail()).join('\n'), { cause })),
-    );
+    // kube-controller-manager exits unless the API is healthy within 10 s.
+    const isReady = async () =>
+      (await this.client.get(namespaces, { name: 'default' })) && this.kubectl(['get', '--raw=/readyz']);
+    await eventually('kube-apiserver is ready', isReady, timeoutMs, 500).catch((cause) => {
+      throw new Error(this.#processes.map((each) => each.tail()).join('\n'), { cause });
+    });
     if (isNew) await createOwnObjects(this);
     this.#processes.push(...(await startControllers(this.host)));
     await Promise.all([

@@ -1,4 +1,4 @@
-/** k3s's port 6443, as a program: serves /static/, and passes the administrator's other requests to kube-apiserver. */
+/** k3s's port 6443, as a program: serves /static/, and passes the administrator's other requests to kube-apiserver. It logs writes. */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer, request } from 'node:https';
@@ -13,6 +13,7 @@ const serving = { cert: readFileSync(`${tlsDir}/serving.crt`), key: readFileSync
 
 createServer({ ...serving, ca, requestCert: true, rejectUnauthorized: false }, (incoming, response) => {
   const { url = '/', method, headers } = incoming;
+  if (method !== 'GET') console.log(method, url);
   if (url.startsWith('/static/')) {
     readFile(join(staticDir, normalize(decodeURIComponent(url.slice('/static'.length))))).then(
       (content) => response.end(content),
