@@ -1,3 +1,4 @@
+import { isTraefiksClass } from './traefik.ts';
 import type { Ingress, IngressClass } from './types/networking-v1.ts';
 
 /** What IngressClasses name as `spec.controller` to be served here. */
@@ -6,6 +7,8 @@ export const controllerName = 'balsa.io/haproxy';
 export const className = 'balsa';
 /** The class of ingress-nginx's charts. */
 export const nginxClassName = 'nginx';
+/** The class of k3s. It gets no IngressClass here, which would make the install of Traefik's chart fail. */
+export const traefikClassName = 'traefik';
 export const nginxPrefix = 'nginx.ingress.kubernetes.io/';
 /** On the class `nginx` while `--ingress-nginx-class` has it served here, whatever its controller. */
 export const servedAnnotation = 'balsa.io/served';
@@ -19,8 +22,48 @@ export const classNameOf = ({ spec, metadata }: Ingress): string | undefined =>
 export const isOurClass = ({ metadata, spec }: IngressClass): boolean =>
   spec.controller === controllerName || metadata.annotations?.[servedAnnotation] !== undefined;
 
+/** The cluster's settings of the proxy. The leader publishes them to the nodes as annotations of our IngressClasses. */
+export interface ProxySettings {
+  readonly traefikClass?: boolean;
+  readonly redirectHttps?: boolean;
+  /** `namespace/name` of a Secret. */
+  readonly defaultCertificate?: string | undefined;
+}
+
+const settingKeys = {
+  traefikClass: 'balsa.io/traefik-class',
+  redirectHttps: 'balsa.io/redirect-https',
+  defaultCertificate: 'balsa.io/default-certificate',
+} as const;
+
+/** As a merge patch: null for a setting that is off. */
+export const settingAnnotations = (settings: ProxySettings): Record<string, string | null> =>
+  Object.fromEntries(
+    Object.entries(settingKeys).map(([name, key]) => [
+      key,
+      String(settings[name as keyof ProxySettings] || '') || null,
+    ]),
+  );
+
+export function proxySettingsOf(classes: readonly IngressClass[]): ProxySettings {
+  const read = (key: string): string | undefined =>
+    classes.find(({ metadata, spec }) => spec.controller === controllerName && metadata.annotations?.[key])?.metadata
+      .annotations?.[key];
+  return {
+    traefikClass: read(settingKeys.traefikClass) === 'true',
+    redirectHttps: read(settingKeys.redirectHttps) === 'true',
+    defaultCertificate: read(settingKeys.defaultCertificate),
+  };
+}
+
+/** Whether no IngressClass claims an Ingress of the class `traefik`. A Traefik of any class takes those with the old annotation. */
+export const isTraefikClassFree = ({ spec }: Ingress, classes: readonly IngressClass[]): boolean =>
+  !classes.some((one) => one.metadata.name === traefikClassName || (!spec.ingressClassName && isTraefiksClass(one)));
+
 export function isOurs(ingress: Ingress, classes: readonly IngressClass[]): boolean {
   const name = classNameOf(ingress);
+  if (name === traefikClassName && isTraefikClassFree(ingress, classes))
+    return proxySettingsOf(classes).traefikClass === true;
   return classes.some((one) => one.metadata.name === name && isOurClass(one));
 }
 

@@ -25,6 +25,8 @@ interface Traits {
   readonly secret?: true;
   /** The API server reads the file again while it runs. */
   readonly reloads?: true;
+  /** A new cluster stores this value. The default would change the clusters that are upgraded. */
+  readonly inNewCluster?: unknown;
 }
 
 const inUse = { onEveryNode: true, ofFirstServer: true, flagOnly: 'nodes and running pods depend on it' } as const;
@@ -35,6 +37,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   tlsSan: { onEveryNode: true, unordered: true, addsUp: true },
   tlsMinVersion: { onEveryNode: true },
   certificateLifetime: { onEveryNode: true },
+  ingressTraefikClass: { inNewCluster: true },
   loadBalancerPool: { onEveryNode: true },
   nodePortRange: { onEveryNode: true, ofFirstServer: true },
   podCidr: inUse,

@@ -129,6 +129,10 @@ export function validateConfig(config: Config): Config {
   for (const range of config.ingressTrustedProxies)
     if (!/^[\da-f:.]+(\/\d+)?$/i.test(range) || parsePrefix(range) === undefined)
       throw new ConfigError(`--ingress-trusted-proxies: "${range}" is not an IP address or a CIDR`);
+  if (!/^([a-z\d-]+\/[a-z\d.-]+)?$/.test(config.ingressDefaultCertificate))
+    throw new ConfigError(
+      `--ingress-default-certificate: "${config.ingressDefaultCertificate}" is not the namespace/name of a Secret`,
+    );
   if (config.apiAddress !== undefined && config.apiAddress === config.nodeIp)
     throw new ConfigError(`--api-address: ${config.apiAddress} is this node's own; it has to be free`);
   kubeletSettings(config);

@@ -23,7 +23,10 @@ export const restoredOptionsName = 'restored-options.json';
  */
 const clusterOptionNames: readonly (keyof Config)[] = [
   ...settingRows
-    .filter(({ name, ofFirstServer }) => !ofFirstServer && name !== 'networkEncryption')
+    .filter(
+      ({ name, ofFirstServer, inNewCluster }) =>
+        !ofFirstServer && inNewCluster === undefined && name !== 'networkEncryption',
+    )
     .map(({ name }) => name),
   'ingressHttpPort',
   'ingressHttpsPort',

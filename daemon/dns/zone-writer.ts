@@ -1,3 +1,5 @@
+import { proxyServiceKey, standsInForTraefik } from '../apimachinery/ingress-service.ts';
+import { traefikKey } from '../apimachinery/traefik.ts';
 import type { Namespace, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';
@@ -34,7 +36,8 @@ interface Changes {
 }
 
 const noChanges = (): Changes => ({ namespaces: new Set(), services: new Set(), ips: new Set() });
-const keyOf = ({ metadata }: Service): string => `${metadata?.namespace}/${metadata?.name}`;
+const keyOf = ({ metadata }: Pick<Service, 'metadata'>): string => `${metadata?.namespace}/${metadata?.name}`;
+const [proxyKey, aliasKey] = [keyOf({ metadata: proxyServiceKey }), keyOf({ metadata: traefikKey })];
 
 /** Keeps the zone's files equal to the cluster's namespaces, Services and EndpointSlices. A change rewrites only its own files. */
 export class ZoneWriter {
@@ -117,6 +120,7 @@ export class ZoneWriter {
 
   #addService(changes: Changes, service: Service): void {
     changes.services.add(keyOf(service));
+    if (keyOf(service) === proxyKey) changes.services.add(aliasKey);
     for (const ip of clusterIpsOf(service)) changes.ips.add(ip);
   }
 
@@ -134,11 +138,16 @@ export class ZoneWriter {
   }
 
   #serviceFile(key: string): Buffer | undefined {
-    const service = this.#services.lister.get(key);
+    const service = this.#services.lister.get(key) ?? (key === aliasKey ? this.#proxyAsTraefik() : undefined);
     if (service === undefined) return undefined;
     return encodeZoneFile(
       serviceRecords(service, this.#slices.lister.byIndex('dns-service', key), this.#options.domain),
     );
+  }
+
+  #proxyAsTraefik(): Service | undefined {
+    const proxy = this.#services.lister.get(proxyKey);
+    return standsInForTraefik(proxy) ? { ...proxy, metadata: traefikKey } : undefined;
   }
 
   #reverseFile(present: Buffer | undefined, ips: readonly string[]): Buffer | undefined {

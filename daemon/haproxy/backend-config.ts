@@ -54,6 +54,16 @@ const statusTexts: Readonly<Record<number, string>> = {
 export const answer = (status: number): string =>
   `http-request return status ${integer(status, 200, 599)} content-type text/plain string "${status} ${statusTexts[status] ?? ''}"`;
 
+export function httpsRedirectRule({ port }: { readonly port: number }): string {
+  const location = format([
+    'https://',
+    { variable: 'host' },
+    port === 443 ? '' : `:${port}`,
+    { variable: 'pathAndQuery' },
+  ]);
+  return `http-request redirect location ${location} code 308 if { var(txn.scheme) -m str http }`;
+}
+
 /** The longest timeout that HAProxy takes. */
 const foreverMs = 2 ** 31 - 1;
 const defaultTunnelMs = 3_600_000;
@@ -128,11 +138,7 @@ export class Backends {
     const lines: string[] = [];
     if (allow) lines.push(`${answer(403)} unless ${this.#clientIn(allow)}`);
     if (deny) lines.push(`${answer(403)} if ${this.#clientIn(deny)}`);
-    if (httpsRedirect) {
-      const port = httpsRedirect.port === 443 ? '' : `:${httpsRedirect.port}`;
-      const location = format(['https://', { variable: 'host' }, port, { variable: 'pathAndQuery' }]);
-      lines.push(`http-request redirect location ${location} code 308 if { var(txn.scheme) -m str http }`);
-    }
+    if (httpsRedirect) lines.push(httpsRedirectRule(httpsRedirect));
     if (action.clientAuth) lines.push(...clientAuthRules(action.clientAuth, answer));
     if (rateLimit) lines.push(...this.#rateLimit(rateLimit));
     if (cors) lines.push(...corsRules(cors));

@@ -1,7 +1,7 @@
 import type { UserIds } from '../lib/supervisor/unprivileged-user.ts';
 import { challengeMap, challengeMapName, challengeRules } from './acme-challenges.ts';
-import { answer, type Backend, Backends, serverOptions } from './backend-config.ts';
-import { digest, word } from './encoding.ts';
+import { answer, type Backend, Backends, httpsRedirectRule, serverOptions } from './backend-config.ts';
+import { digest, socketName, word } from './encoding.ts';
 import { forwardingRules, trustedFile } from './forwarding-headers.ts';
 import { luaSource } from './lua.ts';
 import { routeLookup } from './route-lookup.ts';
@@ -56,6 +56,12 @@ const accessLogRules = [
 function headerRoom({ routes }: Routing): number {
   const wanted = routes.reduce((most, { action }) => Math.max(most, action.maxHeaderBytes ?? 0), 0);
   return 1024 * Math.max(16, Math.min(128, Math.ceil(wanted / 1024)) + 1);
+}
+
+function unmatchedRedirects({ listeners }: Routing): string[] {
+  const listener = listeners.find(({ httpsRedirect }) => httpsRedirect);
+  if (!listener?.httpsRedirect) return [];
+  return [`${httpsRedirectRule(listener.httpsRedirect)} { var(txn.port) -m str ${socketName(listener)} }`];
 }
 
 const section = (title: string, lines: readonly string[]): string => `${[title, ...lines].join('\n  ')}\n\n`;
@@ -126,7 +132,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
           ...(settings.challenges ? challengeRules : []),
           ...rules,
         ]),
-    section('backend not.found', [answer(404)]),
+    section('backend not.found', [...unmatchedRedirects(routing), answer(404)]),
     ...[...backends.sections.values()].sort().map((text) => section(text, [])),
   ];
   files.set('haproxy.cfg', sections.join(''));

@@ -96,7 +96,8 @@ const wereServedTogether = (a: Tenant, b: Tenant): boolean =>
 export const sharesWith = (older: Route, younger: Tenant): boolean =>
   wereServedTogether(older, younger) ||
   namespaceOf(older) === younger.admittedBy ||
-  older.sharedWith?.some((name) => name === '*' || name === namespaceOf(younger)) === true;
+  (older.sharedWith?.some((name) => name === '*' || name === namespaceOf(younger)) ??
+    (older.isTraefikClass === true && younger.isTraefikClass === true));
 
 /** The annotation of one object speaks for all the routes of its namespace on a site, such as its canaries. */
 function withSharing<R extends Route>(site: readonly R[]): (route: R) => R {
@@ -110,7 +111,8 @@ function withSharing<R extends Route>(site: readonly R[]): (route: R) => R {
 
 /** Whether `older` leaves more specific paths to `younger`. A catch-all without a host, or without a backend, reserves nothing. */
 const isOpenTo = ({ route, isCatchAll, isWider }: Claim, younger: Claim): boolean =>
-  sharesWith(route, younger.route) || (isCatchAll && !isWider && (route.host === anyHost || route.action.to === 404));
+  sharesWith(route, younger.route) ||
+  (isCatchAll && !isWider && (route.host === anyHost || (route.action.to === 404 && !route.isPlaceholder)));
 
 const isUnconditional = ({ route }: Claim): boolean => route.conditions.every(({ type }) => type === 'chance');
 

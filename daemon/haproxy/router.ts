@@ -179,7 +179,11 @@ export class Router {
       const message = error instanceof NotInstalled ? error.message : 'HAProxy cannot be updated: see balsactl status';
       for (const { owner } of routing.listeners) local.push({ owner, reason: 'NotServed', message });
     }
-    const trouble = failure instanceof NotInstalled ? failure.message : local[0]?.message;
+    const ofCluster = [
+      ...[...routings.values()].flatMap(({ problems }) => problems),
+      ...this.#haproxy.rejections.problems,
+    ].find(({ owner }) => owner.kind === 'IngressClass');
+    const trouble = failure instanceof NotInstalled ? failure.message : (local[0] ?? ofCluster)?.message;
     if (trouble !== undefined && trouble !== this.#trouble) this.#options.logger.warn(trouble);
     this.#trouble = trouble;
 
@@ -193,8 +197,13 @@ export class Router {
     const served = ({ listeners }: Routing): number[] =>
       portsOf(listeners.filter(({ port, address }) => !address && listening.has(port)));
     const sockets = routing.listeners.filter(({ port, address }) => address && listening.has(port)).map(socketName);
+    const ofIngress = this.#routings.get('ingress') ?? noRouting;
+    const [http = 0, https = 0] = [false, true].map(
+      (tls) => ofIngress.listeners.find((one) => one.tls === tls)?.port ?? 0,
+    );
     this.#report({
       ports: Object.fromEntries([...routings].map(([name, own]) => [name, served(own)])),
+      ...(http + https > 0 && (http !== 80 || https !== 443) && { ingressPorts: { http, https } }),
       ...(sockets.length > 0 && { sockets: [...new Set(sockets)].sort() }),
       unavailable: portsOf(closed.flatMap(({ source, listener }) => (source === 'gateway' ? listener : []))),
       rejected: this.#haproxy.rejections.owners.slice(0, maxReportedRejections),

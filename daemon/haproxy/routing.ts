@@ -34,7 +34,7 @@ export function byAge({ metadata: a }: KubernetesObject, { metadata: b }: Kubern
 export const createdAt = ({ metadata }: Owner): number => Date.parse(metadata?.creationTimestamp ?? '') || 0;
 
 /** What the right to a host rests on. */
-export type Tenant = Pick<Route, 'owner' | 'admittedBy' | 'arrivedAt' | 'isLastResort'>;
+export type Tenant = Pick<Route, 'owner' | 'admittedBy' | 'arrivedAt' | 'isLastResort' | 'isTraefikClass'>;
 
 const hasHostSince = ({ owner, arrivedAt = 0 }: Tenant): number => Math.max(createdAt(owner), arrivedAt);
 
@@ -68,6 +68,8 @@ export interface Listener extends Socket {
   readonly tls: boolean;
   /** It serves no HTTP, only routes with `stream`. */
   readonly streams?: boolean;
+  /** For the requests that no route matches. */
+  readonly httpsRedirect?: Action['httpsRedirect'];
   /** Requests for these hosts must come on a connection for one of them. */
   readonly host?: string;
 }
@@ -101,6 +103,10 @@ export interface Route extends Site {
   readonly exceptHosts?: readonly string[] | undefined;
   /** Its owner has not named the host, so it yields to all other routes. */
   readonly isLastResort?: boolean;
+  /** As in Traefik, such routes share a host with each other, unless the older one has `sharedWith`. */
+  readonly isTraefikClass?: boolean;
+  /** It answers 404 for a route that is served on another port, and holds that route's path against other namespaces. */
+  readonly isPlaceholder?: boolean;
   readonly path: PathMatch;
   /** One of these must match too. */
   readonly within?: readonly PathMatch[];
@@ -299,7 +305,7 @@ export interface Upstream {
   readonly external?: { readonly name: string; readonly port: number };
 }
 
-export interface Certificate extends Socket {
+export interface Certificate extends Socket, Pick<Route, 'isTraefikClass'> {
   readonly owner: Owner;
   /** Certificates, then the key. Absent: the node's self-signed certificate. */
   readonly pem?: string;

@@ -21,6 +21,8 @@ export const conflictOf = ({ report }: ServingNode, key: string): Conflict | und
 export interface NodeReport {
   /** The ports that are served, for each source of routes that the node has. */
   readonly ports: Partial<Record<SourceName, readonly number[]>>;
+  /** The node's ports for Ingresses, unless they are 80 and 443. */
+  readonly ingressPorts?: { readonly http: number; readonly https: number };
   /** The names of the sockets that are served at Gateways' own addresses. */
   readonly sockets?: readonly string[];
   /** The ports that a Gateway asks for and cannot have. */
@@ -42,9 +44,12 @@ export interface ServingNode {
 function reportOf(text: string): NodeReport {
   const list = <T>(value: readonly T[] | undefined): readonly T[] => (Array.isArray(value) ? value : []);
   try {
-    const { ports, sockets, unavailable, rejected, conflicts, challenges } = JSON.parse(text) as NodeReport;
+    const { ports, ingressPorts, sockets, unavailable, rejected, conflicts, challenges } = JSON.parse(
+      text,
+    ) as NodeReport;
     return {
       ports: Object.fromEntries(Object.entries(ports).map(([source, served]) => [source, list(served)])),
+      ...(ingressPorts && { ingressPorts }),
       ...(sockets && { sockets: list(sockets) }),
       unavailable: list(unavailable),
       rejected: list(rejected),

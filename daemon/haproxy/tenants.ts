@@ -58,7 +58,9 @@ function ownCertificates(
       const key = siteKey({ ...certificate, host });
       const rivals: Tenant[] = [...(host.startsWith('*') ? [] : (sites.get(key) ?? [])), ...(named.get(key) ?? [])];
       const first = rivals.reduce((a, b) => (bySeniority(b, a) < 0 ? b : a));
-      const tenant = certificate.arrivals ? { owner, arrivedAt: certificate.arrivals[host] } : asGateway(owner);
+      const tenant = certificate.arrivals
+        ? { ...certificate, arrivedAt: certificate.arrivals[host] }
+        : asGateway(owner);
       const wildcard = objectingWildcard({ ...certificate, host }, tenant, first, sites);
       if (wildcard && !sites.get(key)?.some(({ admittedBy }) => admittedBy === namespaceOf(tenant))) {
         const message = `its certificate is not used for host ${host}, which ${nameOf(wildcard.owner)} had first. ${sharingAdvice(wildcard, tenant)}`;
@@ -140,6 +142,7 @@ export function mergeRoutings(all: readonly Routing[]): Routing & { readonly con
   const settlement = withoutTakeovers(all.flatMap((one) => one.routes));
   const problems = [...settlement.problems];
   const sites = groupBy(settlement.routes, siteKey);
+  const certificates = all.flatMap((one) => one.certificates);
   for (const site of sites.values()) site.sort(bySeniority);
   return {
     listeners: all.flatMap(({ listeners }) => listeners),
@@ -148,11 +151,11 @@ export function mergeRoutings(all: readonly Routing[]): Routing & { readonly con
       sites,
       all.flatMap(({ boundaries }) => boundaries),
     ),
-    certificates: ownCertificates(
-      all.flatMap(({ certificates }) => certificates),
-      sites,
-      problems,
-    ),
+    // The cluster's default certificate competes with no namespace, and yields to a Gateway's.
+    certificates: [
+      ...ownCertificates(certificates.filter(namespaceOf), sites, problems),
+      ...certificates.filter((one) => !namespaceOf(one)),
+    ],
     problems,
     conflicts: conflictsOf(settlement),
   };

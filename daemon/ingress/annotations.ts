@@ -1,5 +1,6 @@
 /** The annotations of ingress-nginx that are honoured, and what becomes of all others. */
-import { caAnnotations, nginxPrefix } from '../apimachinery/ingress-class.ts';
+import { caAnnotations, classNameOf, nginxPrefix, traefikClassName } from '../apimachinery/ingress-class.ts';
+import { traefikAdvice, traefikPrefix } from '../apimachinery/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { changeableHeader, checked, cidr, fieldName, headerValue, integer, urlText } from '../haproxy/encoding.ts';
 import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
@@ -10,6 +11,7 @@ import { guardWord, textMayGuard } from './snippets/guards.ts';
 import { oneLine, type Refusal, type Snippet } from './snippets/snippet.ts';
 import { parseDirectives, parseSize } from './snippets/syntax.ts';
 import { translateAuthSnippet, translateDirectives } from './snippets/translate.ts';
+import { type TraefikRouter, traefikRouter } from './traefik-router.ts';
 
 const oneOf =
   <T>(values: Readonly<Record<string, T>>) =>
@@ -192,7 +194,15 @@ function invalidGuards(name: string, value: string): boolean {
   return name.includes('-verify') ? guardsAccess(name, value) : guardName.test(name) && !harmlessName.test(name);
 }
 
-export interface Annotations {
+/** Traefik ignores the annotations of ingress-nginx, so Ingresses for k3s have leftovers. Only those that may guard access count. */
+function isLeftover(key: string, name: string, value: string): boolean {
+  if (!key.startsWith(nginxPrefix) || name.startsWith('auth-')) return false;
+  return !(name.endsWith('-snippet') ? textMayGuard(value) : guardName.test(name));
+}
+
+export interface Annotations extends Omit<TraefikRouter, 'refusals'> {
+  /** Paths, backends and certificates mean what they do in Traefik. */
+  readonly isTraefikClass: boolean;
   readonly settings: Settings;
   readonly warnings: readonly { readonly reason: string; readonly message: string }[];
   /** An annotation that guards access is not understood, so nobody gets in. */
@@ -203,10 +213,24 @@ export interface Annotations {
 
 const known = new WeakMap<Ingress, Annotations>();
 
+/** The copies that `readAsTraefik` has made, by their original. */
+const copies = new WeakMap<Ingress, Ingress>();
+
 export function annotationsOf(ingress: Ingress): Annotations {
-  const annotations = known.get(ingress) ?? parse(ingress);
+  const annotations = known.get(ingress) ?? parse(ingress, false);
   known.set(ingress, annotations);
   return annotations;
+}
+
+/** Returns a copy of an Ingress, for which `annotationsOf` follows `--ingress-traefik-class`. */
+export function readAsTraefik(ingress: Ingress): Ingress {
+  let copy = copies.get(ingress);
+  if (copy === undefined) {
+    copy = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', ...ingress };
+    known.set(copy, parse(copy, true));
+    copies.set(ingress, copy);
+  }
+  return copy;
 }
 
 /** The first few parts of a value that its parser has left out, guards first. */
@@ -234,7 +258,10 @@ function* conflicts(
     yield ['proxy-ssl-verify', 'needs proxy-ssl-secret', false];
 }
 
-function parse({ metadata }: Ingress): Annotations {
+function parse(ingress: Ingress, hasTraefikClass: boolean): Annotations {
+  const { metadata } = ingress;
+  const isTraefikClass = hasTraefikClass && classNameOf(ingress) === traefikClassName;
+  const { refusals, ...router } = traefikRouter(ingress, hasTraefikClass);
   const settings: Record<string, unknown> = {};
   const warnings: { reason: string; message: string }[] = [];
   // Without a CA, the other `auth-tls-` annotations say nothing of the host.
@@ -249,13 +276,21 @@ function parse({ metadata }: Ingress): Annotations {
     const consequence = isGuard
       ? 'It may guard access, so the Ingress answers 403 until it is corrected or removed'
       : `${what} is ignored`;
-    warnings.push({ reason: isGuard ? 'RouteClosed' : reason, message: `annotation ${key} ${why}. ${consequence}` });
+    const message = `annotation ${key} ${why}. ${consequence}${key.startsWith(traefikPrefix) ? `. ${traefikAdvice}` : ''}`;
+    warnings.push({ reason: isGuard ? 'RouteClosed' : reason, message });
   };
+  for (const { key, name, value, why, isGuard } of refusals)
+    refuse(key, isGuard ?? guardsAccess(name, value), 'UnsupportedAnnotation', why);
   for (const [key, text] of Object.entries(metadata.annotations ?? {})) {
     const value = text.trim();
     // Charts leave annotations empty to turn them off.
     if (!ofController.test(key) || value === '') continue;
     const name = key.slice(key.indexOf('/') + 1);
+    if (key.startsWith(traefikPrefix) && /^router\./i.test(name)) continue;
+    if (isTraefikClass && isLeftover(key, name, value)) {
+      refuse(key, false, 'UnsupportedAnnotation', 'is for the classes balsa and nginx, not for traefik');
+      continue;
+    }
     // Charts repeat annotations under the prefix that ingress-nginx once had.
     if (key === `ingress.kubernetes.io/${name}` && metadata.annotations?.[nginxPrefix + name] === text) continue;
     const parser = key.startsWith(nginxPrefix) ? own<(text: string) => unknown>(parsers, name) : undefined;
@@ -276,5 +311,5 @@ function parse({ metadata }: Ingress): Annotations {
   // Ignoring a list of origins must not allow them all.
   if (metadata.annotations?.[`${nginxPrefix}cors-allow-origin`]?.trim() && !settings['cors-allow-origin'])
     settings['enable-cors'] = false;
-  return { settings, warnings, closed, closesHost };
+  return { ...router, isTraefikClass, settings, warnings, closed, closesHost };
 }

@@ -1,11 +1,29 @@
-import type { Ingress } from '../apimachinery/types/networking-v1.ts';
+import { proxySettingsOf } from '../apimachinery/ingress-class.ts';
+import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { readTlsSecret } from '../haproxy/certificates.ts';
 import type { References } from '../haproxy/referenced-objects.ts';
-import type { Certificate, Problem } from '../haproxy/routing.ts';
+import { anyHost, type Certificate, type Problem } from '../haproxy/routing.ts';
 import { annotationsOf } from './annotations.ts';
 import { type HostOwners, wildcardOf } from './host-owners.ts';
 
 export const wwwTwin = (host: string): string => (host.startsWith('www.') ? host.slice(4) : `www.${host}`);
+
+/** The certificate of `--ingress-default-certificate`, whose Secret is `key`. Its events go to the class that publishes the setting. */
+export function defaultCertificate(
+  key: string | undefined,
+  classes: readonly IngressClass[],
+  references: References,
+  port: number,
+): { certificates: Certificate[]; problems: Problem[] } {
+  const found = classes.find((one) => proxySettingsOf([one]).defaultCertificate === key);
+  if (key === undefined || found === undefined) return { certificates: [], problems: [] };
+  const owner = { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', ...found };
+  const secret = readTlsSecret(references.secret(key, 'kubernetes.io/tls'));
+  if (typeof secret !== 'string')
+    return { certificates: [{ owner, port, pem: secret.pem, names: [anyHost] }], problems: [] };
+  const message = `--ingress-default-certificate: secret ${key} ${secret}`;
+  return { certificates: [], problems: [{ owner, reason: 'InvalidTLSSecret', message }] };
+}
 
 /** A host's certificate comes from the namespace that had the host first, and there from the first of `ingresses` that has one. */
 export function ingressCertificates(
@@ -40,6 +58,12 @@ export function ingressCertificates(
           [twin, wildcardOf(twin)].every((name) => !owners.has(name)),
       );
       certificates.push({ owner, port, pem: secret.pem, names: [...names, ...redirected] });
+      // Traefik uses a certificate for all its names, whatever hosts the entry lists.
+      const unlisted = (annotationsOf(owner).isTraefikClass ? secret.names : []).filter(
+        (name) =>
+          !wanted.includes(name) && (owners.get(name) ?? owners.get(wildcardOf(name)) ?? namespace) === namespace,
+      );
+      if (unlisted.length > 0) standIns.push({ owner, port, pem: secret.pem, names: unlisted });
       // A namespace that claims a wildcard does not take this certificate from the hosts that it covers.
       const lost = wanted.filter((name) => name.startsWith('*') && !names.includes(name));
       const covered =

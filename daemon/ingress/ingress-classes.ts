@@ -1,5 +1,12 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { className, controllerName, nginxClassName, servedAnnotation } from '../apimachinery/ingress-class.ts';
+import {
+  className,
+  controllerName,
+  nginxClassName,
+  type ProxySettings,
+  servedAnnotation,
+  settingAnnotations,
+} from '../apimachinery/ingress-class.ts';
 import type { IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -15,11 +22,38 @@ async function create(client: ApiClient, ingressClass: IngressClass): Promise<vo
 }
 
 /** What users changed on it stays; another class that is the default already keeps that. */
-export async function createOwnClass(client: ApiClient, existing: readonly IngressClass[]): Promise<void> {
+export async function createOwnClass(
+  client: ApiClient,
+  existing: readonly IngressClass[],
+  settings: ProxySettings,
+): Promise<void> {
   if (existing.some(({ metadata }) => metadata.name === className)) return;
   const hasDefault = existing.some(({ metadata }) => metadata.annotations?.[defaultAnnotation] === 'true');
-  const metadata = { name: className, ...(!hasDefault && { annotations: { [defaultAnnotation]: 'true' } }) };
+  // No node must serve the class without its settings.
+  const all = Object.entries({ [defaultAnnotation]: hasDefault ? null : 'true', ...settingAnnotations(settings) });
+  const annotations = Object.fromEntries(all.filter((entry): entry is [string, string] => entry[1] !== null));
+  const metadata = { name: className, annotations };
   await create(client, { metadata, spec: { controller: controllerName } });
+}
+
+export async function publishSettings(
+  client: ApiClient,
+  existing: readonly IngressClass[],
+  settings: ProxySettings,
+): Promise<void> {
+  const annotations = settingAnnotations(settings);
+  for (const { metadata, spec } of existing) {
+    const isCurrent = Object.entries(annotations).every(
+      ([key, value]) => (metadata.annotations?.[key] ?? null) === value,
+    );
+    if (spec.controller === controllerName && !isCurrent)
+      await client.patch(
+        ingressclasses,
+        { name: metadata.name ?? '' },
+        { metadata: { annotations } },
+        { type: 'merge' },
+      );
+  }
 }
 
 /** Creates the class `nginx` or adopts the one that ingress-nginx left, and undoes either when it is not to be served. */

@@ -1,4 +1,4 @@
-import { isOurs } from '../apimachinery/ingress-class.ts';
+import { isOurs, type ProxySettings, proxySettingsOf } from '../apimachinery/ingress-class.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { configmaps, ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
@@ -28,7 +28,7 @@ export class IngressObjects {
   }
 
   /** Returns undefined until all is read. */
-  read(): { ours: Ingress[]; record: ConfigMap | undefined } | undefined {
+  read(): { ours: Ingress[]; settings: ProxySettings; record: ConfigMap | undefined } | undefined {
     if (!this.ingresses.hasSynced() || !this.classes.hasSynced()) return undefined;
     const classes = this.classes.lister.list();
     const ours = this.ingresses.lister.list().filter((ingress) => isOurs(ingress, classes));
@@ -37,6 +37,7 @@ export class IngressObjects {
       onChange(this.#record, this.#changed);
       void this.informers.start().then(this.#changed);
     }
-    return this.#record?.hasSynced() === false ? undefined : { ours, record: this.#record?.lister.list()[0] };
+    if (this.#record?.hasSynced() === false) return undefined;
+    return { ours, settings: proxySettingsOf(classes), record: this.#record?.lister.list()[0] };
   }
 }

@@ -1,5 +1,5 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { isOurs, servingLabel } from '../apimachinery/ingress-class.ts';
+import { isOurs, type ProxySettings, servingLabel, traefikClassName } from '../apimachinery/ingress-class.ts';
 import { keyOf, splitKey } from '../apimachinery/object-key.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
@@ -12,8 +12,9 @@ import { conflictOf, type ServingNode, servesTheSame, servingNodes } from '../ha
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { hostOwners, hostRecordData, readHostRecord } from './host-owners.ts';
-import { createOwnClass, syncNginxClass } from './ingress-classes.ts';
+import { createOwnClass, publishSettings, syncNginxClass } from './ingress-classes.ts';
 import { IngressObjects } from './ingress-objects.ts';
+import { ProxyService } from './proxy-service.ts';
 import { ingressRouting } from './routing.ts';
 
 export interface IngressStatusOptions {
@@ -21,6 +22,7 @@ export interface IngressStatusOptions {
   readonly client: ApiClient;
   readonly servesNginxClass: boolean;
   readonly exclusiveHosts: boolean;
+  readonly settings?: ProxySettings;
   /** Ends a start that waits, as for an unreadable Ingress. */
   readonly signal?: AbortSignal;
   readonly logger: Logger;
@@ -68,14 +70,15 @@ export async function withdrawFromIngresses(client: ApiClient): Promise<void> {
 }
 
 /**
- * The cluster's part of ingress, run by the leader: keeps the IngressClasses and the record of hosts, and writes to each Ingress's
+ * The cluster's part of ingress, run by the leader: keeps the IngressClasses, the proxy's Service and the record of hosts, and writes to each Ingress's
  * status the addresses of the nodes that serve it.
  */
 export async function startIngressStatus(options: IngressStatusOptions): Promise<{ stop(): Promise<void> }> {
-  const { client, logger, exclusiveHosts: exclusive } = options;
+  const { client, logger, exclusiveHosts: exclusive, settings = {} } = options;
   const changed = (): void => loop.request();
   const objects = new IngressObjects(client, logger, changed);
   const nodeInformer = objects.informers.informer(nodes, { labelSelector: servingLabel });
+  const service = new ProxyService(client, logger, changed);
   const queue = createWorkQueue('ingress_status', { logger });
   /** By key. Another controller's Ingress is not in it. */
   let wanted = new Map<string, readonly string[]>();
@@ -89,6 +92,7 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     const recorded = { ...readHostRecord(read.record), exclusive };
     const { served, arrivals } = ingressRouting({
       ingresses: read.ours,
+      settings: read.settings,
       recorded,
       references: noReferences,
       httpPort: 80,
@@ -109,10 +113,18 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     for (const ingress of read.ours)
       if (wanted.get(keyOf(ingress))?.join() !== addressesOf(ingress).join()) queue.add(keyOf(ingress));
 
-    if (!hasOwnClass) await createOwnClass(client, objects.classes.lister.list());
+    const classes = objects.classes.lister.list();
+    if (!hasOwnClass) await createOwnClass(client, classes, settings);
     hasOwnClass = true;
-    await syncNginxClass(client, objects.classes.lister.list(), options.servesNginxClass);
+    await publishSettings(client, classes, settings);
+    await syncNginxClass(client, classes, options.servesNginxClass);
     if (read.record !== undefined || exclusive) await writeHostRecord(client, read.record, data);
+    const servesTraefikClass = isOurs({ metadata: {}, spec: { ingressClassName: traefikClassName } }, classes);
+    await service.sync(
+      nodeInformer.lister.list(),
+      read.ours.length > 0,
+      servesTraefikClass && read.settings.traefikClass === true,
+    );
   };
   const loop = new SyncLoop({
     sync,
@@ -148,7 +160,7 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
   changed();
   return {
     async stop() {
-      await loop.stop();
+      await Promise.all([loop.stop(), service.stop()]);
       await queue.shutDown();
       await objects.informers.stop();
     },

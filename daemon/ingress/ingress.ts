@@ -3,6 +3,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Logger } from '../lib/logger.ts';
 import { inBackground } from '../lib/uncaught-errors.ts';
+import { defaultCertificate } from './certificates.ts';
 import { readHostRecord } from './host-owners.ts';
 import { IngressObjects } from './ingress-objects.ts';
 import { ingressRouting } from './routing.ts';
@@ -28,6 +29,7 @@ export function startIngress({ client, router, httpPort, httpsPort, logger }: In
     if (read === undefined) return undefined;
     const routing = ingressRouting({
       ingresses: read.ours,
+      settings: read.settings,
       recorded: readHostRecord(read.record),
       references,
       httpPort,
@@ -40,7 +42,13 @@ export function startIngress({ client, router, httpPort, httpsPort, logger }: In
         ? { owner, reason: 'UnsupportedParameters', message }
         : [];
     });
-    return { ...routing, problems: [...routing.problems, ...ofClasses] };
+    const key = routing.listeners.some(({ tls }) => tls) ? read.settings.defaultCertificate : undefined;
+    const fallback = defaultCertificate(key, objects.classes.lister.list(), references, httpsPort);
+    return {
+      ...routing,
+      certificates: [...routing.certificates, ...fallback.certificates],
+      problems: [...routing.problems, ...ofClasses, ...fallback.problems],
+    };
   });
   return {
     stop() {

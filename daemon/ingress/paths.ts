@@ -35,12 +35,18 @@ export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[],
   const { owner, text, pathType } = path;
   if (/[\s\0]/.test(text)) throw new InvalidValue(`path ${JSON.stringify(text)} holds white space and cannot match`);
   if (Buffer.byteLength(text) > maxPathLength) throw new InvalidValue(`a path is longer than ${maxPathLength} bytes`);
+  const { isTraefikClass, pathMatcher } = annotationsOf(owner);
+  const matcher = pathType === 'ImplementationSpecific' && !challengePath.test(text) ? pathMatcher : undefined;
+  if (matcher === 'Path') return [{ type: 'exact', value: text }];
+  // Traefik looks for the expression anywhere in the path.
+  if (matcher === 'PathRegexp')
+    return [{ type: 'regex', regex: safeRegex(`.*(?:${text})`, 'start'), length: text.length }];
   const isNginx = classNameOf(owner) === nginxClassName;
   const isExact = pathType === 'Exact';
   const literal: PathMatch = { type: isExact ? 'exact' : 'prefix', value: text };
   if (text === '/' || challengePath.test(text)) return [literal];
   if (!isRegex) {
-    const isPartial = isNginx && !isExact && pathType !== 'Prefix' && !text.endsWith('/');
+    const isPartial = (isTraefikClass || (isNginx && pathType !== 'Prefix')) && !isExact && !text.endsWith('/');
     return [isPartial ? { ...literal, partial: true } : literal];
   }
   if (isExact) {

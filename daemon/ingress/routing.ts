@@ -1,4 +1,5 @@
-import { basicAuthSecretOf, classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
+import { basicAuthSecretOf, classNameOf, nginxClassName, type ProxySettings } from '../apimachinery/ingress-class.ts';
+import type { EntryPoint } from '../apimachinery/traefik-annotations.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
 import { type Arrivals, arrivalKey } from '../haproxy/host-record.ts';
 import { withoutTakeovers } from '../haproxy/path-claims.ts';
@@ -20,10 +21,11 @@ import {
 } from '../haproxy/routing.ts';
 import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.ts';
 import { destination, externalAuth, proxyFilters, sourceRanges } from './actions.ts';
-import { annotationsOf, type Settings } from './annotations.ts';
+import { annotationsOf, readAsTraefik, type Settings } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import { canaryRoutes } from './canaries.ts';
 import { ingressCertificates, wwwTwin } from './certificates.ts';
+import { atEntryPoint, closed, hasEntryPoint } from './entry-points.ts';
 import { type HostOwners, hostOwners, ingressArrivals, wildcardOf } from './host-owners.ts';
 import { clientAuthOf, UnusableSecret, withBackendTls } from './mutual-tls.ts';
 import { template } from './nginx-variables.ts';
@@ -31,12 +33,13 @@ import { passthroughRoutes } from './passthrough.ts';
 import { readPasswords } from './passwords.ts';
 import { literalStart, looksLikeRegex, matchOfStart, rewriteTargetOf, type WrittenPath } from './paths.ts';
 import { withSnippets } from './snippets/rule-snippets.ts';
-import { traefikAnnotations } from './traefik.ts';
+import { traefikAnnotations } from './traefik-service.ts';
 import { hostKey, pathsOf, VirtualHosts } from './virtual-hosts.ts';
 
 export interface IngressInput {
   /** All are ours. */
   readonly ingresses: readonly Ingress[];
+  readonly settings?: ProxySettings;
   readonly recorded: HostOwners;
   readonly references: References;
   /** 0: none. */
@@ -57,17 +60,21 @@ interface Rule {
   readonly path: PathMatch;
   readonly written?: WrittenPath;
   readonly isLastResort?: boolean;
+  /** Its Ingress does not have the entry point for which it is built. */
+  readonly isElsewhere?: boolean;
   readonly conditions: readonly Condition[];
   readonly action: Action;
 }
 
 const everyPath: PathMatch = { type: 'prefix', value: '/' };
-const closed: Action = { to: 403 };
+/** Traefik waits for a backend without a limit. Each waiting request holds one of the node's connections. */
+const traefikResponseTimeoutMs = 3_600_000;
 
 /** Conflicts between namespaces are left to `withoutTakeovers`. */
 const keyOf = (owner: Ingress, host: string, path: PathMatch): string =>
   `${owner.metadata.namespace} ${host} ${pathKey(path)}`;
 const settingsOf = (ingress: Ingress): Settings => annotationsOf(ingress).settings;
+const isCanary = (ingress: Ingress): boolean => settingsOf(ingress).canary === true;
 const upstreamId = ({ to }: Action): string | number => (typeof to === 'number' ? to : to.id);
 
 /** Equal for a canary's path and its main one's, whatever their annotations make of them. */
@@ -101,14 +108,16 @@ class RoutingBuilder {
   readonly #virtualHosts: VirtualHosts;
   readonly #tlsHosts: ReadonlySet<string>;
   readonly #rules = new Map<string, Rule>();
-  readonly #canaries: Rule[] = [];
+  #canaries: Rule[] = [];
+  #entryPoint: EntryPoint = 'web';
   readonly #served = new Set<string>();
-  readonly #problems: Problem[] = [];
+  readonly #problems = new Map<string, Problem>();
 
   constructor(input: IngressInput) {
     this.#input = input;
     this.#ingresses = [...input.ingresses]
       .sort(byAge)
+      .map((ingress) => (input.settings?.traefikClass ? readAsTraefik(ingress) : ingress))
       .map((ingress) => (ingress.kind ? ingress : { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', ...ingress }));
     this.#owners = hostOwners(input.ingresses, input.recorded);
     this.#virtualHosts = new VirtualHosts(this.#ingresses);
@@ -120,25 +129,26 @@ class RoutingBuilder {
   }
 
   build(): IngressRouting {
-    const { httpPort, httpsPort, references } = this.#input;
-    const isCanary = (ingress: Ingress): boolean => settingsOf(ingress).canary === true;
-    const main = this.#ingresses.filter((ingress) => !isCanary(ingress));
+    const { httpPort, httpsPort, references, settings } = this.#input;
     for (const owner of this.#ingresses)
-      for (const warning of annotationsOf(owner).warnings) this.#problems.push({ owner, ...warning });
-    for (const ingress of main) for (const rule of this.#rulesOf(ingress)) this.#add(rule);
-    // Last: the paths that rules name come first, whoever asks for them.
-    for (const ingress of main) this.#addRedirects(ingress);
-    this.#addDefaults(main);
-    this.#addCanaries(this.#ingresses.filter(isCanary));
-    for (const ingress of main) this.#addServerSnippet(ingress);
+      for (const { reason, message } of annotationsOf(owner).warnings) this.#problem(owner, reason, message);
+    const web = this.#rulesAt('web');
+    const haveBoth = this.#ingresses.every((ingress) => annotationsOf(ingress).entryPoints.length > 1);
+    const websecure = haveBoth ? web : this.#rulesAt('websecure');
+    this.#reportPathless([...web, ...websecure]);
 
-    const rules = inMatchOrder([...this.#canaries, ...this.#rules.values()]);
-    const ports = [httpPort, httpsPort].filter((port) => port > 0);
+    const toHttps = { port: httpsPort || 443 };
+    const sockets = [
+      { port: httpPort, tls: false, ...(settings?.redirectHttps && { httpsRedirect: toHttps }) },
+      { port: httpsPort, tls: true },
+    ].filter(({ port }) => port > 0);
     const arrivals = ingressArrivals(this.#ingresses, this.#input.recorded);
-    const wanted = ports.flatMap((port) =>
-      rules.map((rule) => ({
+    const wanted = sockets.flatMap((socket) =>
+      (socket.tls ? websecure : web).map((rule) => ({
         ...rule,
-        port,
+        ...atEntryPoint(rule, socket, toHttps),
+        ...(annotationsOf(rule.owner).isTraefikClass && { isTraefikClass: true }),
+        port: socket.port,
         host: rule.host.replace(/^\*\./, '+.'),
         arrivedAt: arrivals.get(arrivalKey(rule.host, rule.owner)),
       })),
@@ -149,24 +159,70 @@ class RoutingBuilder {
     const tls = httpsPort > 0 ? ingressCertificates(this.#ingresses, this.#owners, references, httpsPort) : undefined;
     const passed = passthroughRoutes(
       routes.filter(({ port }) => port === httpsPort),
-      ({ owner }) => settingsOf(owner)['ssl-passthrough'] === true && !isCanary(owner),
+      ({ owner }) =>
+        settingsOf(owner)['ssl-passthrough'] === true && !isCanary(owner) && hasEntryPoint(owner, 'websecure'),
     );
     return {
-      listeners: this.#ingresses.flatMap((owner) => ports.map((port) => ({ owner, port, tls: port === httpsPort }))),
+      listeners: this.#ingresses.flatMap((owner) => sockets.map((socket) => ({ owner, ...socket }))),
       routes: [...wanted, ...passed.routes],
-      boundaries: wanted,
+      // In Traefik, the rules without a host also get what a host's rules do not match.
+      boundaries: wanted.filter(({ isTraefikClass }) => !isTraefikClass),
       certificates: (tls?.certificates ?? []).map((one) => ({
         ...one,
+        ...(annotationsOf(one.owner as Ingress).isTraefikClass && { isTraefikClass: true }),
         arrivals: Object.fromEntries(one.names.map((name) => [name, arrivals.get(arrivalKey(name, one.owner))])),
       })),
-      problems: [...this.#problems, ...passed.problems, ...(tls?.problems ?? [])],
+      problems: [...this.#problems.values(), ...passed.problems, ...(tls?.problems ?? [])],
       served: this.#served,
       arrivals,
     };
   }
 
   #problem(owner: Ingress, reason: string, message: string): void {
-    this.#problems.push({ owner, reason, message });
+    this.#problems.set(`${ownerKey(owner)} ${reason} ${message}`, { owner, reason, message });
+  }
+
+  /** An Ingress without the entry point gets the paths that no other has, so that their requests do not fall to a wider rule. */
+  #rulesAt(entryPoint: EntryPoint): Rule[] {
+    this.#entryPoint = entryPoint;
+    this.#rules.clear();
+    this.#canaries = [];
+    const here = this.#ingresses.filter((ingress) => this.#isHere(ingress));
+    const main = [...here, ...this.#ingresses.filter((ingress) => !this.#isHere(ingress))].filter(
+      (one) => !isCanary(one),
+    );
+    for (const ingress of main) for (const rule of this.#rulesOf(ingress)) this.#add(rule);
+    // Last: the paths that rules name come first, whoever asks for them.
+    for (const ingress of main) this.#addRedirects(ingress);
+    this.#addDefaults(main);
+    this.#addCanaries(here.filter(isCanary));
+    for (const ingress of main) this.#addServerSnippet(ingress);
+    for (const ingress of main) this.#addPathless(ingress);
+    return inMatchOrder([...this.#canaries, ...this.#rules.values()]);
+  }
+
+  #isHere(ingress: Ingress): boolean {
+    return hasEntryPoint(ingress, this.#entryPoint);
+  }
+
+  /** As in ingress-nginx, a redirect or a snippet also answers for a host that has no paths. */
+  #addPathless(owner: Ingress): void {
+    const settings = settingsOf(owner);
+    const { redirect } = destination(settings, settings['rewrite-target'], undefined);
+    if (!redirect && !settings['configuration-snippet'] && !settings['force-ssl-redirect']) return;
+    for (const rule of owner.spec.rules ?? []) {
+      const host = hostKey(rule.host);
+      if (rule.http !== undefined || this.#isTaken(owner, host)) continue;
+      const action = this.#action(owner, host, '/', everyPath, {});
+      if (action) this.#addIfFree({ owner, host, path: everyPath, conditions: [], action, isLastResort: true });
+    }
+  }
+
+  #reportPathless(rules: readonly Rule[]): void {
+    const owners = new Set(rules.map(({ owner }) => owner));
+    for (const owner of this.#ingresses)
+      if (!owners.has(owner) && owner.spec.rules?.length && owner.spec.rules.every(({ http }) => http === undefined))
+        this.#problem(owner, 'NoPaths', 'its rules have no paths, so it gets no requests');
   }
 
   #isTaken(ingress: Ingress, host: string): boolean {
@@ -204,7 +260,10 @@ class RoutingBuilder {
       return [];
     }
     if (looksLikeRegex(text) && matches[0]?.type !== 'regex' && !settingsOf(owner).canary) {
-      const advice = 'If it is meant as a regular expression, set the annotation nginx.ingress.kubernetes.io/use-regex';
+      const annotation = annotationsOf(owner).isTraefikClass
+        ? 'traefik.ingress.kubernetes.io/router.pathmatcher to PathRegexp'
+        : 'nginx.ingress.kubernetes.io/use-regex';
+      const advice = `If it is meant as a regular expression, set the annotation ${annotation}`;
       this.#problem(owner, 'LiteralPath', `path ${JSON.stringify(text.slice(0, 200))} is matched as text. ${advice}`);
     }
     return matches;
@@ -227,6 +286,7 @@ class RoutingBuilder {
       this.#addIfFree(rule);
       return;
     }
+    if (!this.#isHere(owner)) return;
     if (taken.owner === owner && upstreamId(taken.action) === upstreamId(action)) return;
     const what = rule.written?.text ?? '/';
     const { namespace, name } = taken.owner.metadata;
@@ -236,7 +296,7 @@ class RoutingBuilder {
   #addIfFree(rule: Rule): void {
     const key = keyOf(rule.owner, rule.host, rule.path);
     if (this.#rules.has(key)) return;
-    this.#rules.set(key, rule);
+    this.#rules.set(key, this.#isHere(rule.owner) ? rule : { ...rule, isElsewhere: true });
   }
 
   #addCanaries(canaries: readonly Ingress[]): void {
@@ -330,7 +390,17 @@ class RoutingBuilder {
   }
 
   #addDefaults(ingresses: readonly Ingress[]): void {
-    const having = ingresses.filter(({ spec }) => spec.defaultBackend !== undefined);
+    const having = ingresses.filter((ingress) => {
+      const { defaultBackend, rules } = ingress.spec;
+      if (!defaultBackend || !rules?.length || !annotationsOf(ingress).isTraefikClass)
+        return defaultBackend !== undefined;
+      this.#problem(
+        ingress,
+        'DefaultBackendIgnored',
+        'as in Traefik, only an Ingress without rules has a defaultBackend',
+      );
+      return false;
+    });
     const add = (owner: Ingress, host: string, isLastResort = false): void => {
       const action = this.#action(owner, host, '/', everyPath, owner.spec.defaultBackend!);
       if (action !== undefined) this.#addIfFree({ owner, host, path: everyPath, conditions: [], action, isLastResort });
@@ -340,7 +410,7 @@ class RoutingBuilder {
     const usable = having.filter(({ spec }) => spec.defaultBackend?.service !== undefined);
     const general = usable.find(({ spec }) => !spec.rules?.length) ?? usable[0];
     for (const ingress of having) {
-      if (ingress === general || ingress.spec.rules?.length) continue;
+      if (ingress === general || ingress.spec.rules?.length || !this.#isHere(ingress)) continue;
       if (this.#upstream(ingress, ingress.spec.defaultBackend!) !== undefined)
         this.#problem(ingress, 'PathConflict', 'an older Ingress is the default backend');
     }
@@ -364,7 +434,7 @@ class RoutingBuilder {
     const ofService = traefikAnnotations(
       this.#input.references.service(`${ingress.metadata.namespace}/${backend.service?.name}`),
     );
-    for (const warning of ofService.warnings) this.#problems.push({ owner: ingress, ...warning });
+    for (const { reason, message } of ofService.warnings) this.#problem(ingress, reason, message);
     if (ofService.closed) return closed;
     return this.#orClosed(ingress, host, () => {
       const guards = this.#guards(ingress, host);
@@ -375,6 +445,7 @@ class RoutingBuilder {
       const action = {
         ...guards,
         ...(needsTls && { httpsRedirect: { port: this.#input.httpsPort || 443 } }),
+        ...(annotationsOf(ingress).isTraefikClass && { responseTimeoutMs: traefikResponseTimeoutMs }),
         ...proxyFilters({ ...ofService.settings, ...settingsOf(ingress) }, ownerKey(ingress), text),
         ...where,
         to: withBackendTls(to, ingress, this.#input.references),
@@ -437,11 +508,8 @@ class RoutingBuilder {
   /** What cannot be resolved answers 503 until it can: another rule must not get its requests. */
   #upstream(ingress: Ingress, backend: IngressBackend, path = '/'): Upstream | number | undefined {
     if (backend.service === undefined) {
-      this.#problem(
-        ingress,
-        'UnsupportedBackend',
-        `backends of kind ${backend.resource?.kind ?? '?'} are not supported`,
-      );
+      if (backend.resource === undefined) return 404;
+      this.#problem(ingress, 'UnsupportedBackend', `backends of kind ${backend.resource.kind} are not supported`);
       return undefined;
     }
     const { references } = this.#input;
@@ -453,11 +521,14 @@ class RoutingBuilder {
       return 503;
     }
     const port = portOf(service, wanted);
-    const { protocol, doubt } = backendProtocol(settingsOf(ingress), service, port, path);
+    const { settings, isTraefikClass } = annotationsOf(ingress);
+    const { protocol, doubt } = backendProtocol(settings, service, port, path, isTraefikClass);
     if (doubt) this.#problem(ingress, 'PlainHTTP', doubt);
     if (service.spec.type === 'ExternalName') {
       // Such a Service need not list its ports.
-      const number = [port?.targetPort, port?.port, wanted].find((value) => typeof value === 'number' && value > 0);
+      const number = [isTraefikClass || port?.targetPort, port?.port, wanted].find(
+        (value) => typeof value === 'number' && value > 0,
+      );
       if (typeof number === 'number') return externalUpstream(service.spec.externalName ?? '', number, protocol);
     } else if (port !== undefined) {
       // The id is the backend's name in HAProxy's metrics.

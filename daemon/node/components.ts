@@ -331,6 +331,10 @@ export const nodeComponents = {
     needs: ['leader'],
     start: fromServer(({ leader }) => leader.startLeaderIngressStatus),
   }),
+  'unserved-ingresses': on('leader', {
+    needs: ['leader'],
+    start: fromServer(({ leader }) => leader.startUnservedIngresses),
+  }),
   'gateway-status': on('leader', {
     part: 'gateway',
     when: routes.serversHaveIngressPort,

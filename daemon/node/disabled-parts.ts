@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { type GatewayClass, gatewayControllerName } from '../apimachinery/gateway-api.ts';
 import { className, controllerName } from '../apimachinery/ingress-class.ts';
+import { isProxyService, proxyServiceKey } from '../apimachinery/ingress-service.ts';
 import { localPathProvisioner } from '../apimachinery/local-path.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import {
@@ -126,6 +127,7 @@ const inCluster: Partial<Record<Part, Removal>> = {
   async ingress(client, logger) {
     await withdrawFromIngresses(client);
     await own(ingressclasses, { name: className }, ({ spec }) => spec?.controller === controllerName)(client, logger);
+    await own(services, proxyServiceKey, isProxyService)(client, logger);
     await own(configmaps, hostRecord, () => true)(client, logger);
   },
   async gateway(client, logger) {

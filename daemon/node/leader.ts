@@ -21,6 +21,7 @@ import { startGatewayStatus } from '../gateway/gateway-status.ts';
 import { HelmController } from '../helm/helm-controller.ts';
 import { helmOnHost } from '../helm/helm-process.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
+import { reportUnservedIngresses } from '../ingress/unserved-ingresses.ts';
 import { backgroundWork } from '../lib/background-work.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { ComponentStatus, Stoppable } from '../lib/components/component.ts';
@@ -204,8 +205,17 @@ export function startLeaderIngressStatus(
     client: leader.clientFor(serviceAccount('balsa-ingress-status')),
     servesNginxClass: config.ingressNginxClass,
     exclusiveHosts: config.ingressExclusiveHosts,
+    settings: {
+      traefikClass: config.ingressTraefikClass,
+      redirectHttps: config.ingressRedirectHttps,
+      defaultCertificate: config.ingressDefaultCertificate,
+    },
     logger,
   });
+}
+
+export function startUnservedIngresses({ leader }: NodeNeeds<'leader'>, { logger }: NodeContext): Stoppable {
+  return reportUnservedIngresses({ client: leader.clientFor(serviceAccount('balsa-ingress-status')), logger });
 }
 
 export function startLeaderGatewayStatus({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {

@@ -564,6 +564,7 @@ const optionRows: readonly Row[] = [
     integration('ingress/ingress'),
     'ingressTrustedProxies ingressProxyProtocol ingressAccessLog ingressNginxClass ingressExclusiveHosts',
   ),
+  options(integration('ingress/ingress'), 'ingressTraefikClass ingressDefaultCertificate ingressRedirectHttps'),
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
   options(integration('network/network-host'), 'proxyMode'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),

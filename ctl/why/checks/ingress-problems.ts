@@ -1,4 +1,4 @@
-import { isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
+import { isOurs, proxySettingsOf } from '../../../daemon/apimachinery/ingress-class.ts';
 import { splitKey } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Event } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -65,13 +65,13 @@ const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk, event: Ev
 
 /** The problems that follow from an Ingress and its namespace alone. */
 const computed =
-  /^(InvalidPath|RouteClosed|UnsupportedBackend|LiteralPath|PlainHTTP|(Invalid|Unsupported)Annotation|InvalidAuthSecret|CanaryWithoutMain)$/;
+  /^(InvalidPath|RouteClosed|UnsupportedBackend|LiteralPath|PlainHTTP|(Invalid|Unsupported)Annotation|InvalidAuthSecret|CanaryWithoutMain|NoPaths|DefaultBackendIgnored)$/;
 
 /** Whether the checks of an Ingress decide for themselves if a warning of this reason holds. */
 export const isJudgedForIngress = (reason: string): boolean =>
   Object.hasOwn(warnings, reason) ||
   computed.test(reason) ||
-  /^(Service(Port)?NotFound|InvalidTLSSecret|Certificate\w+)$/.test(reason);
+  /^(Service(Port)?NotFound|InvalidTLSSecret|Certificate\w+|NoController|NoAddress)$/.test(reason);
 
 interface Problem {
   readonly reason?: string;
@@ -96,6 +96,7 @@ function presentProblems(ingress: Ingress, facts: Facts): Problem[] | undefined 
   );
   const { problems } = ingressRouting({
     ingresses: [ingress, ...neighbours],
+    settings: proxySettingsOf(classes),
     recorded: { ...readHostRecord(undefined), exclusive: false },
     references: {
       service: (key) => read(services, key),

@@ -1,9 +1,16 @@
 import { X509Certificate } from 'node:crypto';
-import { className, classNameOf, isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
+import {
+  className,
+  classNameOf,
+  isOurs,
+  proxySettingsOf,
+  traefikClassName,
+} from '../../../daemon/apimachinery/ingress-class.ts';
 import type { Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress, IngressBackend } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
+import { traefikRouter } from '../../../daemon/ingress/traefik-router.ts';
 import type { Finding } from '../explanation.ts';
 import { warning } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
@@ -20,6 +27,7 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   const name = classNameOf(ingress);
   // Some controllers serve Ingresses without an IngressClass.
   if (addressesOf(ingress).length > 0 || facts.get(ingressclasses, undefined, name ?? '') !== null) return undefined;
+  if (name === traefikClassName && isOurs(ingress, facts.list(ingressclasses, { quiet: true }) ?? [])) return undefined;
   const classes = namesOf(facts, ingressclasses);
   const likely =
     classes.length === 1 ? classes[0] : !didYouMean(name ?? '', classes) && classes.find((one) => one === className);
@@ -28,7 +36,7 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
     severity: 'fault',
     summary: `nothing serves it: ${name ? `IngressClass ${name} does not exist${didYouMean(name, classes)}` : 'it has no IngressClass'}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
-    next: 'name a class that exists',
+    next: `name a class that exists${name === traefikClassName ? ', or run balsactl config set ingress-traefik-class=true' : ''}`,
     command:
       likely && (name === undefined || ingress.spec.ingressClassName)
         ? patchCommand(ingress, { spec: { ingressClassName: likely } })
@@ -126,13 +134,16 @@ const asClient: Check<Ingress> = (ingress, { facts }) => {
     const reply = replyTo({ addresses, port, tls: true, path: '/' }, facts);
     return reply ? { port, tls: reply.certificate !== undefined } : [];
   });
+  const { entryPoints } = traefikRouter(ingress, proxySettingsOf(classes ?? []).traefikClass === true);
   return usesOf(ingress).flatMap(({ host, path, backend }) => {
     if (path === undefined && ingress.spec.rules?.length) return [];
     // The usual expressions for a prefix match that prefix itself.
     const literal = (path ?? '/').replace(/(\(\/\|\$\)|(?<=\/)\?)?\(\.\*\)$/, '');
     if (/[^\w/.~%-]/.test(literal)) return skipRequests(ingress, `path ${path} is a pattern`, facts);
     const wantsTls = ingress.spec.tls?.some(({ hosts }) => hosts?.some((one) => covers(one, host)) ?? true) ?? false;
-    const listener = listeners.find(({ tls }) => tls === wantsTls) ?? listeners[0];
+    const listener =
+      listeners.find(({ tls }) => tls === (entryPoints.length > 1 ? wantsTls : entryPoints[0] === 'websecure')) ??
+      listeners[0];
     return listener ? checkVisit(ingress, { addresses, ...listener, host, path: literal, backend }, facts) : [];
   });
 };

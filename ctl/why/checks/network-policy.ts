@@ -1,11 +1,17 @@
 import { BlockList, isIPv6 } from 'node:net';
 import { isConditionTrue, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import { isOurs, servingLabel } from '../../../daemon/apimachinery/ingress-class.ts';
+import { proxyServiceKey, standsInForTraefik } from '../../../daemon/apimachinery/ingress-service.ts';
 import { formatLabelSelector, matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { type Direction, type PolicyRule, policyRules } from '../../../daemon/network/policy/policy-rules.ts';
+import {
+  type Direction,
+  namesTraefik,
+  type PolicyRule,
+  policyRules,
+} from '../../../daemon/network/policy/policy-rules.ts';
 import type { Finding, Severity } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check, Walk } from '../walk.ts';
@@ -138,6 +144,21 @@ function proxyNodes({ metadata: { namespace, name } }: Service, facts: Facts): r
     .map(({ metadata }) => metadata.name ?? '');
 }
 
+/** Whether one of the `open` rules admits the proxy as Traefik. A rule's key ends in its policy and its index there. */
+function admitsAsTraefik({ policies }: Isolation, open: readonly PolicyRule[], facts: Facts): boolean {
+  const { namespace, name } = proxyServiceKey;
+  const service = facts.get(resources.services, namespace, name, { quiet: true });
+  if (!standsInForTraefik(service ?? undefined)) return false;
+  const namespaces = facts.list(resources.namespaces, { quiet: true }) ?? [];
+  return policies.some((policy) =>
+    policy.spec.ingress?.some(
+      ({ from }, index) =>
+        open.some(({ key }) => key.endsWith(`/${policy.metadata.name}/${index}`)) &&
+        from?.some((peer) => namesTraefik(peer, policy, namespaces)),
+    ),
+  );
+}
+
 /** Without a client in question, isolation is a fault only if it leaves the Service without any. */
 function blocksEverybody(service: Service, to: Destination, facts: Facts): Finding[] {
   const alone = isolationOf(to.pod, 'ingress', [], facts);
@@ -150,7 +171,7 @@ function blocksEverybody(service: Service, to: Destination, facts: Facts): Findi
     // A pod's own node always reaches it.
     const remote = proxies.filter((node) => node !== to.pod.spec.nodeName);
     const effect = `blocks the Ingress proxy of other nodes${portText(to)}: it connects from the node, which only an ipBlock matches`;
-    return remote.length > 0 ? [finding('fault', alone, effect)] : limited;
+    return remote.length > 0 && !admitsAsTraefik(alone, open, facts) ? [finding('fault', alone, effect)] : limited;
   }
   if (open.length === 0) return [finding('fault', alone, `blocks all ingress${portText(to)}`)];
   const everyPod = facts.list(resources.pods, { quiet: true });

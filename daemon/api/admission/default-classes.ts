@@ -6,7 +6,7 @@ import { namesClass } from '../../apimachinery/volume-match.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
 
-const classesOf = (registry: Registry, group: string, resource: string): KubernetesObject[] =>
+export const classesOf = (registry: Registry, group: string, resource: string): KubernetesObject[] =>
   registry.hub
     .cacheOf(registry.require(group, 'v1', resource))
     .list('')

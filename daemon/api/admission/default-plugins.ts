@@ -30,6 +30,7 @@ import { serviceAccountAdmission } from './service-account.ts';
 import { claimResize, storageObjectInUse } from './storage-protection.ts';
 import { taintNodesByCondition } from './taint-nodes.ts';
 import { topologyLabels } from './topology-labels.ts';
+import { traefikAnnotationWarnings } from './traefik-annotations.ts';
 
 /** What plug-ins look things up in; functions, for the chain is made before these are. */
 export interface AdmissionContext {
@@ -91,6 +92,7 @@ export function defaultPlugins({
     deviceAdminAccess(registry),
     helmChartAccess(registry, authorizer),
     k3sNames(registry, hasK3sNames),
+    traefikAnnotationWarnings(registry),
     ...dynamic,
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),

@@ -467,10 +467,10 @@ export const clusterRoles: readonly DefaultRole[] = [
       rule('networking.k8s.io', ['ingresses/status'], ['patch']),
       rule('networking.k8s.io', ['ingressclasses'], ['create', 'delete', 'patch']),
       rule(gatewayGroup, ['gatewayclasses'], ['create']),
-      // For the addresses of Gateways.
+      // For the addresses of Gateways, and the Service that leads to the proxy.
       rule(gatewayGroup, ['gateways'], ['patch']),
       rule('', ['services'], ['create', 'delete', 'patch']),
-      rule('discovery.k8s.io', ['endpointslices'], ['create', 'patch']),
+      rule('discovery.k8s.io', ['endpointslices'], ['create', 'delete', 'patch']),
       ...events,
       rule(
         gatewayGroup,

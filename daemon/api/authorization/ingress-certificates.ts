@@ -1,5 +1,11 @@
 import { selectedValue } from '../../apimachinery/field-selector.ts';
-import { basicAuthSecretOf, caAnnotations, isOurs, secretNamedBy } from '../../apimachinery/ingress-class.ts';
+import {
+  basicAuthSecretOf,
+  caAnnotations,
+  isOurs,
+  proxySettingsOf,
+  secretNamedBy,
+} from '../../apimachinery/ingress-class.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { Authorizer } from './authorizer.ts';
@@ -10,7 +16,7 @@ const users = ['balsa-ingress', 'balsa-ingress-status'].map((name) => `system:se
 
 /**
  * What RBAC cannot say: the nodes that serve routes may list and watch, by name and type, the certificates of served Ingresses and
- * Gateways, and the passwords and CAs of served Ingresses.
+ * Gateways, the default certificate, and the passwords and CAs of served Ingresses.
  */
 export function ingressCertificates(registry: Registry): Authorizer {
   const objects = <T>(group: string, resource: string, namespace = ''): T[] => {
@@ -26,6 +32,8 @@ export function ingressCertificates(registry: Registry): Authorizer {
     if ((type === 'Opaque' || type === 'kubernetes.io/tls') && ofIngress(namespace, isCa)) return true;
     if (type === 'Opaque') return ofIngress(namespace, (ingress) => basicAuthSecretOf(ingress) === name);
     if (type !== 'kubernetes.io/tls') return false;
+    const { defaultCertificate } = proxySettingsOf(objects('networking.k8s.io', 'ingressclasses'));
+    if (defaultCertificate === `${namespace}/${name}`) return true;
     const names = ({ spec }: Ingress): boolean => spec?.tls?.some(({ secretName }) => secretName === name) === true;
     return ofIngress(namespace, names) || isUsedByGateway({ kind: 'Secret', namespace, name }, objects);
   };

@@ -20,7 +20,12 @@ import type { ServerSettings } from '../settings/server-settings.ts';
 import { isMissingFile } from '../settings/server-values.ts';
 import type { Setting, SettingsRecord } from '../settings/settings-record.ts';
 
-const origins = { flag: 'option of', command: 'balsactl config set, by', inherited: 'join or restore of' } as const;
+const origins = {
+  flag: 'option of',
+  command: 'balsactl config set, by',
+  inherited: 'join or restore of',
+  creation: 'creation of the cluster on',
+} as const;
 
 function describe(
   row: SettingRow,

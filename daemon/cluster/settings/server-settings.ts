@@ -11,6 +11,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { StoreError } from '../../store/store.ts';
 import type { ClusterStore } from '../cluster-store.ts';
+import { isEmptyStore } from '../new-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import type { Startup } from '../startup.ts';
 import { addressConflict } from './address-conflicts.ts';
@@ -32,6 +33,7 @@ import {
   type Setting,
   type SettingsRecord,
   settle,
+  settleNewCluster,
   withReport,
 } from './settings-record.ts';
 import { replaceKey, StoreFollower } from './store-follower.ts';
@@ -184,6 +186,7 @@ export class ServerSettings {
     const { record: stored, modRevision } = await this.read();
     const members = (await running.store.members()).map(({ name }) => name);
     const record = withReport(stored, this.#report(), members);
+    if (stored === undefined && (await isEmptyStore(running.store))) settleNewCluster(record, node.own.nodeName);
     const isEdit = !isDeepStrictEqual(record.settings, stored?.settings);
     if (isEdit) await this.#checkEdit(stored, record, OwnOptionsError);
     let isStored = true;

@@ -3,7 +3,7 @@ import { fingerprint, type SettingRow, type SettingValue, settingRows } from '..
 
 export interface Setting extends SettingValue {
   /** `inherited`: a server had it from a join or a restore when the settings were first stored. */
-  readonly origin: 'flag' | 'command' | 'inherited';
+  readonly origin: 'flag' | 'command' | 'inherited' | 'creation';
   /** The name of a server or a user. */
   readonly setBy: string;
 }
@@ -61,6 +61,13 @@ export function settle(record: SettingsRecord, name: string, setting: Setting | 
   if (setting === undefined) delete record.settings[name];
   else record.settings[name] = setting;
   record.unsettled = record.unsettled.filter((each) => each !== name);
+}
+
+/** Sets the options that a new cluster begins with, unless its first server has a flag for them. */
+export function settleNewCluster(record: SettingsRecord, server: string): void {
+  for (const { name, inNewCluster: value } of settingRows)
+    if (value !== undefined && record.settings[name] === undefined)
+      settle(record, name, { value, origin: 'creation', setBy: server });
 }
 
 /** Returns the record after a server has reported its flags. `members`: the names of the cluster's servers. */

@@ -34,6 +34,27 @@ export const networkOptions = {
       help: 'serve the Ingresses of the class nginx too',
     },
     {
+      name: 'ingressTraefikClass',
+      scope: 'cluster',
+      kind: 'boolean',
+      fallback: false,
+      help: "serve the Ingresses of the class traefik too, unless Traefik's own IngressClass exists; a new cluster sets it to true",
+    },
+    {
+      name: 'ingressDefaultCertificate',
+      scope: 'cluster',
+      kind: 'string',
+      fallback: '',
+      help: 'TLS Secret, as namespace/name, for the hosts that have no certificate of their own',
+    },
+    {
+      name: 'ingressRedirectHttps',
+      scope: 'cluster',
+      kind: 'boolean',
+      fallback: false,
+      help: 'redirect all HTTP requests for Ingresses to HTTPS, except ACME challenges',
+    },
+    {
       name: 'ingressExclusiveHosts',
       scope: 'cluster',
       kind: 'boolean',

@@ -23,7 +23,7 @@ export interface NetworkPolicyOptions {
   readonly client: ApiClient;
   /** Shared with the other parts of this process; absent: informers of its own. */
   readonly informers?: SharedInformers;
-  /** May watch all Nodes. Absent with another pod network, where nodes have no address in their pod CIDRs. */
+  /** May watch all Nodes and Services. Absent with another pod network, where nodes have no address in their pod CIDRs. */
   readonly nodesClient?: ApiClient | undefined;
   readonly nodeName: string;
   /** No proxy on this node uses IPVS, so the node's own packets need not be looked at. */
@@ -77,12 +77,12 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
 
   const sync = async (): Promise<void> => {
     if (!ready) return;
-    const nodes = await peerNodes?.listFor(policyInformer.lister.list());
+    const peers = await peerNodes?.readFor(policyInformer.lister.list(), namespaceInformer.lister.list());
     // Rules without the pods would lift the isolation that the kernel has from the last run.
     if (lacksPods()) return;
     const rules = policyRules({
       nodeName,
-      nodes,
+      ...peers,
       policies: policyInformer.lister.list(),
       pods: starting.applyTo(peerPods?.informer.lister.list() ?? []),
       namespaces: namespaceInformer.lister.list(),

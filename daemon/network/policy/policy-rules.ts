@@ -1,5 +1,6 @@
 import { type Labels, labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import { traefikKey } from '../../apimachinery/traefik.ts';
 import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
 import { nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';
@@ -60,6 +61,8 @@ export interface PolicyInput {
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
   readonly nodes?: readonly Node[] | undefined;
+  /** The Ingress proxy serves the class `traefik`, so a peer that names Traefik admits it. */
+  readonly proxyIsTraefik?: boolean | undefined;
 }
 
 const allPorts = { first: 0, last: 65_535 };
@@ -68,9 +71,42 @@ const allPorts = { first: 0, last: 65_535 };
 export function policyRules(input: PolicyInput): PolicyRules {
   const pods = input.pods.flatMap((pod) => knownPod(pod, input.nodeName));
   const namespaces = new Map(input.namespaces.map((one) => [one.metadata?.name ?? '', one.metadata?.labels ?? {}]));
-  const ingress = directionRules('ingress', input.policies, pods, namespaces, input.nodes);
+  const policies = input.proxyIsTraefik ? input.policies.map((one) => withProxy(one, input)) : input.policies;
+  const ingress = directionRules('ingress', policies, pods, namespaces, input.nodes);
   const egress = directionRules('egress', input.policies, pods, namespaces);
   return { ingress, egress, isolated: [...new Set([...ingress.pods.keys(), ...egress.pods.keys()])].sort() };
+}
+
+/** Traefik's pod as k3s runs it. */
+const traefikPod = {
+  namespace: traefikKey.namespace,
+  labels: { 'app.kubernetes.io/name': 'traefik', 'app.kubernetes.io/instance': 'traefik-kube-system' },
+};
+
+const namesLabel = (selector: NetworkPolicyPeer['podSelector']): boolean =>
+  Object.keys(selector?.matchLabels ?? {}).length > 0 ||
+  selector?.matchExpressions?.some(({ operator }) => operator === 'In') === true;
+
+/** Whether a peer selects Traefik's pod by one of its labels or its namespace's. A peer for all pods does not count. */
+export function namesTraefik(peer: NetworkPolicyPeer, policy: NetworkPolicy, all: readonly Namespace[]): boolean {
+  const { namespace } = traefikPod;
+  if (!namesLabel(peer.namespaceSelector) && !namesLabel(peer.podSelector)) return false;
+  const labels = all.find(({ metadata }) => metadata.name === namespace)?.metadata.labels ?? {};
+  return isPeer(peer, traefikPod, policy, new Map([[namespace, labels]]));
+}
+
+/** Adds the addresses that the nodes' proxies connect from to the rules that admit Traefik. */
+function withProxy(policy: NetworkPolicy, { namespaces, nodes = [] }: PolicyInput): NetworkPolicy {
+  const proxies = (): NetworkPolicyPeer[] =>
+    nodes
+      .flatMap(podCidrsOf)
+      .map((cidr) => ({ ipBlock: { cidr: `${nthAddress(cidr, 0)}/${cidr.includes(':') ? 128 : 32}` } }));
+  const ingress = (policy.spec.ingress ?? []).map((rule) =>
+    rule.from?.some((peer) => namesTraefik(peer, policy, namespaces))
+      ? { ...rule, from: [...rule.from, ...proxies()] }
+      : rule,
+  );
+  return { ...policy, spec: { ...policy.spec, ingress } };
 }
 
 function directionRules(
@@ -168,7 +204,7 @@ function resolve(
 
 function isPeer(
   peer: NetworkPolicyPeer,
-  pod: KnownPod,
+  pod: Pick<KnownPod, 'namespace' | 'labels'>,
   policy: NetworkPolicy,
   namespaces: ReadonlyMap<string, Labels>,
 ): boolean {

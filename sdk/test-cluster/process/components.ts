@@ -38,6 +38,7 @@ const leftOut = [
   'certificate-changes',
   'cluster-defaults',
   'server-labels',
+  'unserved-ingresses',
   'join',
   'helm',
 ] as const satisfies (keyof typeof nodeComponents)[];

@@ -304,9 +304,9 @@ export const broken: Record<string, Setup> = {
   },
   'ingress-class': {
     ask: 'ingress/shop',
-    objects: [...web, ingress('shop', {}, { ingressClassName: 'traefik' })],
+    objects: [...web, ingress('shop', {}, { ingressClassName: 'contour' })],
     causes: ['IngressClass'],
-    says: /IngressClass traefik does not exist\n.*the cluster has: balsa/,
+    says: /IngressClass contour does not exist\n.*the cluster has: balsa/,
   },
   'policy-that-forgets-the-proxy': {
     ask: 'ingress/shop',

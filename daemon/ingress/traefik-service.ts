@@ -1,14 +1,13 @@
 /** Traefik reads how to reach a backend from the annotations of its Service. */
 import { keyOf } from '../apimachinery/object-key.ts';
+import { traefikAdvice, traefikAnnotationsOf } from '../apimachinery/traefik-annotations.ts';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import { InvalidValue } from '../haproxy/routing.ts';
 import { own } from '../lib/own-keys.ts';
 import { type Annotations, parseSetting, type Settings } from './annotations.ts';
 
-const prefix = 'traefik.ingress.kubernetes.io/';
-
 /** The annotation of ingress-nginx that means the same, and its values where they differ. An empty value is the default. */
-const equivalents: Readonly<Record<string, { name?: keyof Settings; values?: Readonly<Record<string, string>> }>> = {
+const equivalents: Readonly<Record<string, { name: keyof Settings; values?: Readonly<Record<string, string>> }>> = {
   'service.serversscheme': { name: 'backend-protocol', values: { http: 'HTTP', https: 'HTTPS', h2c: 'GRPC' } },
   'service.sticky.cookie': { name: 'affinity', values: { true: 'cookie', false: '' } },
   'service.sticky.cookie.name': { name: 'session-cookie-name' },
@@ -17,9 +16,6 @@ const equivalents: Readonly<Record<string, { name?: keyof Settings; values?: Rea
   'service.sticky.cookie.maxage': { name: 'session-cookie-max-age' },
   'service.sticky.cookie.secure': { name: 'session-cookie-secure' },
   'service.sticky.cookie.samesite': { name: 'session-cookie-samesite' },
-  'service.sticky.cookie.httponly': { values: { true: '' } },
-  'service.passhostheader': { values: { true: '' } },
-  'service.nativelb': { values: { false: '' } },
 };
 
 export function traefikAnnotations(
@@ -28,17 +24,16 @@ export function traefikAnnotations(
   const settings: Record<string, unknown> = {};
   const warnings: { reason: string; message: string }[] = [];
   let closed = false;
-  for (const [key, text] of Object.entries(service?.metadata.annotations ?? {})) {
-    if (service === undefined || !key.startsWith(prefix) || text === '') continue;
+  if (service === undefined) return { settings, warnings, closed };
+  for (const { key, name: written, value: text, isHonoured } of traefikAnnotationsOf('Service', service)) {
     const warn = (reason: string, why: string): number =>
-      warnings.push({ reason, message: `annotation ${key} of service ${keyOf(service)} ${why}` });
-    const written = key.slice(prefix.length).toLowerCase();
-    const { name, values } = own(equivalents, written) ?? { values: {} };
-    const value = values === undefined ? text : own<string>(values, text.toLowerCase());
+      warnings.push({ reason, message: `annotation ${key} of service ${keyOf(service)} ${why}. ${traefikAdvice}` });
+    const { name, values } = own(equivalents, written) ?? {};
+    const value = values === undefined ? text : (own(values, text.toLowerCase()) ?? '');
     if (written === 'service.middlewares') {
       closed = true;
       warn('RouteClosed', 'is not supported. It may guard access, so the path answers 403 until it is removed');
-    } else if (value === undefined) warn('UnsupportedAnnotation', 'is not supported. It is ignored');
+    } else if (!isHonoured) warn('UnsupportedAnnotation', 'is not supported. It is ignored');
     // A maximum age of 0 means none.
     else if (name !== undefined && value !== '' && value !== '0')
       try {

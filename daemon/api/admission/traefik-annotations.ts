@@ -1,0 +1,28 @@
+import { isOurClass, isOurs } from '../../apimachinery/ingress-class.ts';
+import { isTraefiksClass } from '../../apimachinery/traefik.ts';
+import { traefikAdvice, traefikAnnotationsOf } from '../../apimachinery/traefik-annotations.ts';
+import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { AdmissionPlugin } from './admission.ts';
+import { classesOf } from './default-classes.ts';
+
+/** Warns of Traefik's annotations on an Ingress or Service that the built-in proxy would serve without them. Refuses nothing. */
+export function traefikAnnotationWarnings(registry: () => Registry): AdmissionPlugin {
+  return {
+    name: 'TraefikAnnotations',
+    operations: ['CREATE', 'UPDATE'],
+    resources: ['ingresses.networking.k8s.io', 'services'],
+    validate({ row, subresource, object, warn }) {
+      if (subresource !== '' || object === undefined) return;
+      const kind = row.handle.kind === 'Service' ? 'Service' : 'Ingress';
+      const keys = traefikAnnotationsOf(kind, object).flatMap(({ key, isHonoured }) => (isHonoured ? [] : key));
+      if (keys.length === 0) return;
+      const classes = classesOf(registry(), 'networking.k8s.io', 'ingressclasses') as IngressClass[];
+      const isServedHere =
+        kind === 'Ingress'
+          ? isOurs(object as Ingress, classes)
+          : classes.some(isOurClass) && !classes.some(isTraefiksClass);
+      if (isServedHere) warn(`Balsa's Ingress proxy does not honour ${keys.slice(0, 5).join(', ')}. ${traefikAdvice}`);
+    },
+  };
+}
