@@ -272,3 +272,24 @@ t.test("an agent reports a flag while it differs from the cluster's value", asyn
   agent.follow({ disable: ['dns', 'ingress'] });
   t.equal(agent.overrides(), undefined);
 });
+
+t.test('a new cluster serves the class traefik, and one with objects only when told', async (t) => {
+  const fresh = createCluster(t);
+  await fresh.start('a');
+  await fresh.store.put({ key: Buffer.from('/registry/namespaces/default'), value: Buffer.from('{}') });
+  for (const name of ['a', 'b']) t.equal((await fresh.start(name)).config.ingressTraefikClass, true, name);
+  await t.test('with a flag', async (t) => {
+    t.equal((await createCluster(t).start('a', '--ingress-traefik-class=false')).config.ingressTraefikClass, false);
+  });
+  await t.test('upgraded or restored', async (t) => {
+    const { start, store, state } = createCluster(t);
+    await store.put({ key: Buffer.from('/registry/namespaces/default'), value: Buffer.from('{}') });
+    t.equal((await start('a')).config.ingressTraefikClass, false);
+    state.clusterId = 2n;
+    const restored = await start('a');
+    t.equal(restored.config.ingressTraefikClass, false);
+    await restored.set('ingress-traefik-class', 'true');
+    await until(() => restored.config.ingressTraefikClass);
+    await t.rejects(restored.set('ingress-default-certificate', 'wildcard'), /not the namespace\/name of a Secret/);
+  });
+});

@@ -119,6 +119,27 @@ t.test("a block that admits a node's address admits its address in the pod range
   }
 });
 
+t.test('a peer that names Traefik or its namespace admits the proxy while that stands in for Traefik', async (t) => {
+  const nodes = [{ spec: { podCIDRs: ['10.244.1.0/24'] } }];
+  const system = { matchLabels: { 'kubernetes.io/metadata.name': 'kube-system' } };
+  const traefik = { matchLabels: { 'app.kubernetes.io/name': 'traefik' } };
+  const all = [...namespaces, { metadata: { name: 'kube-system', labels: system.matchLabels } }];
+  for (const [peer, proxyIsTraefik, isAdmitted] of [
+    [{ namespaceSelector: system }, true, true],
+    [{ namespaceSelector: {}, podSelector: traefik }, true, true],
+    [{ namespaceSelector: system }, false, false],
+    [{ namespaceSelector: system, podSelector: web }, true, false],
+    [{ podSelector: traefik }, true, false],
+    [{ namespaceSelector: {} }, true, false],
+  ]) {
+    const policies = [policy('p', { ingress: [{ from: [peer] }] })];
+    const pods = [podWithIp('web', '10.244.0.2')];
+    const { ingress } = policyRules({ nodeName: 'here', policies, pods, namespaces: all, nodes, proxyIsTraefik });
+    const blocks = ingress.groups.get('default/p')[0].peers.blocks.map(({ cidr }) => cidr);
+    t.same(blocks, isAdmitted ? ['10.244.1.0/32'] : [], JSON.stringify(peer));
+  }
+});
+
 t.test('a named port may be that of a sidecar, and of a pod within an ipBlock', async (t) => {
   const initContainers = [{ name: 'mesh', restartPolicy: 'Always', ports: [{ name: 'in', containerPort: 15 }] }];
   const egress = [{ to: [{ ipBlock: { cidr: '10.0.0.0/8' } }], ports: [{ port: 'in' }] }];

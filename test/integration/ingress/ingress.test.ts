@@ -112,6 +112,19 @@ await t.test('the default class was filled in, the status has the address, and e
   await eventuallyMatches(t, described, /Warning +InvalidTLSSecret .*default\/shop/);
 });
 
+await t.test("a new cluster serves the class traefik, also to pods under Traefik's name", async (t) => {
+  const annotation = '--annotation=traefik.ingress.kubernetes.io/router.priority=5';
+  const create = ['create', 'ingress', 'k3s', '--class=traefik', '--rule=k3s.example/*=two:80'];
+  await node.kubectl(create);
+  const wget = ['timeout', '5', 'wget', '-qO-', '--header', 'Host: k3s.example', 'http://traefik.kube-system.svc/'];
+  await eventuallyMatches(t, () => node.kubectl(['exec', 'deployment/one', '--', ...wget]), /two-/);
+  await t.rejects(
+    node.kubectl([...create.with(2, 'warned'), annotation, '--dry-run=server', '--warnings-as-errors']),
+    /does not honour .*router.priority.*ingress-controller=traefik/,
+  );
+  await node.kubectl(['delete', 'ingress', 'k3s']);
+});
+
 await t.test('TLS with the certificate of the secret', async (t) => {
   const now = new Date();
   const authority = await createCa('test', now);
@@ -283,8 +296,11 @@ await t.test('the options reach HAProxy and the leader', async (t) => {
     `--ingress-access-log=${log}`,
     '--ingress-nginx-class=true',
     '--ingress-exclusive-hosts=true',
+    '--ingress-traefik-class=false',
+    '--ingress-redirect-https=true',
+    '--ingress-default-certificate=default/shop',
   ]);
-  const headers = ['-H', 'Host: shop.example', '-H', 'X-Forwarded-For: 192.0.2.1'];
+  const headers = ['-H', 'Host: shop.example', '-H', 'X-Forwarded-For: 192.0.2.1', '-H', 'X-Forwarded-Proto: https'];
   await eventuallyMatches(
     t,
     () => curl('--haproxy-protocol', ...headers, `http://${namespace.address}/`),
@@ -294,6 +310,10 @@ await t.test('the options reach HAProxy and the leader', async (t) => {
   await eventuallyMatches(t, () => node.kubectl(['get', 'ingressclass', 'nginx']), /balsa\.io\/haproxy/);
   const record = ['get', '-n', 'kube-system', 'configmap/balsa-ingress-hosts', '-o', 'yaml'];
   await eventuallyMatches(t, () => node.kubectl(record), /exclusive: "true"/);
+  await eventuallyMatches(t, () => curl('--haproxy-protocol', `http://${namespace.address}/`), /308$/);
+  const certificate = ['--haproxy-protocol', '-k', '-w', '%{certs}', `https://${namespace.address}/`];
+  await eventuallyMatches(t, () => curl(...certificate), /Subject:CN ?= ?shop\.example/);
+  t.notMatch(await node.kubectl(['get', 'ingressclass', 'balsa', '-o', 'yaml']), /traefik/);
 });
 
 await t.test('without Ingresses HAProxy ends, and so does the node', async (t) => {

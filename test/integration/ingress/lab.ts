@@ -119,6 +119,7 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
     admin,
     directory,
     api: server.api,
+    kubeconfig: server.kubeconfig,
     pid: (): string => readFileSync(join(directory, 'ingress/haproxy.pid'), 'utf8'),
 
     async stop(): Promise<void> {

@@ -15,6 +15,8 @@ export interface Claim {
   readonly shares?: boolean;
   /** It names the wildcard above the host. Only the oldest does. */
   readonly isWildcard?: boolean;
+  /** An Ingress's only entry point of Traefik. For `websecure`, its requests on port 80 are redirected. */
+  readonly entryPoint?: 'web' | 'websecure';
 }
 
 export interface Probe {
@@ -43,8 +45,9 @@ const claim = (namespace: string): fc.Arbitrary<Claim> =>
       fc.constantFrom(0, 0, 1, 16),
       fc.constantFrom(false, false, true),
       fc.constantFrom(false, false, namespace === tenants[0]),
+      fc.constantFrom(undefined, undefined, 'web', 'websecure'),
     )
-    .map(([wanted, type, path, expression, conditions, shares, isWildcard]) => {
+    .map(([wanted, type, path, expression, conditions, shares, isWildcard, entryPoint]) => {
       const kind = type === 'default' || type === 'canary' ? 'Ingress' : wanted;
       return {
         namespace,
@@ -54,6 +57,7 @@ const claim = (namespace: string): fc.Arbitrary<Claim> =>
         conditions: kind === 'Ingress' ? 0 : conditions,
         shares,
         isWildcard,
+        entryPoint: kind === 'Ingress' ? entryPoint : undefined,
       };
     });
 
@@ -81,7 +85,7 @@ function refuses(older: Claim, younger: Claim): boolean {
 
 const specificity = ({ type, path }: Claim): number => (type === 'Exact' ? 9999 : path.length);
 
-/** The answers that are right: a namespace, or 404. */
+/** The answers that are right: a namespace, 308 or 404. */
 export function expected(claims: readonly Claim[], { path, isMarked }: Probe): (string | number)[] {
   const served: Claim[] = [];
   for (const one of claims) if (one.type !== 'canary' && !served.some((older) => refuses(older, one))) served.push(one);
@@ -92,10 +96,11 @@ export function expected(claims: readonly Claim[], { path, isMarked }: Probe): (
   // No request gets past the oldest that serves it and does not share.
   const entitled = matching.slice(0, matching.findIndex((one) => !one.shares && holds(one)) + 1 || undefined);
   const serving = entitled.filter(holds).sort((a, b) => specificity(b) - specificity(a));
-  const names = serving.map(({ namespace }) => namespace);
+  const answerOf = ({ namespace, entryPoint }: Claim) => (entryPoint === 'websecure' ? 308 : namespace);
+  const names = serving.map(answerOf);
   // What the conditions of an older route leave unserved may go to another, or to none.
   if (names.length === 0 || entitled.some((one) => !one.shares && !holds(one)))
-    return [404, ...matching.filter(holds).map(({ namespace }) => namespace)];
+    return [404, ...matching.filter(holds).map(answerOf)];
   return serving.some(({ type }) => type === 'regex') ? names : names.slice(0, 1);
 }
 
@@ -109,7 +114,7 @@ export const marks = Array.from({ length: 16 }, (_, index) =>
 export const headerMarks = marks.with(0, { name: 'n'.repeat(255), value: `"' #$%{}\\`.padEnd(4096, 'v') });
 
 export function objectOf(
-  { namespace, kind, type, path, conditions, shares, isWildcard }: Claim,
+  { namespace, kind, type, path, conditions, shares, isWildcard, entryPoint = '' }: Claim,
   name: string,
   exactHost: string,
 ) {
@@ -144,7 +149,11 @@ export function objectOf(
       : { rules: [{ host, http: { paths: [{ path, pathType, backend }] } }] };
   return {
     kind,
-    metadata: { namespace, name, annotations: { ...annotations, ...shared } },
+    metadata: {
+      namespace,
+      name,
+      annotations: { ...annotations, ...shared, 'traefik.ingress.kubernetes.io/router.entrypoints': entryPoint },
+    },
     spec: { ingressClassName: 'balsa', ...spec },
   };
 }

@@ -97,7 +97,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     },
   ];
   await admin.update(resourceOf('HTTPRoute'), { ...upgraded, status: { parents } }, { subresource: 'status' });
-  await lab.start();
+  await lab.start({ settings: { traefikClass: true } });
 
   await t.test(
     'namespaces that split a host before an upgrade keep their paths, and no other joins them',
