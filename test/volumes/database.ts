@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
+import { type Outcome, operationOf, outcomesOf } from '../../daemon/apimachinery/volume-operation.ts';
 import { runCommand } from '../harness/commands.ts';
 import type { Backup } from './backups.ts';
 import type { Machine } from './machine.ts';
@@ -100,6 +101,12 @@ export class Database {
     });
   }
 
+  /** Of its volume's last operation; undefined while that is in flight. */
+  async outcome(): Promise<Outcome | undefined> {
+    const volume = await this.volume();
+    return operationOf(volume) === undefined ? outcomesOf(volume)[0] : undefined;
+  }
+
   /** A process with the volume, for each machine that has one. */
   users(): Map<Machine, number> {
     const users = volumeUsers().filter(({ pod }) => pod === `${this.name}-0`);
@@ -159,6 +166,12 @@ export class Database {
   /** Waits until PostgreSQL answers. */
   sql(query: string): Promise<string> {
     return this.#site.retry(`${this.name} serves`, () => this.#run('psql', [...psqlFlags, '--command', query]));
+  }
+
+  /** Writes the files of one instant to a directory, as a pod of another cluster would have left them. */
+  async dumpFilesTo(directory: string): Promise<void> {
+    await this.#run('pg_basebackup', ['--checkpoint=fast', '--no-sync', `--pgdata=${directory}/pgdata`]);
+    execFileSync('sh', ['-ec', 'chown -R 999:999 .; chmod 2777 .; chmod 700 pgdata'], { cwd: directory });
   }
 
   /** Returns the rows, after PostgreSQL has checked every page and index. */

@@ -3,12 +3,13 @@ import { statfsSync } from 'node:fs';
 import { localPathOf } from '../../daemon/apimachinery/local-path.ts';
 import { bytesOf, enforcesSize } from '../../daemon/apimachinery/local-path-size.ts';
 import { persistentvolumeclaims } from '../../daemon/apimachinery/types/resources.ts';
-import { operationOf, outcomesOf, stepsOf } from '../../daemon/apimachinery/volume-operation.ts';
+import { stepsOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { CommandResult } from '../harness/test-node.ts';
 import type { Random } from '../simulation/random.ts';
 import { assertIsOfBackup, Copy, listBackups } from './backups.ts';
 import type { Database } from './database.ts';
 import type { Part } from './faults.ts';
+import { importVolume } from './import.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
 
@@ -38,11 +39,6 @@ export interface Operation {
 export const machineOf = async (site: Site, database: Database): Promise<Machine> =>
   site.machineNamed(localPathOf(await database.volume()).node);
 
-async function outcomeOf(database: Database) {
-  const volume = await database.volume();
-  return operationOf(volume) === undefined ? outcomesOf(volume)[0] : undefined;
-}
-
 const backUp: Operation['prepare'] = async (site, database, source) => {
   const known = new Set((await listBackups(site, database)).map(({ id }) => id));
   let before: number[];
@@ -54,7 +50,7 @@ const backUp: Operation['prepare'] = async (site, database, source) => {
       before = [...database.acknowledged];
       return site.balsactl(['volume', 'backup', database.claim], signal);
     },
-    outcome: () => outcomeOf(database),
+    outcome: () => database.outcome(),
     async check(hasSucceeded) {
       const rows = { before, after: [...database.acknowledged], lastRow: database.lastRow };
       const added = (await listBackups(site, database)).filter(({ id }) => !known.has(id));
@@ -85,7 +81,7 @@ const restoreInPlace: Operation['prepare'] = async (site, database, source) => {
     source,
     target: source,
     run: (signal) => site.balsactl(['volume', 'restore', claim, `--backup=${backup.id}`, '--yes'], signal),
-    outcome: () => outcomeOf(database),
+    outcome: () => database.outcome(),
     async check(hasSucceeded) {
       if (!hasSucceeded) return false;
       stopObserving();
@@ -104,7 +100,7 @@ const restoreIntoNewClaim: Operation['prepare'] = async (site, database, source)
     source,
     target: database.backup.machine,
     run: (signal) => copy.restore(signal),
-    outcome: () => outcomeOf(copy.database),
+    outcome: () => copy.database.outcome(),
     async check(hasSucceeded) {
       assert(hasSucceeded, 'the steps of a new volume are to be repeated until they succeed');
       await copy.checkAndRemove();
@@ -120,7 +116,7 @@ const move: Operation['prepare'] = async (site, database, source, random) => {
     source,
     target,
     run: (signal) => site.balsactl(['volume', 'move', database.claim, `--to=${target.name}`], signal),
-    outcome: () => outcomeOf(database),
+    outcome: () => database.outcome(),
     async check(hasSucceeded) {
       const wanted = hasSucceeded ? target : source;
       assert.equal((await machineOf(site, database)).name, wanted.name);
@@ -197,6 +193,13 @@ export const operations: Readonly<Record<string, Operation>> = {
       Install: ['cancel'],
     },
     prepare: move,
+  },
+  import: {
+    type: 'Import',
+    steps: stepsOf.Import,
+    parts: ['leader', 'target', 'balsactl'],
+    partsIn: { Fill: ['rsync'] },
+    prepare: importVolume,
   },
   grow: {
     type: 'Grow',

@@ -1,6 +1,6 @@
-import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { objectsOf } from '../export-file.ts';
+import { oldVolumesOf } from '../volumes/old-volumes.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
 const inTreeDrivers = [
@@ -16,18 +16,13 @@ const systemPaths =
 /** They keep the data on the cluster's own nodes, in a form of their own. */
 const nodeDrivers = /longhorn|ceph\.com$|openebs|linstor|topolvm|directpv/;
 
-const isCopied = ({ metadata }: PersistentVolume): boolean =>
-  metadata.annotations?.['pv.kubernetes.io/provisioned-by'] === 'rancher.io/local-path';
-
 /** The paths of the host that workloads and volumes use, apart from those that the import copies. */
-function hostPathsOf({ workloads, moving }: Survey): { subject: string; path: string }[] {
+function hostPathsOf({ workloads, exported }: Survey): { subject: string; path: string }[] {
   const found = [
     ...workloads.flatMap(({ object, spec }) =>
       (spec.volumes ?? []).map(({ hostPath }) => ({ object, source: hostPath })),
     ),
-    ...objectsOf(moving, persistentvolumes)
-      .filter((volume) => !isCopied(volume))
-      .map((object) => ({ object, source: object.spec.hostPath ?? object.spec.local })),
+    ...oldVolumesOf(exported).others.map((object) => ({ object, source: object.spec.hostPath ?? object.spec.local })),
   ];
   return found.flatMap(({ object, source }) =>
     source === undefined ? [] : [{ subject: `${describeObject(object)}: ${source.path}`, path: source.path }],

@@ -24,6 +24,10 @@ export interface FoundDirectory {
   readonly wrap: Wrap;
 }
 
+function ifAbsent(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+}
+
 function inView(wrap: Wrap, script: string): Promise<string> {
   const [program, ...args] = shell(script, viewPath);
   return runBriefly(wrap(program, args), { timeoutMs: walkTimeoutMs });
@@ -38,9 +42,7 @@ export async function findDirectory(
   const elsewhere = `on the old node ${node}, run as root: balsactl migrate volumes`;
   const giveUp = `balsactl volume accept ${volume}`;
   if (process.getuid?.() !== 0 || (oldNode ?? node) !== node) return elsewhere;
-  const directory = await realpath(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
-  });
+  const directory = await realpath(path).catch(ifAbsent);
   if (directory === undefined)
     return `${path} is not on this machine. Mount its disk, or ${elsewhere}. To give its data up: ${giveUp}`;
   if (oldNode === undefined && machine !== undefined && !(await isThisMachine(machine)))
@@ -52,6 +54,15 @@ export async function findDirectory(
   if ((await inView(wrap, 'find "$1" -mindepth 1 -print -quit')) === '')
     return `${path} is empty, as it would be without its disk. Mount that, or go on with an empty volume: ${giveUp}`;
   return { directory, wrap };
+}
+
+/** The directories of a provisioner's in `parent` on this machine. */
+export async function volumeDirectoriesIn(parent: string): Promise<string[]> {
+  const directory = process.getuid?.() === 0 ? await realpath(parent).catch(ifAbsent) : undefined;
+  if (directory === undefined) return [];
+  const script = `find "$1" -mindepth 1 -maxdepth 1 -type d -name 'pvc-*' ! -empty -printf '%f/'`;
+  const names = (await inView(wrapperFor({ directory }, viewPath), script)).split('/').filter(Boolean);
+  return names.sort().map((name) => join(parent, name));
 }
 
 /** Files may vanish meanwhile. */

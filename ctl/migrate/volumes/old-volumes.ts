@@ -92,7 +92,6 @@ function hostPathWarnings(exported: Exported, doomed: readonly string[], copied:
   );
 }
 
-/** Volumes whose deletion is pending are in neither list. */
 export function oldVolumesOf(exported: Exported): OldVolumes {
   const all = objectsOf<Node>(exported, nodes);
   const doomed = doomedDirectories(exported);
@@ -108,11 +107,12 @@ export function oldVolumesOf(exported: Exported): OldVolumes {
     // Rancher's provisioner leaves the affinity out on a shared file system.
     const isShared =
       volume.spec.nodeAffinity === undefined && volume.metadata.annotations?.[provisionedBy] === provisioners[0];
-    if (isBeingDeleted(volume))
+    if (isBeingDeleted(volume)) {
+      others.push(volume);
       warnings.push(
-        `${subject} is left out, because its claim was deleted: to keep ${path}, set its reclaim policy to Retain and export again`,
+        `${subject} is not copied, because its claim was deleted: to keep ${path}, set its reclaim policy to Retain and export again`,
       );
-    else if (node !== undefined && isDirectory(volume) && (isDoomed || (isProvisioned(volume) && !isShared))) {
+    } else if (node !== undefined && isDirectory(volume) && (isDoomed || (isProvisioned(volume) && !isShared))) {
       const overlapped = copied.find(
         ({ from }) => from.node === node && (isBelow(path, from.path) || isBelow(from.path, path)),
       );

@@ -1,8 +1,8 @@
 // The checks of an import's volumes before anything is written, and the objects that are stored for them.
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { localPathRootOf } from '../../../daemon/apimachinery/local-path.ts';
+import { directoryOf, localPathRootOf } from '../../../daemon/apimachinery/local-path.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { runsVolumeJobs } from '../../../daemon/apimachinery/volume-operation.ts';
 import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
@@ -14,6 +14,7 @@ import { objectsOf } from '../export-file.ts';
 import { type CopyFlags, whyNoCopyCanStart } from './copy.ts';
 import { directoryNameOf, importedVolume } from './imported-volume.ts';
 import { mapNodes, withNewNodes } from './node-names.ts';
+import { volumeDirectoriesIn } from './old-directory.ts';
 import { type CopiedVolume, doomedDirectories, type Exported, isProvisioned, oldVolumesOf } from './old-volumes.ts';
 import { realPathOn } from './this-machine.ts';
 
@@ -62,6 +63,19 @@ function withNewNode(claim: PersistentVolumeClaim, mapping: ReadonlyMap<string, 
   };
 }
 
+/** The old cluster may have made a volume since the export, or retained the files of a deleted one. */
+async function unknownDirectoryWarnings(exported: Exported): Promise<string[]> {
+  const known = objectsOf(exported, persistentvolumes).map((volume) => resolve('/', directoryOf(volume) ?? ''));
+  const warnings: string[] = [];
+  for (const doomed of new Set(doomedDirectories(exported)))
+    for (const path of await volumeDirectoriesIn(join(doomed, 'storage')))
+      if (!known.includes(path))
+        warnings.push(
+          `${path} is no volume of this export, so it is not copied, and uninstalling the old cluster deletes it: if it is newer than the export, export again`,
+        );
+  return warnings;
+}
+
 /** Only reads. `target` is the new cluster. */
 export async function planVolumes(exported: Exported, target: ControlClient, flags: VolumeFlags): Promise<VolumePlan> {
   if (flags.volumeDir !== undefined && !isAbsolute(flags.volumeDir))
@@ -99,5 +113,6 @@ export async function planVolumes(exported: Exported, target: ControlClient, fla
   }
   for (const problem of await whyNoCopyCanStart(volumes, stored, newNodes, flags)) problems.add(problem);
   const claims = objectsOf(exported, persistentvolumeclaims).map((claim) => withNewNode(claim, mapping));
-  return { problems: [...problems], warnings, volumes, claims, nodes: mapping };
+  const unknown = await unknownDirectoryWarnings(exported);
+  return { problems: [...problems], warnings: [...warnings, ...unknown], volumes, claims, nodes: mapping };
 }

@@ -30,7 +30,8 @@ t.test('volumes are filled from the directories of another cluster', async (t) =
 
   const oldOf = (name: string): string => join(storage, name);
   const newOf = (name: string, root = join(node.dataDir, 'local-path')) => join(root, `pvc-${name}_default_${name}`);
-  const sh = (name: string, script: string) => execFileSync('sh', ['-ec', script], { cwd: oldOf(name), encoding: 'utf8' });
+  const sh = (name: string, script: string) =>
+    execFileSync('sh', ['-ec', script], { cwd: oldOf(name), encoding: 'utf8' });
   const copy = (...flags: string[]) => node.balsactl('migrate', 'volumes', ...flags);
   function waiting(name: string, { root, spec, machine }: { root?: string; spec?: object; machine?: string[] } = {}) {
     const volume = {
