@@ -38,6 +38,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   tlsMinVersion: { onEveryNode: true },
   certificateLifetime: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },
+  k3sNames: { inNewCluster: true },
   loadBalancerPool: { onEveryNode: true },
   nodePortRange: { onEveryNode: true, ofFirstServer: true },
   podCidr: inUse,

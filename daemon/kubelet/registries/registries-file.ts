@@ -49,7 +49,7 @@ class Fields {
     const tagged = this.#text.split('\n').findIndex((line) => /^ *password: +![^!]/.test(line)) + 1;
     const badLine = documents.find(({ refusal }) => refusal)?.refusal?.line ?? tagged;
     if (badLine > 0)
-      throw new InputError(file, badLine, 'not valid YAML: check the indentation, and quote "*" and passwords');
+      throw new InputError(file, badLine, 'not valid YAML: indent with plain spaces, and quote "*" and passwords');
     const [first, second] = documents.filter(({ value }) => value !== null);
     for (const { line, cause } of first?.repeated ?? [])
       this.problems.push(`${file}:${line}: ${cause}: the last counts`);
