@@ -90,7 +90,7 @@ function validateJobSpec(spec: JobSpec, field: string, errors: Errors): void {
 }
 
 /** Labels and selector that the server made must be as it made them. */
-function validateGenerated({ metadata, spec }: Job, labels: Record<string, string>, errors: Errors): void {
+function validateGenerated({ metadata, spec }: Job, labels: Record<string, string>, errors: Errors, old?: Job): void {
   const { uid = '', name = '' } = metadata;
   const generated = {
     'controller-uid': uid,
@@ -98,7 +98,11 @@ function validateGenerated({ metadata, spec }: Job, labels: Record<string, strin
     'batch.kubernetes.io/controller-uid': uid,
     'batch.kubernetes.io/job-name': name,
   };
+  // A Job from before Kubernetes 1.27 has no labels with the prefix.
+  const isOlder =
+    old !== undefined && old.spec.template.metadata?.labels?.['batch.kubernetes.io/job-name'] === undefined;
   for (const [key, value] of Object.entries(generated)) {
+    if (isOlder && key.includes('/')) continue;
     const field = `spec.template.metadata.labels[${key}]`;
     if (labels[key] === undefined) required(errors, field, `must be '${value}'`);
     else if (labels[key] !== value) invalid(errors, field, labels, `must be '${value}'`);
@@ -148,7 +152,7 @@ function validateIndexedName({ metadata: { name = '' }, spec }: Job, errors: Err
 }
 
 export function validateJobUpdate(job: Job, old: Job, errors: Errors): void {
-  if (job.spec.manualSelector !== true) validateGenerated(job, job.spec.template.metadata?.labels ?? {}, errors);
+  if (job.spec.manualSelector !== true) validateGenerated(job, job.spec.template.metadata?.labels ?? {}, errors, old);
   validateSelectingSpec(job.spec, errors);
   const { completions, parallelism } = job.spec;
   if (job.spec.completionMode !== 'Indexed') {
