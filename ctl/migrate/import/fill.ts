@@ -1,4 +1,5 @@
 // The work of an import: the checks before the hold, and the writes under it.
+import { status } from '@grpc/grpc-js';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
@@ -68,9 +69,16 @@ function refusalError(refusals: readonly Refusal[]): Error {
 }
 
 /** Returns the number of stored objects. */
-export async function fillCluster(run: Import, { moving, changes, nodes }: Prepared): Promise<number> {
+export async function fillCluster(
+  run: Import,
+  { moving, changes, nodes }: Prepared,
+  isResumed: boolean,
+): Promise<number> {
   const { program, flags, exported, target, notes } = run;
-  if (changes.length > 0) for (const warning of await changeSettings(program, changes)) notes.add(warning);
+  // An interrupted run may have stored settings that the servers have not applied yet.
+  if (changes.length > 0 || isResumed)
+    for (const warning of await retrying(() => changeSettings(program, changes), status.FAILED_PRECONDITION))
+      notes.add(warning);
   for (const { name, value } of changes) notes.add("The cluster's settings were changed", `${name}=${value}`);
   await copyNodeSettings(target, exported, nodes, notes);
   const existing = await readExisting(run, moving);

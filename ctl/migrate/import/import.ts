@@ -65,7 +65,7 @@ async function importObjects(run: Import, imports: ImportsClient, file: string):
   const prepared = await prepare(run);
   await retrying(() => call((done) => imports.begin({ id, file: resolve(file) }, done)), status.FAILED_PRECONDITION);
   try {
-    const count = await fillCluster(run, prepared);
+    const count = await fillCluster(run, prepared, last.state === 'importing');
     // Before the end, since a repeated command would not say them again.
     if (run.flags.output !== 'json') process.stdout.write(run.notes.format());
     await retrying(() => call((done) => imports.finish({ id }, done)), status.FAILED_PRECONDITION);

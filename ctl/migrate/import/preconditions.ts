@@ -1,4 +1,5 @@
 // What must hold of the new cluster before an import writes anything.
+import { setTimeout as delay } from 'node:timers/promises';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import {
   cronjobs,
@@ -15,6 +16,9 @@ import type { ConnectionFlags } from '../../client/connection.ts';
 import { askMembers } from '../../cluster/member-status.ts';
 import { retrying, type Target } from './target.ts';
 
+const pollMs = 1000;
+/** A busy server may miss a poll. */
+const silenceTimeoutMs = 20_000;
 const workloads = [persistentvolumeclaims, deployments, statefulsets, daemonsets, cronjobs, jobs, pods];
 
 /** The hold stops all self-healing, so it is not for a cluster that is in use. Add-ons, such as Traefik, may be there. */
@@ -30,12 +34,18 @@ export async function requireNewCluster(target: Target): Promise<void> {
 
 /** A server that does not know the hold would run its controllers when it leads. */
 export async function requireServersThatHold(client: ControlClient, flags: ConnectionFlags): Promise<void> {
-  const reply = await retrying(() => call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)));
-  const answers = await askMembers(flags, reply);
-  for (const { id, name } of reply.members) {
-    const components = answers.get(id)?.components;
-    if (components?.some((component) => component.name === 'import-hold')) continue;
-    const why = components ? 'runs an older balsad: upgrade it' : 'does not answer: start or remove it';
-    throw new Error(`nothing was imported: the server ${name} ${why}`);
+  for (const since = performance.now(); ; await delay(pollMs)) {
+    const reply = await retrying(() => call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)));
+    const answers = await askMembers(flags, reply);
+    const older = reply.members.find(({ id }) =>
+      answers.get(id)?.components.every(({ name }) => name !== 'import-hold'),
+    );
+    if (older) throw new Error(`nothing was imported: the server ${older.name} runs an older balsad: upgrade it`);
+    const silent = reply.members.find(({ id }) => !answers.has(id));
+    if (silent === undefined && reply.members.length > 0) return;
+    if (performance.now() - since > silenceTimeoutMs)
+      throw new Error(
+        `nothing was imported: ${silent ? `the server ${silent.name}` : 'the store'} does not answer: see balsactl status`,
+      );
   }
 }

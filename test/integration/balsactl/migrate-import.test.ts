@@ -54,6 +54,7 @@ const replicaSet = old('apps/v1', 'ReplicaSet', 'shop/web-1', {
   metadata: { ...ownedBy(web), labels: { app: 'web' }, annotations: revision },
   spec: { replicas: 1, selector, template: podTemplate('web') },
 });
+// As before Kubernetes 1.27.
 const jobLabels = { 'controller-uid': 'init', 'job-name': 'init' };
 const refused = old('apps/v1', 'StatefulSet', 'shop/broken', { spec: { replicas: -1 } });
 const volume = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
@@ -234,7 +235,7 @@ await t.test('the objects are what they were, and the controllers leave them so'
   });
   t.same((await get('secret/password')).metadata.ownerReferences, ownedBy(database).ownerReferences);
   t.equal((await names('-n=shop', 'configmaps')).length, fillers.length + 1);
-  t.same(await names('-n=shop', 'replicasets,pods'), ['replicaset.apps/web-1', 'pod/web-1-a']);
+  t.same(await names('-n=shop', 'jobs,replicasets,pods'), ['job.batch/init', 'replicaset.apps/web-1', 'pod/web-1-a']);
   t.match(await get('pod/web-1-a'), { spec: { nodeName: undefined }, status: { phase: 'Pending', podIP: undefined } });
   t.match(await get('service/web'), { spec: { clusterIP: '10.43.0.60', ports: [{ nodePort: 8080 }] } });
   t.not((await get('-n=kube-system', 'service/own')).spec.clusterIP, '10.43.0.60');
@@ -250,10 +251,17 @@ await t.test('the objects are what they were, and the controllers leave them so'
 
 await t.test('a finished import is not repeated, and the cluster takes no other', async (t) => {
   await first.kubectl(['delete', '-n=shop', 'configmap/filler-0']);
-  const ready = { status: { phase: 'Running', podIP: '10.42.0.7', conditions: [{ type: 'Ready', status: 'True' }] } };
-  await first.kubectl(['patch', '-n=shop', 'pod/web-1-a', '--subresource=status', `-p=${JSON.stringify(ready)}`]);
-  t.match(await migrate(file), { code: 0, stdout: /imported before/ });
-  t.match((await get('validatingwebhookconfiguration/guard')).webhooks, [{ matchConditions: undefined }]);
+  const slice = {
+    apiVersion: 'discovery.k8s.io/v1',
+    kind: 'EndpointSlice',
+    metadata: { namespace: 'shop', name: 'ready', labels: { 'kubernetes.io/service-name': 'hook' } },
+    addressType: 'IPv4',
+    endpoints: [{ addresses: ['10.244.0.7'] }],
+  };
+  const controller = '--as=system:serviceaccount:kube-system:endpointslice-controller';
+  await first.kubectl([controller, 'create', '--validate=false', '-f=-'], { input: JSON.stringify(slice) });
+  t.match(await migrate(file, '--timeout=20s'), { code: 0, stdout: /imported before/ });
+  t.equal((await get('validatingwebhookconfiguration/guard')).webhooks[0].matchConditions, undefined);
   t.match(await second.tryKubectl(['get', '-n=shop', 'configmap/filler-0']), { stderr: /NotFound/ });
   t.match(await migrate(exportFile('later')), { code: 1, stderr: /this cluster is in use/ });
 });

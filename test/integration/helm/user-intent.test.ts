@@ -1,6 +1,8 @@
 // Helm acts only on what the user meant: half-made changes, upgrades that would delete claims, and the user's own helm.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
-import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { adoptRevisionAnnotation, helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
 import * as r from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { demoChart } from './charts.ts';
@@ -177,3 +179,16 @@ for (const flags of [[], ['--keep-history']])
     await settle('app', /^Deployed/);
     t.ok(await lab.rendered('app'));
   });
+
+await t.test('an imported HelmChart adopts its release as it is, until its values change', async (t) => {
+  const archive = join(lab.cluster.directory, 'imported.tgz');
+  writeFileSync(archive, chartContent, 'base64');
+  await lab.helm('install', 'imported', archive, '--set=color=red');
+  const annotations = { [adoptRevisionAnnotation]: '1/1' };
+  await lab.apply('imported', { chartContent, values: { color: 'red' } }, { annotations });
+  t.match(await settle('imported'), /^Deployed/);
+  t.equal(await revisions('imported'), 1);
+  await lab.apply('imported', { chartContent, values: { color: 'blue' } }, { annotations });
+  t.match(await settle('imported'), /^Deployed/);
+  t.match(await lab.values('imported'), { color: 'blue' });
+});
