@@ -13,6 +13,7 @@ import type { ClientTrust } from '../transport/tls/client-trust.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
 import type { TlsVersion } from '../transport/tls/versions.ts';
 import type { AccessOptions } from './access.ts';
+import type { TraefikOptions } from './admission/traefik-objects.ts';
 import type { AggregatedResources } from './aggregation/aggregated-resources.ts';
 import type { AuditRotation } from './audit/audit-file.ts';
 import { AuditedClient } from './audit/audited-client.ts';
@@ -70,6 +71,7 @@ export interface ApiServerOptions {
   /** Names of admission plug-ins that are off by default. */
   readonly enableAdmissionPlugins?: readonly string[];
   readonly disableAdmissionPlugins?: readonly string[];
+  readonly traefik?: TraefikOptions;
   /** An AdmissionConfiguration. */
   readonly admissionConfigFile?: string;
   /** Those of `--plugin-dir`. */

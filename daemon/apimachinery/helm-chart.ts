@@ -13,6 +13,13 @@ export const adoptRevisionAnnotation = 'helm.balsa.io/adopt-revision';
 /** Set by the user: any new value deploys the chart again. */
 export const redeployAnnotation = 'helm.balsa.io/redeploy';
 
+/** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
+export const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';
+/** Begins the `spec.chart` of an archive that is a file on the servers. */
+export const staticChartPrefix = 'https://%{KUBERNETES_API}%/static/';
+/** helm writes it on each object of a release. */
+export const releaseNameAnnotation = 'meta.helm.sh/release-name';
+
 export const isManagedByBalsa = (object: KubernetesObject | undefined): boolean =>
   object?.metadata?.annotations?.[managedByAnnotation] === helmControllerName;
 

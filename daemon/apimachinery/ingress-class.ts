@@ -1,4 +1,4 @@
-import { isTraefiksClass } from './traefik.ts';
+import { awaitsTraefik, hasTraefikTakenOver, isTraefiksClass } from './traefik.ts';
 import type { Ingress, IngressClass } from './types/networking-v1.ts';
 
 /** What IngressClasses name as `spec.controller` to be served here. */
@@ -62,7 +62,8 @@ export const isTraefikClassFree = ({ spec }: Ingress, classes: readonly IngressC
 
 export function isOurs(ingress: Ingress, classes: readonly IngressClass[]): boolean {
   const name = classNameOf(ingress);
-  if (name === traefikClassName && isTraefikClassFree(ingress, classes))
+  if (hasTraefikTakenOver(classes)) return false;
+  if (name === traefikClassName && (isTraefikClassFree(ingress, classes) || awaitsTraefik(classes)))
     return proxySettingsOf(classes).traefikClass === true;
   return classes.some((one) => one.metadata.name === name && isOurClass(one));
 }

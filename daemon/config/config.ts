@@ -113,6 +113,8 @@ export function validateConfig(config: Config): Config {
     throw new ConfigError('--pod-cidr and --service-cidr: either both have an IPv6 range, or none has');
   if (config.networkEncryption === 'wireguard' && isDisabled(config, 'network'))
     throw new ConfigError('--network-encryption: with --disable network, encryption is up to your own network');
+  if (config.ingressController === 'traefik' && isDisabled(config, 'helm'))
+    throw new ConfigError('--ingress-controller: Traefik is installed as a HelmChart, so --disable must not name helm');
   validateS3Options(config);
   validateAcmeOptions(config);
   if (usesS3(config) && config.storeEndpoints.length > 0)

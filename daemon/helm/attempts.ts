@@ -7,6 +7,8 @@ export class Attempts {
   failures = 0;
   /** Why the last attempt did not start, if it would have deleted claims. */
   blocked: UpgradeBlockedError | undefined;
+  /** helm has failed for what only server-side apply refuses. */
+  needsClientSide = false;
   readonly #clock: Clock;
   #inputs: string | undefined;
   #seenAt = 0;
@@ -21,6 +23,7 @@ export class Attempts {
       this.#inputs = inputs;
       this.#seenAt = this.#clock.elapsed();
       this.failures = 0;
+      this.needsClientSide = false;
       this.blocked = undefined;
     }
     return this.#clock.elapsed() - this.#seenAt;

@@ -5,14 +5,13 @@ import {
   helmControllerName,
   helmcharts,
   isManagedByBalsa,
+  k3sFinalizer,
   managedByAnnotation,
 } from '../apimachinery/helm-chart.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 
 const finalizer = 'helm.balsa.io/uninstall';
-/** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
-const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';
 const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
 /** Has the inputs that were last deployed, which tell an uninstalled release from one that is due. */
 const deployedAnnotation = 'helm.balsa.io/deployed';

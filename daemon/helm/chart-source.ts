@@ -1,11 +1,14 @@
 import type { HelmChartSpec } from '../apimachinery/helm-chart.ts';
 import type { HelmFiles } from './helm-process.ts';
 import type { References } from './references.ts';
+import { findStaticChart } from './static-charts.ts';
 
 /** What brings a chart's archive into helm's directory. */
 export interface ChartSource {
   readonly files: HelmFiles;
   readonly commands: readonly (readonly string[])[];
+  /** What the user can do if a command fails. */
+  readonly remedy?: string;
 }
 
 const stableRepository = 'https://charts.helm.sh/stable';
@@ -13,8 +16,6 @@ const stableRepository = 'https://charts.helm.sh/stable';
 /** Returns a URL, or a name in a repository. A path on the server is neither. */
 export function locateChart({ chart = '', repo = '' }: HelmChartSpec): { chart: string; repo?: string } {
   if (chart === '') throw new Error('set spec.chart or spec.chartContent');
-  if (chart.includes('%{KUBERNETES_API}%'))
-    throw new Error("spec.chart: Balsa does not serve k3s's static directory; put the archive into spec.chartContent");
   if (/^(https?|oci):\/\//.test(chart)) return { chart };
   if (repo.startsWith('oci://')) return { chart: `${repo.replace(/\/$/, '')}/${chart}` };
   if (/^https?:\/\//.test(repo)) return { chart, repo };
@@ -64,8 +65,19 @@ async function registryLogin(name: string | undefined, references: References): 
   }
 }
 
-export async function chartSource(spec: HelmChartSpec, references: References): Promise<ChartSource> {
+export async function chartSource(
+  spec: HelmChartSpec,
+  references: References,
+  staticDirectories: readonly string[],
+): Promise<ChartSource> {
   if (spec.chartContent) return { files: { 'chart/chartContent.tgz': decodeArchive(spec.chartContent) }, commands: [] };
+  if (!spec.chart?.includes('%{KUBERNETES_API}%')) return download(spec, references);
+  const found = await findStaticChart(spec.chart, staticDirectories);
+  if ('archive' in found) return { files: { 'chart/static.tgz': found.archive }, commands: [] };
+  return { ...(await download({ ...spec, chart: found.url }, references)), remedy: found.remedy };
+}
+
+async function download(spec: HelmChartSpec, references: References): Promise<ChartSource> {
   const { chart, repo } = locateChart(spec);
   const configMap = spec.repoCAConfigMap?.name;
   const moreCas = configMap ? await references.configMapValues('spec.repoCAConfigMap', configMap) : [];

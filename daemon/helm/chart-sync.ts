@@ -32,6 +32,7 @@ export interface SyncContext extends HelmContext {
 }
 
 const defaultBackOffLimit = 1000;
+const clientSide = { serverSide: 'false' } as const;
 const notRetried = ' Not retried: ';
 
 const liveUid = (object: KubernetesObject | undefined): string | undefined =>
@@ -47,6 +48,8 @@ const isSamePlace = (a: Release | undefined, b: Release): boolean =>
 
 /** One pass over a freshly read HelmChart. */
 export class ChartSync {
+  /** Whether helm has run and succeeded in this pass. */
+  hasDeployed = false;
   readonly #context: SyncContext;
   readonly #client: ApiClient;
   readonly #references: References;
@@ -108,12 +111,15 @@ export class ChartSync {
         await this.report('Installing', 'the release is being deployed');
       if (waitMs > 0) return waitMs;
       if (await attempts.blocked?.stillHolds(this.#client, this.#chart)) throw attempts.blocked;
-      const target = { chart: this.#chart, spec: this.spec, release };
+      const fallsBack = attempts.needsClientSide && (this.spec.serverSide ?? 'auto') === 'auto';
+      const target = { chart: this.#chart, spec: { ...this.spec, ...(fallsBack && clientSide) }, release };
       await deployRelease(this.#context, target, history, values, hash).catch((error: unknown) => {
         if (error instanceof HelmError) attempts.failures++;
+        if (error instanceof HelmError && error.needsClientSide) attempts.needsClientSide = true;
         if (error instanceof UpgradeBlockedError) attempts.blocked = error;
         throw error;
       });
+      this.hasDeployed = true;
     }
     await recordDeployed(this.#client, this.#chart, inputs);
     await this.report('Deployed', `the release ${release.name} is deployed in the namespace ${release.namespace}`);

@@ -10,6 +10,7 @@ import {
   redeployAnnotation,
 } from '../apimachinery/helm-chart.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+import { traefikKey, useTraefikCommand } from '../apimachinery/traefik.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
 import { customresourcedefinitions } from '../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
@@ -35,8 +36,8 @@ const releaseBatchMs = 1000;
 const secretsPollIntervalMs = 10_000;
 /** The queue's other keys are `namespace/name`. */
 const crdsKey = 'crds';
-const configWithoutChart =
-  'the HelmChartConfig has no effect without a HelmChart of its name and namespace; Balsa bundles no chart, such as Traefik';
+const configWithoutChart = 'the HelmChartConfig has no effect without a HelmChart of its name and namespace';
+const traefikConfigWithoutChart = `${configWithoutChart}; to install Traefik as k3s does: ${useTraefikCommand}`;
 
 const keyOf = ({ metadata }: KubernetesObject): string => `${metadata?.namespace}/${metadata?.name}`;
 
@@ -71,7 +72,10 @@ export class HelmController {
     const rows = new Map<string, Pick<ComponentStatus, 'state' | 'message'>>();
     if (isManagedByBalsa(this.#chartCrd.lister.list()[0]))
       for (const config of this.#watched.get(helmchartconfigs)?.lister.list() ?? [])
-        rows.set(keyOf(config), { state: 'running', message: configWithoutChart });
+        rows.set(keyOf(config), {
+          state: 'running',
+          message: keyOf(config) === keyOf({ metadata: traefikKey }) ? traefikConfigWithoutChart : configWithoutChart,
+        });
     for (const chart of this.#charts()) {
       rows.delete(keyOf(chart));
       const message = this.#whyLeftAlone(chart);
@@ -174,6 +178,9 @@ export class HelmController {
       this.#followReleases(releaseOf(chart).driver);
       const waitMs = await sync.install(crd, attempts);
       if (waitMs > 0) this.#queue.addAfter(key, waitMs);
+      // The chart `x` fails until `x-crd` is there.
+      const dependent = key.replace(/-crds?$/, '');
+      if (sync.hasDeployed && dependent !== key && this.#errors.has(dependent)) this.#queue.add(dependent);
     } catch (error) {
       const failure = isDeleted ? 'UninstallFailed' : 'InstallFailed';
       if (!signal.aborted && !isApiError(error, 'Conflict'))

@@ -1,6 +1,7 @@
-import { rmSync } from 'node:fs';
-import { chown, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { existsSync, rmSync } from 'node:fs';
+import { chown, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { missingApiAdvice } from '../apimachinery/traefik.ts';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { isInstalled, programDirectories } from '../lib/program-path.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';
@@ -20,11 +21,17 @@ export interface HelmHost {
   readonly api: () => { readonly server: string; readonly ca: string };
 }
 
+export interface ChartEdit {
+  /** A path in the chart, which need not have it. */
+  readonly file: string;
+  change(text: string): string;
+}
+
 export interface Helm {
   /** Returns helm's standard output. */
   run(args: readonly string[], timeoutMs: number): Promise<string>;
-  /** The path of the one file in `chart/`. */
-  archive(): Promise<string>;
+  /** The path of the one file in `chart/`, or of an edited copy. */
+  archive(edit?: ChartEdit): Promise<string>;
 }
 
 export interface HelmRun {
@@ -40,7 +47,10 @@ export interface HelmRun {
 export type WithHelm = (run: HelmRun, use: (helm: Helm) => Promise<void>) => Promise<void>;
 
 /** helm ran, and failed. */
-export class HelmError extends Error {}
+export class HelmError extends Error {
+  /** Server-side apply has refused an unknown field or a repeated key, which Helm 3 lets pass. */
+  needsClientSide = false;
+}
 
 /** Not `nobody`, whose other processes could read helm's token. Debian and systemd give this id to no user. */
 const unassignedId = 65_529;
@@ -48,13 +58,24 @@ const unassignedId = 65_529;
 const home = '/proc/self/cwd';
 /** A template can allocate without end, and helm would inherit balsad's protection from the OOM killer. */
 const withLimits = `ulimit -c 0; ulimit -d ${2 * 2 ** 20}; echo 1000 >/proc/self/oom_score_adj; exec "$@"`;
+const directories = ['chart', 'unpacked'];
 const maxMessageLength = 1500;
+/** helm has no exit code for it. */
+const refusedBySchema = /failed to create typed patch object/;
 
-/** helm's errors that a field of the HelmChart resolves. */
+/** helm's errors that have a known remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
+  ...[...missingApiAdvice].map(
+    ([version, advice]) => [new RegExp(`no matches for kind "\\w+" in version "${version}"`), advice] as const,
+  ),
   [/Apply failed with \d+ conflict/, 'spec.forceConflicts overwrites what others have changed'],
   [/invalid ownership metadata/, 'spec.takeOwnership adopts the object'],
   [/create: namespaces "[^"]+" not found/, 'spec.createNamespace creates it'],
+  [refusedBySchema, 'spec.serverSide "false" lets it pass, and the retry uses that unless the field is set'],
+  [
+    /Required CRDs are missing/,
+    'see the HelmChart of its CRDs; Traefik needs Gateway API 1.4 or newer, if that is installed',
+  ],
 ];
 
 function environment(host: HelmHost, driver: string): NodeJS.ProcessEnv {
@@ -112,21 +133,32 @@ async function withHelm(host: HelmHost, run: HelmRun, use: (helm: Helm) => Promi
   await mkdir(host.directory, { recursive: true, mode: 0o700 });
   const cwd = await mkdtemp(join(host.directory, 'run-'));
   try {
-    await mkdir(join(cwd, 'chart'));
+    for (const name of directories) await mkdir(join(cwd, name));
     for (const [name, content] of Object.entries(files)) await writeFile(join(cwd, name), content, { mode: 0o600 });
     if (user)
-      for (const name of [...Object.keys(files), 'chart', '.']) await chown(join(cwd, name), user.uid, user.gid);
+      for (const name of [...Object.keys(files), ...directories, '.']) await chown(join(cwd, name), user.uid, user.gid);
     const options = { cwd, ...user, env: environment(host, driver), signal, isTethered: true };
     await use({
-      archive: async () => `${home}/chart/${(await readdir(join(cwd, 'chart')))[0]}`,
+      async archive(edit) {
+        const archive = `${home}/chart/${(await readdir(join(cwd, 'chart')))[0]}`;
+        if (edit === undefined) return archive;
+        const unpack = ['-xzf', archive, '-C', 'unpacked', '--strip-components=1'];
+        await runProgram('tar', unpack, { ...options, timeoutMs: 60_000 });
+        const path = join(await realpath(cwd), 'unpacked', edit.file);
+        // A link in the archive must not lead balsad's write elsewhere.
+        if (!existsSync(path) || (await realpath(path)) !== path) return archive;
+        await writeFile(path, edit.change(await readFile(path, 'utf8')));
+        return `${home}/unpacked`;
+      },
       async run(args, timeoutMs) {
         try {
           const words = ['-c', withLimits, 'sh', host.program, ...args];
           return (await runProgram('/bin/sh', words, { ...options, timeoutMs, maxOutputBytes: maxRecordBytes })).stdout;
         } catch (error) {
-          throw error instanceof ProgramError
-            ? new HelmError(`helm ${args[0]}: ${describeFailure(args[0], error)}`)
-            : error;
+          if (!(error instanceof ProgramError)) throw error;
+          const failure = new HelmError(`helm ${args[0]}: ${describeFailure(args[0], error)}`);
+          failure.needsClientSide = refusedBySchema.test(error.stderr);
+          throw failure;
         }
       },
     });

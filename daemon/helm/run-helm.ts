@@ -6,8 +6,9 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { refuseClaimRemoval } from './blocked-upgrade.ts';
 import { chartSource } from './chart-source.ts';
+import { withoutForeignGatewayCrds } from './gateway-crds.ts';
 import { applyArguments, needsInstall, runLimitMsOf, timeoutMsOf } from './helm-commands.ts';
-import type { Helm, HelmFiles, WithHelm } from './helm-process.ts';
+import { type Helm, HelmError, type HelmFiles, type WithHelm } from './helm-process.ts';
 import { withToken } from './helm-token.ts';
 import { References } from './references.ts';
 import {
@@ -26,6 +27,8 @@ export interface HelmContext {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly withHelm: WithHelm;
+  /** Where the charts below `%{KUBERNETES_API}%/static/` are looked for. */
+  readonly staticDirectories?: readonly string[];
   readonly signal: AbortSignal;
 }
 
@@ -74,7 +77,11 @@ export async function deployRelease(
 ): Promise<void> {
   const { client, logger } = context;
   const { chart, spec, release } = target;
-  const source = await chartSource(spec, new References(client, chart.metadata.namespace));
+  const source = await chartSource(
+    spec,
+    new References(client, chart.metadata.namespace),
+    context.staticDirectories ?? [],
+  );
   await recoverPending(context, target, history[0]);
   const isInstall = needsInstall(history);
   if (isInstall) await pruneFailedInstalls(client, release, history);
@@ -90,8 +97,15 @@ export async function deployRelease(
   ];
   const files = { ...source.files, ...Object.fromEntries(values.map(({ name, content }) => [name, content])) };
   await withChartToken(context, target, files, async (helm) => {
-    for (const command of source.commands) await helm.run(command, timeoutMsOf(spec));
-    const command = [...args, release.name, await helm.archive()];
+    for (const command of source.commands)
+      await helm.run(command, timeoutMsOf(spec)).catch((error: unknown) => {
+        throw error instanceof HelmError && source.remedy ? new HelmError(`${error.message}; ${source.remedy}`) : error;
+      });
+    const command = [
+      ...args,
+      release.name,
+      await helm.archive(await withoutForeignGatewayCrds(client, release, history)),
+    ];
     const dryRun = (): Promise<string> => helm.run([...command, ...dryRunArguments], runLimitMsOf(spec));
     if (!isInstall) await refuseClaimRemoval(client, chart, release, dryRun);
     if ((await readHistory(client, release))[0]?.number !== history[0]?.number)

@@ -200,6 +200,19 @@ function isLeftover(key: string, name: string, value: string): boolean {
   return !(name.endsWith('-snippet') ? textMayGuard(value) : guardName.test(name));
 }
 
+/** The annotations of other controllers, and those of Traefik 1, that may guard the Ingress. */
+export const guardsIgnoredByTraefik = ({ metadata }: Ingress): string[] =>
+  Object.entries(metadata?.annotations ?? {})
+    .filter(
+      ([key, text]) =>
+        ofController.test(key) && !key.startsWith('traefik.ingress.kubernetes.io/router.') && text.trim() !== '',
+    )
+    .filter(([key, text]) => {
+      const name = key.slice(key.indexOf('/') + 1);
+      return guardsAccess(name, text.trim()) || (name.endsWith('snippet') && textMayGuard(text));
+    })
+    .map(([key]) => key);
+
 export interface Annotations extends Omit<TraefikRouter, 'refusals'> {
   /** Paths, backends and certificates mean what they do in Traefik. */
   readonly isTraefikClass: boolean;

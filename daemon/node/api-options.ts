@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { ApiServerOptions } from '../api/api-server.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
+import { guardsIgnoredByTraefik } from '../ingress/annotations.ts';
 import { accessOf } from './api-access.ts';
 
 /** The options of the API server that come from the configuration alone. */
@@ -21,6 +22,7 @@ export function apiOptionsOf(
     enableAdmissionPlugins: config.enableAdmissionPlugins,
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
+    traefik: { isChosen: config.ingressController === 'traefik', ignoredGuards: guardsIgnoredByTraefik },
     disabledParts: config.disable,
     k3sNames: config.k3sNames,
     withoutLocalPath: isDisabled(config, 'local-path'),

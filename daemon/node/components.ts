@@ -380,6 +380,14 @@ export const nodeComponents = {
     start: fromServer(({ leader }) => leader.startHelmController),
     children: (controller) => controller.statuses(),
   }),
+  // Without the setting, it ends after one look for what Traefik may have left.
+  traefik: on('leader', {
+    part: 'helm',
+    needs: ['leader'],
+    start: fromServer(({ leader }) => leader.startTraefikSwitch),
+    health: (traefik) => traefik.problem(),
+    warning: (traefik) => traefik.warning(),
+  }),
   // The last of the leader's components, so that it stops first.
   'leader-requests': on('leader', {
     onUncaught: 'report',

@@ -24,7 +24,7 @@ export const sharedDirectories = [
 ];
 
 /** Users and mkfs put these into a directory that is balsad's alone. */
-const expectedEntries = ['manifests', 'images', 'lost+found'];
+const expectedEntries = ['manifests', 'static', 'images', 'lost+found'];
 /** These hold pods' files, whose modes are the pods' choice. */
 const podDirectories = ['kubelet', 'local-path', 'logs'];
 

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { AcmeController } from '../acme/acme-controller.ts';
 import { raiseFence } from '../api/registry/fence.ts';
 import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
@@ -30,10 +30,11 @@ import { startLoadBalancerController } from '../loadbalancer/load-balancer-contr
 import { startNodeBalancerController } from '../loadbalancer/node-balancer-controller.ts';
 import { startScheduler } from '../scheduler/scheduler.ts';
 import { holdsCluster, readImportRecord } from '../store/import-record.ts';
+import { TraefikSwitch } from '../traefik/traefik-switch.ts';
 import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator, serviceAccount, systemUser } from './identities.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
-import { gatewayPool } from './routes.ts';
+import { gatewayPool, serversHaveIngressPort } from './routes.ts';
 import { ownApi } from './server-control.ts';
 
 /** How long the requests of a leader that stops may go on. */
@@ -274,6 +275,18 @@ export function startDnsMetricsTargets(
   return withInformers(publisher, informers, context);
 }
 
+export function startTraefikSwitch({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): TraefikSwitch {
+  return new TraefikSwitch({
+    client: leader.clientFor({ ...administrator, name: 'system:balsa-traefik' }),
+    isChosen: config.ingressController === 'traefik',
+    hasBuiltIn: serversHaveIngressPort(config) && !isDisabled(config, 'ingress'),
+    sharesNodePorts: config.loadBalancerPool.length === 0 && !isDisabled(config, 'gateway'),
+    servesTraefikClass: config.ingressTraefikClass,
+    hasAcme: config.acmeEmail !== '',
+    logger,
+  });
+}
+
 export function startHelmController(
   { certificates: { pki }, leader }: NodeNeeds<'certificates' | 'leader'>,
   { config, logger }: NodeContext,
@@ -286,6 +299,10 @@ export function startHelmController(
       directory: join(config.runDir, 'helm-runs'),
       api: () => ({ server: httpsUrl(host, port), ca: pki.cas.ca.cert }),
     }),
+    // k3s has the directory beside that of its manifests.
+    staticDirectories: [config.dataDir, ...(config.manifestsDir ? [dirname(config.manifestsDir)] : [])].map((parent) =>
+      join(parent, 'static'),
+    ),
     clock: systemClock,
     logger,
   });

@@ -32,6 +32,8 @@ const daemonLayers: Layers = {
   // It reads the objects of both, and their rule for who has a host.
   acme: [...belowComponents, 'haproxy', 'ingress', 'gateway'],
   helm: belowComponents,
+  // It moves the Ingresses between the built-in proxy and a Helm release.
+  traefik: [...belowComponents, 'helm', 'ingress', 'gateway'],
   volumes: belowComponents,
   haproxy: belowComponents,
   loadbalancer: belowComponents,

@@ -14,6 +14,7 @@ import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
 import { helmChartAccess } from './helm-chart-access.ts';
+import { helmChartAdoption } from './helm-chart-adoption.ts';
 import { k3sNames } from './k3s-names.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
@@ -31,6 +32,7 @@ import { claimResize, storageObjectInUse } from './storage-protection.ts';
 import { taintNodesByCondition } from './taint-nodes.ts';
 import { topologyLabels } from './topology-labels.ts';
 import { traefikAnnotationWarnings } from './traefik-annotations.ts';
+import { type TraefikOptions, traefikObjects } from './traefik-objects.ts';
 
 /** What plug-ins look things up in; functions, for the chain is made before these are. */
 export interface AdmissionContext {
@@ -43,6 +45,8 @@ export interface AdmissionContext {
   readonly disabled: readonly string[];
   readonly hasK3sNames: boolean;
   readonly config: AdmissionConfig;
+  readonly hasHelmController: boolean;
+  readonly traefik: TraefikOptions | undefined;
   /** Webhooks and policies, which come after the plug-ins that are built in. */
   readonly dynamic: readonly AdmissionPlugin[];
 }
@@ -60,6 +64,8 @@ export function defaultPlugins({
   disabled,
   hasK3sNames,
   config,
+  hasHelmController,
+  traefik,
   dynamic,
 }: AdmissionContext): AdmissionPlugin[] {
   const optional = (plugin: AdmissionPlugin): AdmissionPlugin[] => (enabled.includes(plugin.name) ? [plugin] : []);
@@ -90,9 +96,11 @@ export function defaultPlugins({
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
     deviceAdminAccess(registry),
+    ...(hasHelmController ? [helmChartAdoption(registry)] : []),
     helmChartAccess(registry, authorizer),
     k3sNames(registry, hasK3sNames),
     traefikAnnotationWarnings(registry),
+    ...(traefik ? [traefikObjects(registry, traefik)] : []),
     ...dynamic,
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),

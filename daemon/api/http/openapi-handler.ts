@@ -1,4 +1,5 @@
 import type { PathHandler } from '../filters/handler-chain.ts';
+import { adviceFor, emptyDocument, getsAdvice, withMissingApis } from '../openapi/missing-apis.ts';
 import { type OpenApi, type OpenApiDocument, openApiV2Protobuf, openApiV2ProtobufAsked } from '../openapi/openapi.ts';
 import type { Exchange } from './exchange.ts';
 import { commonHeaders, sendBytes, sendShared } from './response.ts';
@@ -39,8 +40,15 @@ export function createOpenApiHandler(openApi: OpenApi): PathHandler {
         );
       return true;
     }
-    const document = path === '/openapi/v3' ? openApi.v3Index() : openApi.v3(path.slice('/openapi/v3/'.length));
-    if (document === undefined) exchange.respond(404, commonHeaders(exchange), '');
+    const name = path.slice('/openapi/v3/'.length);
+    const isAdvised = getsAdvice(exchange.headers['user-agent']);
+    const index = (): OpenApiDocument => (isAdvised ? withMissingApis(openApi.v3Index()) : openApi.v3Index());
+    const document = path === '/openapi/v3' ? index() : openApi.v3(name);
+    const advice = document === undefined && isAdvised ? adviceFor(name) : undefined;
+    if (advice !== undefined) {
+      const headers = { ...commonHeaders(exchange, [advice]), 'Cache-Control': 'no-store' };
+      sendBytes(exchange, 200, headers, 'application/json', emptyDocument);
+    } else if (document === undefined) exchange.respond(404, commonHeaders(exchange), '');
     else await send(exchange, document, 'application/json', info.query.get('hash'));
     return true;
   };

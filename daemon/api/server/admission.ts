@@ -44,6 +44,8 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
     disabled: options.disableAdmissionPlugins ?? [],
     hasK3sNames: options.k3sNames ?? false,
     config: readAdmissionConfig(options),
+    hasHelmController: !options.disabledParts?.includes('helm'),
+    traefik: options.traefik,
     dynamic: [
       unreadablePolicies(registry),
       new MutatingPolicies(registry, variables).plugin,

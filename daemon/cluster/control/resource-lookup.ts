@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { missingApiAdvice } from '../../apimachinery/traefik.ts';
 import type { APIResourceList } from '../../apimachinery/types/meta-v1.ts';
 import type { RestCaller } from './rest-caller.ts';
 
@@ -66,7 +67,11 @@ export async function lookupKind(caller: JsonReader, apiVersion: string, kind: s
   } catch (error) {
     if (!(error instanceof Error) || !('code' in error) || error.code !== 404) throw error;
   }
-  throw apiError('BadRequest', `no matches for kind "${kind}" in version "${apiVersion}"`);
+  const advice = missingApiAdvice.get(apiVersion);
+  throw apiError(
+    'BadRequest',
+    `no matches for kind "${kind}" in version "${apiVersion}"${advice ? `; ${advice}` : ''}`,
+  );
 }
 
 export function collectionPath(resource: ServedResource, namespace: string | undefined): string {

@@ -41,6 +41,7 @@ const leftOut = [
   'unserved-ingresses',
   'join',
   'helm',
+  'traefik',
 ] as const satisfies (keyof typeof nodeComponents)[];
 
 /** balsad's own table, with a store and certificates in memory, and simulated nodes. */

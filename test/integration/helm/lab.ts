@@ -10,26 +10,35 @@ import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { ManualClock } from '../../../daemon/lib/testing/manual-clock.ts';
 import { administrator } from '../../../daemon/node/identities.ts';
-import { startInProcessCluster } from '../../../daemon/node/testing/in-process-cluster.ts';
+import { type InProcessOptions, startInProcessCluster } from '../../../daemon/node/testing/in-process-cluster.ts';
 import { helmProgram } from './charts.ts';
 
 export const key = (name: string, namespace = 'default') => ({ namespace, name });
 
 /** The Helm controller with the real helm, on an API server in this process. Retries and `settleMs` wait for `clock`. */
-export async function startHelmLab(t, settleMs = 0) {
-  const cluster = await startInProcessCluster({});
+export async function startHelmLab(t, settleMs = 0, server: InProcessOptions['server'] = {}) {
+  const cluster = await startInProcessCluster({ server });
   const client = cluster.api.clientFor(administrator);
   const clock = new ManualClock(Date.now());
   const directory = join(cluster.directory, 'runs');
   const logger = createLogger('helm', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
   const api = () => ({ server: cluster.api.url, ca: cluster.ca });
+  const staticDirectory = join(cluster.directory, 'static');
   const start = (program: string) =>
-    new HelmController({ client, clock, logger, settleMs, withHelm: helmOnHost({ directory, program, api }) });
+    new HelmController({
+      client,
+      clock,
+      logger,
+      settleMs,
+      staticDirectories: [staticDirectory],
+      withHelm: helmOnHost({ directory, program, api }),
+    });
   const lab = {
     cluster,
     client,
     clock,
     directory,
+    staticDirectory,
     controller: start(helmProgram),
     async restart(program = helmProgram) {
       await lab.controller.stop();

@@ -165,7 +165,21 @@ await t.test('only the deletion of the HelmChart itself uninstalls', async (t) =
   t.equal(await revisions('web'), 3);
 });
 
+await t.test("a HelmChart that was saved from k3s is Balsa's, also when it is applied again", async (t) => {
+  for (const a of [1, 2]) {
+    await lab.apply(
+      'saved',
+      { chartContent, set: { a } },
+      { annotations: { [managedByAnnotation]: 'helm-controller' } },
+    );
+    t.match(await outcome('saved'), /^Deployed/);
+    t.same(await lab.values('saved'), { a });
+  }
+  await lab.remove('saved');
+});
+
 await t.test('another helm-controller is left alone', async (t) => {
+  await lab.apply('claimed', { chartContent }, { annotations: { [managedByAnnotation]: 'other' } });
   const claimed = await lab.apply(
     'claimed',
     { chartContent },

@@ -1,7 +1,7 @@
 // Where a HelmChart's chart and values come from.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
@@ -142,6 +142,27 @@ await t.test("values override each other in k3s's order, and go when they are re
   t.same(await lab.values('values'), {});
 });
 
+await t.test("a chart below k3s's static directory", async (t) => {
+  mkdirSync(join(lab.staticDirectory, 'charts'), { recursive: true });
+  writeFileSync(join(lab.staticDirectory, 'charts/demo-1.0.0+up1.tgz'), archive);
+  t.match(
+    await deploy('static', { chart: 'https://%{KUBERNETES_API}%/static/charts/demo-1.0.0+up1.tgz' }),
+    /^Deployed/,
+  );
+  t.ok(await lab.rendered('static'));
+});
+
+await t.test('a chart that only Helm 3 would install is retried as Helm 3 does it', async (t) => {
+  const unknownField = '{apiVersion: v1, kind: ConfigMap, metadata: {name: sloppy-extra}, spec: {}}';
+  const chartContent = demoChart('1.0.0', { 'templates/extra.yaml': unknownField }).toString('base64');
+  t.match(await deploy('sloppy', { chartContent }), /^InstallFailed.*not declared in schema/);
+  await eventually('the retry', async () => {
+    lab.clock.advance(2000);
+    return lab.rendered('sloppy-extra');
+  });
+  await lab.outcome('sloppy', /^Deployed/);
+});
+
 await t.test('fields that cannot be honoured are reported', async (t) => {
   t.match(await deploy('values', { chartContent, jobImage: 'mine', failurePolicy: 'reinstall' }), /^Deployed/);
   const { status } = await client.get(helmcharts, key('values'));
@@ -156,7 +177,8 @@ await t.test('a failure names its cause, in the condition and in the status', as
     [{}, /set spec.chart/],
     [{ chart: helmDirectory }, /set spec.repo/],
     [{ chart: 'demo', repo: `file://${helmDirectory}` }, /spec.repo must begin/],
-    [{ chart: 'https://%{KUBERNETES_API}%/static/charts/demo.tgz' }, /static directory/],
+    [{ chart: 'https://%{KUBERNETES_API}%/static/charts/demo.tgz' }, /put the archive at .*static\/charts\/demo.tgz/],
+    [{ chart: 'https://%{KUBERNETES_API}%/static/../admin.kubeconfig' }, /only files below/],
     [{ chart: 'demo', repo: `https://${secure}` }, /unknown authority/],
     [{ chart: 'demo', repo: `http://me:hunter2@${plain}/private` }, /401/],
     [{ chart: 'demo', repo: `http://${plain}`, version: '9' }, /"demo" matching 9 not found/],
