@@ -3,13 +3,12 @@ import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
 import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/helm-chart.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { traefikAnnotationsOf } from '../../daemon/apimachinery/traefik-annotations.ts';
 import { type ClusterExport, objectsOf, type ResourceType } from './export-file.ts';
 import { addonOf } from './replaced-parts.ts';
 
 const releases = ['traefik', 'traefik-crd'];
 const traefikGroup = /(^|\.)traefik\.(io|containo\.us)$/;
-const annotationPrefix = 'traefik.ingress.kubernetes.io/';
-const plainAnnotations = /^(router\.(entrypoints|tls)|service\.(serversscheme|sticky\.cookie.*))$/;
 
 export const hasBundledTraefik = (exported: ClusterExport): boolean =>
   objectsOf(exported, helmcharts).some(
@@ -33,12 +32,8 @@ function needs({ group, resource }: ResourceType, object: KubernetesObject): boo
   if (resource === helmchartconfigs.resource) return keyOf(object) === 'kube-system/traefik';
   if (group === gatewayGroup)
     return (object as { spec?: { gatewayClassName?: string } }).spec?.gatewayClassName === 'traefik';
-  return (
-    ['ingresses', 'services'].includes(resource) &&
-    Object.keys(object.metadata?.annotations ?? {}).some(
-      (key) => key.startsWith(annotationPrefix) && !plainAnnotations.test(key.slice(annotationPrefix.length)),
-    )
-  );
+  const kind = resource === 'ingresses' ? 'Ingress' : resource === 'services' ? 'Service' : undefined;
+  return kind !== undefined && traefikAnnotationsOf(kind, object).some(({ isHonoured }) => !isHonoured);
 }
 
 /** The objects that only the real Traefik serves. None if the cluster has a Traefik of its own, which moves like any application. */

@@ -10,11 +10,9 @@ const maxSubjects = 10;
 
 const oneLine = (text: string): string => escapeControls(text).replaceAll('\n', ' ');
 
-function listed(subjects: readonly string[]): string[] {
+function shortened(subjects: readonly string[]): string[] {
   const rest = subjects.length - maxSubjects;
-  return [...subjects.slice(0, maxSubjects), ...(rest > 0 ? [`and ${rest} more, which -o json lists`] : [])].map(
-    (subject) => `  ${subject}`,
-  );
+  return [...subjects.slice(0, maxSubjects), ...(rest > 0 ? [`and ${rest} more, which -o json lists`] : [])];
 }
 
 const section = (heading: string, lines: readonly string[]): string[] =>
@@ -23,12 +21,17 @@ const section = (heading: string, lines: readonly string[]): string[] =>
 const findingLines = (findings: readonly Finding[], wanted: Finding['severity']): string[] =>
   findings
     .filter(({ severity }) => severity === wanted)
-    .flatMap(({ what, subjects, wayOut }) => [`${what}:`, ...listed(subjects), `  way out: ${wayOut}`]);
+    .flatMap(({ what, subjects, wayOut }) => [
+      `${what}:`,
+      ...shortened(subjects).map((subject) => `  ${subject}`),
+      `  way out: ${wayOut}`,
+    ]);
 
 export function formatReport({
   source,
   settings,
   moves,
+  copied,
   replaced,
   needingTraefik,
   ownParts,
@@ -45,14 +48,12 @@ export function formatReport({
       'Moves, and pods start again:',
       Object.entries(moves).map(([resource, count]) => `${String(count).padStart(width)} ${resource}`),
     ),
+    ...section('The files of these volumes are copied:', shortened(copied)),
     ...section(
       'Balsa replaces:',
       replaced.map(({ name, by }) => `${name}, by ${by}`),
     ),
-    ...section(
-      'The real Traefik moves too, for:',
-      listed(needingTraefik).map((line) => line.trim()),
-    ),
+    ...section('The real Traefik moves too, for:', shortened(needingTraefik)),
     ...section(
       'The import turns off these built-in parts:',
       ownParts.map(({ part, object }) => `${part}, for ${object}`),

@@ -2,7 +2,7 @@ import { gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
 import { helmGroup } from '../../../daemon/apimachinery/helm-chart.ts';
 import * as builtIn from '../../../daemon/apimachinery/types/resources.ts';
 import { customRules } from '../../../daemon/dns/custom-rules.ts';
-import { annotationsOf } from '../../../daemon/ingress/annotations.ts';
+import { annotationsOf, readAsTraefik } from '../../../daemon/ingress/annotations.ts';
 import { objectsOf, resourceName } from '../export-file.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
@@ -22,6 +22,7 @@ const usesBuiltInProxy = ({ fates }: Survey): boolean =>
 function annotationWarnings(survey: Survey, closed: boolean): string[] {
   if (!usesBuiltInProxy(survey)) return [];
   return objectsOf(survey.moving, ingresses)
+    .map(readAsTraefik)
     .filter((ingress) => annotationsOf(ingress).closed === closed)
     .flatMap((ingress) =>
       annotationsOf(ingress).warnings.map(({ message }) => `${describeObject(ingress)}: ${message}`),

@@ -101,6 +101,16 @@ t.test('each finding names its objects and the way out', async (t) => {
   ];
   const corefile =
     '.:53 {\n  forward . /etc/resolv.conf\n  import /etc/coredns/custom/*.override\n}\nhome.test:53 {\n  forward . 10.0.0.1\n}\n';
+  const args = [
+    'server',
+    '--token',
+    '********',
+    '--datastore-endpoint',
+    '********',
+    '--embedded-registry',
+    '--tls-san',
+    'a.test',
+  ];
   const report = reportOn([
     deployment(
       'shop/web',
@@ -112,11 +122,14 @@ t.test('each finding names its objects and the way out', async (t) => {
     object('policy/v1beta1', 'PodSecurityPolicy', 'restricted'),
     object('v1', 'ConfigMap', 'kube-system/coredns', { metadata: fromAddon('coredns'), data: { Corefile: corefile } }),
     ingress({ 'konghq.com/plugins': 'auth' }),
+    object('v1', 'Node', 'old', { metadata: { annotations: { 'k3s.io/node-args': JSON.stringify(args) } } }),
   ]);
   t.match(Object.fromEntries(report.findings.map(({ id, subjects }) => [id, subjects.join(' | ')])), {
     'unserved-resource': /^podsecuritypolicies.policy$/,
     'closed-ingress': /konghq/,
     'edited-corefile': /^home.test:53 \| forward . 10.0.0.1$/,
+    'refused-k3s-option': /^old: --datastore-endpoint: [^|]*$/,
+    'ignored-k3s-option': /^old: --embedded-registry: [^|]*$/,
     'in-tree-volume': /^Deployment shop.web: iscsi$/,
     'distribution-path': /^Deployment shop.web: .var.lib.rancher.k3s.storage.x$/,
     'host-path': /^Deployment shop.web: .srv.media$/,

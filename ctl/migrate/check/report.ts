@@ -3,8 +3,10 @@ import type { ReadCluster } from '../export/read-cluster.ts';
 import { type ClusterSettings, resourceName, type Source } from '../export-file.ts';
 import type { Fates } from '../fates.ts';
 import { ownPartsOf } from '../own-parts.ts';
+import { oldVolumesOf } from '../volumes/old-volumes.ts';
 import { clusterRules } from './cluster-rules.ts';
 import { describeObject, type Finding } from './finding.ts';
+import { k3sOptionRules } from './k3s-option-rules.ts';
 import { storageRules } from './storage-rules.ts';
 import { surveyOf } from './survey.ts';
 import { workloadRules } from './workload-rules.ts';
@@ -14,6 +16,8 @@ export interface Report {
   readonly settings: ClusterSettings;
   /** Numbers of objects, by resource. */
   readonly moves: Readonly<Record<string, number>>;
+  /** The local volumes whose files are copied. */
+  readonly copied: readonly string[];
   readonly replaced: readonly { readonly name: string; readonly by: string; readonly objects: readonly string[] }[];
   /** The objects because of which the import chooses the real Traefik. */
   readonly needingTraefik: readonly string[];
@@ -42,7 +46,7 @@ export function reportOf({ exported, unread }: ReadCluster): Report {
     wayOut: 'repair or delete them, or export with --skip-unreadable',
     subjects: unread.map(({ name, cause }) => `${name}: ${cause}`),
   };
-  const found = [...clusterRules, ...storageRules, ...workloadRules].map(({ find, ...finding }) => ({
+  const found = [...clusterRules, ...k3sOptionRules, ...storageRules, ...workloadRules].map(({ find, ...finding }) => ({
     ...finding,
     subjects: [...new Set(find(survey))],
   }));
@@ -50,6 +54,7 @@ export function reportOf({ exported, unread }: ReadCluster): Report {
     source: exported.source,
     settings: exported.settings,
     moves: Object.fromEntries(survey.moving.resources.map(({ type, objects }) => [resourceName(type), objects.length])),
+    copied: oldVolumesOf(exported).copied.map(({ from }) => `${from.node}:${from.path}`),
     replaced: replacedOf(survey.fates),
     needingTraefik: survey.fates.needingTraefik.map(describeObject),
     ownParts: ownPartsOf(survey.fates).map(({ part, object }) => ({ part, object: describeObject(object) })),

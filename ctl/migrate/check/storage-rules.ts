@@ -1,6 +1,6 @@
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { objectsOf } from '../export-file.ts';
-import { oldVolumesOf } from '../volumes/old-volumes.ts';
+import { isBeingDeleted, oldVolumesOf } from '../volumes/old-volumes.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
 const inTreeDrivers = [
@@ -22,7 +22,9 @@ function hostPathsOf({ workloads, exported }: Survey): { subject: string; path: 
     ...workloads.flatMap(({ object, spec }) =>
       (spec.volumes ?? []).map(({ hostPath }) => ({ object, source: hostPath })),
     ),
-    ...oldVolumesOf(exported).others.map((object) => ({ object, source: object.spec.hostPath ?? object.spec.local })),
+    ...oldVolumesOf(exported)
+      .others.filter((volume) => !isBeingDeleted(volume))
+      .map((object) => ({ object, source: object.spec.hostPath ?? object.spec.local })),
   ];
   return found.flatMap(({ object, source }) =>
     source === undefined ? [] : [{ subject: `${describeObject(object)}: ${source.path}`, path: source.path }],
@@ -60,6 +62,13 @@ export const storageRules: readonly Rule[] = [
       hostPathsOf(survey).flatMap(({ subject, path }) =>
         distributionPaths.test(path) || systemPaths.test(path) ? [] : [subject],
       ),
+  },
+  {
+    id: 'released-volume',
+    severity: 'attention',
+    what: 'These volumes are not copied, because their claims were deleted',
+    wayOut: 'to keep one, set its reclaim policy to Retain before the export',
+    find: ({ moving }) => objectsOf(moving, persistentvolumes).filter(isBeingDeleted).map(describeObject),
   },
   {
     id: 'node-storage',

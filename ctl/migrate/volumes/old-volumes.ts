@@ -72,7 +72,7 @@ export const subjectOf = ({ metadata, spec: { claimRef } }: PersistentVolume): s
   `the volume ${metadata.name}${claimRef ? ` of ${claimRef.namespace}/${claimRef.name}` : ''}`;
 
 /** Its provisioner would have deleted it. */
-const isBeingDeleted = (volume: PersistentVolume): boolean =>
+export const isBeingDeleted = (volume: PersistentVolume): boolean =>
   isProvisioned(volume) &&
   volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
   ['Released', 'Failed'].includes(volume.status?.phase ?? '');
