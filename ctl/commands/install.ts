@@ -27,8 +27,9 @@ import {
 import { copiesDirectory, K3sCopies } from '../installation/k3s-copies.ts';
 import {
   k3sCommandOf,
+  k3sVariablesOf,
   unreadInstallerVariables,
-  withCopies,
+  withCopiedFiles,
   withK3sVariables,
   withK3sWordsLast,
 } from '../installation/k3s-installer.ts';
@@ -135,7 +136,11 @@ function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: 
   for (const warning of warnings) warnOnStderr(warning);
   checkK3sNotes(config.k3s, warnOnStderr);
   const copies = new K3sCopies(config.k3s?.dataDir);
-  return { variables: withCopies(given, config, isK3sGiven, copies), copies };
+  const variables = {
+    ...withCopiedFiles(given, copies),
+    ...(isK3sGiven && k3sVariablesOf(config, k3s, copies, flags.start && flags.root === '/')),
+  };
+  return { variables, copies };
 }
 
 /** `balsactl install [balsad's options]` and `balsactl uninstall`. */

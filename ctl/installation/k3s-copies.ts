@@ -73,6 +73,11 @@ export class K3sCopies {
     return copiedK3sConfig;
   }
 
+  /** Plans a secret line at a path where k3s has it. */
+  offer(path: string, line: string): void {
+    this.#files.set(path, { content: `${line}\n`, mode: 0o600 });
+  }
+
   /** config.yaml is last, so that it never names a file that is not there. */
   write(root: string): void {
     const files = [...this.#files].sort(([a], [b]) => Number(a === copiedK3sConfig) - Number(b === copiedK3sConfig));

@@ -1,11 +1,18 @@
 // Gives `balsactl install` the command line and the variables of k3s's install.sh.
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { splitK3sCommand } from '../../daemon/config/k3s/command-line.ts';
-import { defaultK3sConfig } from '../../daemon/config/k3s/directories.ts';
-import type { K3sCommand } from '../../daemon/config/k3s/load.ts';
-import { isK3sRole, k3sConfigFiles, readK3sArguments, readK3sVariables } from '../../daemon/config/k3s/settings.ts';
+import { defaultK3sConfig, defaultK3sDataDir } from '../../daemon/config/k3s/directories.ts';
+import type { K3sCommand, K3sConfig } from '../../daemon/config/k3s/load.ts';
+import {
+  isK3sRole,
+  type K3sSettings,
+  k3sConfigFiles,
+  readK3sArguments,
+  readK3sVariables,
+} from '../../daemon/config/k3s/settings.ts';
 import { type Config, environmentName, optionRows } from '../../daemon/config/options.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import type { K3sCopies } from './k3s-copies.ts';
@@ -86,15 +93,42 @@ const inputs = optionRows.filter(
   ({ name, kind }) => kind === 'path' && /(File|file|Config|Conf|Ca|Registry)$/.test(name),
 );
 
-/** Returns the service's new variables, with copies in place of k3s's files. `isGivenNow`: k3s's configuration is new too. */
-export function withCopies(variables: Variables, config: Config, isGivenNow: boolean, copies: K3sCopies): Variables {
+/** Returns the variables with copies in place of the files that k3s-uninstall.sh would delete. */
+export function withCopiedFiles(variables: Variables, copies: K3sCopies): Variables {
   const kept = { ...variables };
   for (const name of inputs.filter(({ name }) => name !== 'k3sConfig').map(({ name }) => environmentName(name)))
     if (kept[name]) kept[name] = copies.keep(kept[name]);
-  if (config.k3s === undefined || !isGivenNow) return kept;
-  return {
-    ...kept,
-    [environmentName('k3sConfig')]: copies.keepSettings(config.k3s.settings),
-    [environmentName('role')]: config.role.join(),
-  };
+  return kept;
+}
+
+/**
+ * As k3s does, gives a new first server a token if it has none, and offers it in node-token, where scripts read it. Returns the
+ * settings with that token. Where k3s has a token, its files stay as they are.
+ */
+function withNodeToken(config: Config, { settings, newDefaults }: K3sConfig, copies: K3sCopies): K3sSettings {
+  const isFirst = newDefaults !== undefined && config.role.includes('server') && config.join === '';
+  if (!isFirst || existsSync(join(defaultK3sDataDir, 'server/token'))) return settings;
+  const hasToken = ['token', 'token-file', 'cluster-secret'].some((name) => settings.get(name)?.at(-1)?.text);
+  const token =
+    hasToken || config.serverTokenFile
+      ? settings.get('token')
+      : [{ text: randomBytes(32).toString('hex'), source: '' }];
+  if (token?.[0] === undefined) return settings;
+  copies.offer(join(defaultK3sDataDir, 'server/node-token'), token[0].text.replace(/^(?!K10)/, 'K10::server:'));
+  return new Map([...settings, ['token', token]]);
+}
+
+/**
+ * Plans the service's copy of k3s's configuration, and returns the variables that make the service read it. Unless the node
+ * `starts`, it may be an image for many machines, and gets no token.
+ */
+export function k3sVariablesOf(
+  config: Config,
+  command: K3sCommand | undefined,
+  copies: K3sCopies,
+  starts: boolean,
+): Variables {
+  const k3s = config.k3s!;
+  const path = copies.keepSettings(command && starts ? withNodeToken(config, k3s, copies) : k3s.settings);
+  return { [environmentName('k3sConfig')]: path, ...(command && { [environmentName('role')]: config.role.join() }) };
 }

@@ -84,7 +84,7 @@ export function resolveConfig(options: GivenOptions): Config {
   if (given.has('k3s')) values['k3s'] = given.get('k3s')?.value;
   values['sources'] = Object.fromEntries([...given].map(([name, { source }]) => [name, source]));
   try {
-    if (isK3sDataDir(String(values['dataDir'])))
+    if (isK3sDataDir(String(values['dataDir']), (values as Config).k3s?.dataDir))
       throw new ConfigError("--data-dir: that directory is k3s's, and k3s-uninstall.sh deletes it: choose another");
     return validateConfig(values as Config);
   } catch (error) {

@@ -551,6 +551,7 @@ const optionRows: readonly Row[] = [
     auditLogMaxsize auditLogMaxbackup auditLogMaxage`,
   ),
   options(integration('trust/lost-disk'), 'serviceAccountIssuer'),
+  options(integration('cluster/k3s-config'), 'k3sConfig'),
   options(integration('cluster/cluster-servers'), 'tokenFile serverTokenFile'),
   options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),

@@ -198,6 +198,14 @@ function atCurrentAddress(known: Membership, { nodeIp, storePeerPort }: Config):
   return { ...known, nodeIp, store: { ...store, members } };
 }
 
+function hintFor({ join: server, apiPort, k3s }: Config, error: unknown): string {
+  if (!server.includes('://') && server.endsWith(`:${apiPort}`))
+    return `\nhint: ${apiPort} is the port of the API: leave it out, to use the join port`;
+  if (k3s !== undefined && error instanceof JoinError && error.isRefusal)
+    return "\nhint: in k3s's words, that is the servers' token, or for an agent their agent-token if they have one";
+  return '';
+}
+
 export const ownClusterError = ({ dataDir }: Config): Error =>
   new Error(
     `${dataDir} holds a cluster of its own: start without --join to keep it. To give it up for another, ${rejoinAdvice}`,
@@ -255,7 +263,7 @@ export async function joinedCluster(
       : retryOnSlowStore(() => enrol(config, parseToken(config.token), logger)));
   } catch (error) {
     startup.signal?.throwIfAborted();
-    throw new Error(`cannot join ${config.join}: ${errorMessage(error)}`);
+    throw new Error(`cannot join ${config.join}: ${errorMessage(error)}${hintFor(config, error)}`);
   }
   // Last: with this file the node counts as joined.
   writeMembership(config.dataDir, membership);

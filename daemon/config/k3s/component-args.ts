@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import { evictionSignals } from '../kubelet-settings.ts';
-import { type OptionRow, optionRows } from '../options.ts';
+import { type Config, type OptionRow, optionRows } from '../options.ts';
 import {
   apiServerFlags,
   type ComponentFlags,
@@ -93,6 +93,18 @@ function configFileArgs(translation: Translation, args: readonly ComponentArg[])
   });
 }
 
+/** The kubelet ignores an entry for a signal without a threshold, which Balsa's own option refuses. */
+function dropIdleEntries(
+  translation: Translation,
+  name: keyof Config,
+  thresholds: readonly (string | undefined)[],
+): void {
+  const entries = translation.options.get(name);
+  if (entries === undefined) return;
+  const isUsed = (entry: string): boolean => thresholds.some((list) => list?.includes(entry.split('=')[0]!.trim()));
+  translation.options.set(name, { ...entries, value: entries.value.split(',').filter(isUsed).join() });
+}
+
 function translateKubeletArgs(translation: Translation): void {
   const args = argsOf(translation, 'kubelet-arg');
   // A flag replaces the files' field.
@@ -103,6 +115,12 @@ function translateKubeletArgs(translation: Translation): void {
     // With these two, the kubelet chooses an address itself.
     else if (arg.name === 'node-ip' && !/^(0\.0\.0\.0|::)$/.test(arg.text)) setNodeIps(translation, arg);
   }
+  const [hard = evictionSignals.join(), soft] = [
+    translation.option('evictionHard'),
+    translation.option('evictionSoft'),
+  ];
+  dropIdleEntries(translation, 'evictionMinimumReclaim', [hard, soft]);
+  dropIdleEntries(translation, 'evictionSoftGracePeriod', [soft]);
 }
 
 export function translateComponentArgs(translation: Translation): void {

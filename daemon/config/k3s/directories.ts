@@ -20,7 +20,7 @@ export const isK3sPath = (path: string, dataDir: string = defaultK3sDataDir): bo
   );
 
 /** Whether a directory that is given as Balsa's `--data-dir` is k3s's, and not yet Balsa's. */
-export const isK3sDataDir = (directory: string): boolean =>
+export const isK3sDataDir = (directory: string, k3sDataDir?: string): boolean =>
   !existsSync(join(directory, 'pki')) &&
-  (isK3sPath(directory) ||
+  (isK3sPath(directory, k3sDataDir) ||
     ['server/token', 'agent/client-kubelet.crt'].some((name) => existsSync(join(directory, name))));

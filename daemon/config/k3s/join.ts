@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostOf } from '../../lib/host-port.ts';
+import { defaultNodeIp } from '../host-facts.ts';
 import { newSecretAdvice, secretWeakness } from '../secret-strength.ts';
 import type { K3sRole, K3sValue } from './settings.ts';
 import type { Translation } from './translation.ts';
@@ -73,7 +74,8 @@ function translateServer(translation: Translation): void {
     return;
   }
   // Servers often share one file, which names the first of them.
-  const isOwn = [translation.option('nodeIp'), translation.option('nodeName')].includes(hostOf(url));
+  const nodeIp = translation.option('nodeIp') ?? (translation.host && defaultNodeIp());
+  const isOwn = [nodeIp, translation.option('nodeName')].includes(hostOf(url));
   if (isOwn && translation.isOn('cluster-init')) return;
   translation.set('join', { ...server, text: new URL(url).hostname });
 }

@@ -55,7 +55,7 @@ const hostWith = (given: GivenOptions): K3sHost => ({
   readText: readTextFile,
   exists: existsSync,
   list: (directory) => readdirSync(directory).sort(),
-  addressOf: (name) => hostAddresses().find(({ link }) => link === name)?.address,
+  addresses: hostAddresses,
   ownOption: (name) => (given.has(name) ? String(given.get(name)?.value) : undefined),
 });
 
@@ -81,6 +81,38 @@ function addImpliedFiles(settings: K3sSettings, path: string, isNewCluster: bool
   const dataDir = settings.get('data-dir')?.at(-1)?.text || defaultK3sDataDir;
   if (isNewCluster) imply('token-file', join(dataDir, 'server/token'), 'token', 'cluster-secret', 'server');
 }
+
+/** What k3s deploys itself. */
+const packagedManifests = /^(ccm|coredns|local-storage|metrics-server|rolebindings|runtimes|traefik)(\.yaml)?$|\.skip$/;
+
+/** The directories in which k3s finds its user's files, which Balsa does not read. */
+const userDirectories = [
+  {
+    path: 'server/manifests',
+    isUsers: (name: string) => !packagedManifests.test(name),
+    reason: "copy your own manifests to manifests in Balsa's data directory",
+  },
+  {
+    path: 'agent/images',
+    isUsers: (name: string) => !/^(k3s-airgap|\.)/.test(name),
+    reason: "copy your own archives to images in Balsa's data directory",
+  },
+  {
+    path: 'agent/etc/containerd',
+    isUsers: (name: string) => name.endsWith('.tmpl'),
+    reason: "put the template's settings into containerd/config.toml.d in Balsa's data directory",
+  },
+];
+
+const unreadFiles = (k3sDataDir: string): K3sNote[] =>
+  userDirectories.flatMap(({ path, isUsers, reason }) => {
+    const source = join(k3sDataDir, path);
+    try {
+      return readdirSync(source).some(isUsers) ? [{ source, reason }] : [];
+    } catch {
+      return []; // It is absent, or closed to this user.
+    }
+  });
 
 function roleOf(given: GivenOptions, command: K3sCommand | undefined, settings: K3sSettings): K3sRole {
   const role = given.get('role')?.value;
@@ -134,6 +166,7 @@ export function withK3sOptions(
   for (const [name, value] of Object.entries(newDefaults ?? {}))
     if (!all.has(name)) all.set(name, { value, source: `${restoredOptionsName}: ${name}` });
   const { extras, k3sDataDir: dataDir } = translation;
+  if (isNew) notes.push(...unreadFiles(dataDir));
   const k3s: K3sConfig = { ...extras, notes: [...notes, ...extras.notes], settings, dataDir, newDefaults };
   return all.set('k3s', { value: k3s, source: path });
 }

@@ -1,6 +1,7 @@
 // The flags of k3s that describe the machine: its name, addresses, labels and runtime.
 import { isIP } from 'node:net';
 import { errorMessage } from '../../lib/errors.ts';
+import { isWildcard } from '../../lib/host-port.ts';
 import { nodeLabelsOf } from '../node-options.ts';
 import type { K3sValue } from './settings.ts';
 import type { Translation } from './translation.ts';
@@ -31,7 +32,10 @@ export function setNodeIps(translation: Translation, { text, source }: K3sValue)
 function translateInterface(translation: Translation): void {
   const link = translation.value('flannel-iface');
   if (link === undefined || translation.host === undefined) return;
-  const [address, nodeIp] = [translation.host.addressOf(link.text), translation.option('nodeIp')];
+  const nodeIp = translation.option('nodeIp');
+  const ofLink = translation.host.addresses().filter((one) => one.link === link.text);
+  // A virtual IP may be on the interface too.
+  const address = (ofLink.find((one) => one.address === nodeIp) ?? ofLink[0])?.address;
   if (nodeIp === undefined && address !== undefined) translation.set('nodeIp', { ...link, text: address });
   else if (nodeIp === undefined)
     translation.note(link.source, `this host has no interface ${link.text} with an IPv4 address`, true);
@@ -40,6 +44,21 @@ function translateInterface(translation: Translation): void {
       link.source,
       `pod traffic uses the node's address ${nodeIp}, which is not that of ${link.text}: change node-ip, or remove this key`,
       (vpnLink.test(link.text) && translation.host.ownOption('nodeIp') === undefined) || undefined,
+    );
+}
+
+/** Pods and other nodes connect to the node's address, so Balsa must listen there. */
+function translateBindAddress(translation: Translation): void {
+  const bound = translation.options.get('bindAddress');
+  if (bound === undefined || isWildcard(bound.value)) return;
+  const address = { text: bound.value, source: bound.source };
+  if (translation.role === 'server') translation.set('tlsSan', address);
+  if (translation.option('nodeIp') === undefined && /^(?!127\.)[\d.]+$/.test(address.text))
+    translation.set('nodeIp', address);
+  else if (translation.option('nodeIp') !== address.text)
+    translation.note(
+      address.source,
+      "it is bound, but pods and other nodes connect to the node's address: set node-ip to it",
     );
 }
 
@@ -97,6 +116,7 @@ export function translateNode(translation: Translation): void {
     setNodeIps(translation, { ...addresses[0], text: addresses.map(({ text }) => text).join() });
   if (translation.isOn('debug')) translation.set('logLevel', { ...translation.value('debug')!, text: 'debug' });
   translateInterface(translation);
+  translateBindAddress(translation);
   translateAdvertiseAddress(translation);
   translateRuntime(translation);
   translateCredentialProvider(translation);

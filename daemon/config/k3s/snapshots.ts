@@ -1,6 +1,7 @@
 // k3s's etcd-snapshot-* and etcd-s3-* flags.
 import { parseDuration } from '../../apimachinery/duration.ts';
 import { s3OptionRows } from '../s3-options.ts';
+import { k3sFlags } from './flags.ts';
 import type { Translation } from './translation.ts';
 
 const [minute, hour, day] = [60, 3600, 86_400];
@@ -65,8 +66,8 @@ function whyNoUpload(translation: Translation, hasKeys: boolean): string | undef
 }
 
 export function translateS3(translation: Translation): void {
-  const first =
-    translation.value('etcd-s3-bucket') ?? (translation.isOn('etcd-s3') ? translation.value('etcd-s3') : undefined);
+  const flags = [...k3sFlags.keys()].filter((flag) => flag.startsWith('etcd-s3-'));
+  const first = (translation.isOn('etcd-s3') ? ['etcd-s3'] : flags).flatMap((flag) => translation.values(flag))[0];
   const [id, key] = ['etcd-s3-access-key', 'etcd-s3-secret-key'].map((flag) => translation.value(flag)?.text.trim());
   const problem = whyNoUpload(translation, Boolean(id && key));
   if (problem !== undefined) {

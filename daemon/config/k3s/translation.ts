@@ -1,4 +1,5 @@
 import { errorMessage } from '../../lib/errors.ts';
+import type { HostAddress } from '../host-facts.ts';
 import { type Config, type OptionRow, optionRows } from '../options.ts';
 import { parseOption } from '../parse.ts';
 import { mergeRepeated } from '../repeated-flags.ts';
@@ -13,8 +14,7 @@ export interface K3sHost {
   readonly exists: (path: string) => boolean;
   /** The sorted names in a directory. Throws if it cannot be read. */
   readonly list: (directory: string) => string[];
-  /** The IPv4 address of a network interface. */
-  readonly addressOf: (link: string) => string | undefined;
+  readonly addresses: () => readonly HostAddress[];
   /** An option that Balsa was given itself. It wins over k3s's. */
   readonly ownOption: (name: keyof Config) => string | undefined;
 }
