@@ -81,8 +81,9 @@ For each option, the first of these that sets it wins. Lists from different sour
 1. The flag.
 2. The environment variable.
 3. The configuration file. A key without a value sets nothing.
-4. The options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
-5. The default.
+4. [k3s's configuration](k3s.md#configyaml), with \`--k3s-config\`.
+5. The options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
+6. The default.
 
 A node that has joined a cluster keeps the \`--role\` that it joined with. Options of the scope \`cluster\` are stored once for all nodes:
 [cluster settings](../guide/settings.md) says when a server's own value changes them.

@@ -28,9 +28,9 @@ import { copiesDirectory, K3sCopies } from '../installation/k3s-copies.ts';
 import {
   k3sCommandOf,
   k3sVariablesOf,
+  loadWithK3s,
   unreadInstallerVariables,
   withCopiedFiles,
-  withK3sVariables,
   withK3sWordsLast,
 } from '../installation/k3s-installer.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
@@ -127,7 +127,7 @@ function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: 
   const given = { ...proxy, ...variablesOf(flags) };
   const installed = flags.root === '/' ? readOptions(options) : {};
   const isK3sGiven = k3s !== undefined || Boolean(flags['k3sConfig']);
-  const config = loadConfig({ ...flags, k3s }, isK3sGiven ? withK3sVariables(installed, k3s, process.env) : installed);
+  const config = isK3sGiven ? loadWithK3s(flags, k3s, installed, process.env) : loadConfig(flags, installed);
   const warnings = [
     ...ineffectiveOptions(config).filter((warning) => warning.startsWith('--token ')),
     ...environmentWarnings({ ...readOptions(options), ...given }, options),

@@ -3,7 +3,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { K3sCopies } from './k3s-copies.ts';
-import { k3sCommandOf, k3sVariablesOf, unreadInstallerVariables, withK3sWordsLast } from './k3s-installer.ts';
+import {
+  k3sCommandOf,
+  k3sVariablesOf,
+  loadWithK3s,
+  unreadInstallerVariables,
+  withK3sWordsLast,
+} from './k3s-installer.ts';
 
 const wordsOf = (words, environment, dataDir = '/absent') =>
   withK3sWordsLast(words, (word) => word === '--role', environment, { BALSA_DATA_DIR: dataDir }).join(' ');
@@ -66,4 +72,11 @@ t.test('a first server that starts gets a token, which node-token offers to agen
   t.match(tokenFile, /^\w{64}$/);
   t.same(agent.k3s.secrets, { tokenFile });
   t.equal(statSync(file).mode & 0o777, 0o600);
+});
+
+t.test('at a second installation, a variable replaces what the first has copied', async (t) => {
+  const root = t.testdir({ 'config.yaml': 'server: https://old:6443\nnode-label: a=b' });
+  const installed = { BALSA_K3S_CONFIG: join(root, 'config.yaml'), BALSA_DATA_DIR: join(root, 'data') };
+  const config = loadWithK3s({}, k3sCommandOf(['agent']), installed, { K3S_URL: 'https://new:6443' });
+  t.same([config.join, config.nodeLabel], ['new', ['a=b']]);
 });

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { loadConfig } from '../../daemon/config/config.ts';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { splitK3sCommand } from '../../daemon/config/k3s/command-line.ts';
 import { defaultK3sConfig, defaultK3sDataDir } from '../../daemon/config/k3s/directories.ts';
@@ -10,6 +11,7 @@ import {
   isK3sRole,
   type K3sSettings,
   k3sConfigFiles,
+  mergeK3sSettings,
   readK3sArguments,
   readK3sVariables,
 } from '../../daemon/config/k3s/settings.ts';
@@ -62,19 +64,26 @@ export function k3sCommandOf([role, ...words]: readonly string[]): K3sCommand | 
   return { role, settings: readK3sArguments(words).settings };
 }
 
-/** Returns the variables to check the options with. k3s's command reads k3s's file again while there is one, and else the copy. */
-export function withK3sVariables(
-  installed: Variables,
+/**
+ * Returns the configuration that the service is to have. `installed` are its variables so far. k3s's command reads k3s's file again
+ * while there is one. Otherwise it adds to the copy, where a variable must replace what an earlier one has left.
+ */
+export function loadWithK3s(
+  flags: Readonly<Record<string, unknown>>,
   command: K3sCommand | undefined,
+  installed: Variables,
   environment: NodeJS.ProcessEnv,
-): Variables {
+): Config {
+  const ofK3s = readK3sVariables(environment);
   const variables = { ...installed };
-  for (const { source, text } of [...readK3sVariables(environment).values()].flat()) variables[source] = text;
-  if (command === undefined) return variables;
+  for (const { source, text } of [...ofK3s.values()].flat()) variables[source] = text;
+  if (command === undefined) return loadConfig(flags, variables);
   delete variables[environmentName('role')];
-  if (command.settings.has('config') || variables['K3S_CONFIG_FILE'] || k3sConfigFiles(defaultK3sConfig).length > 0)
+  const settings = mergeK3sSettings(ofK3s, command.settings);
+  if (flags['k3sConfig'] || settings.has('config') || k3sConfigFiles(defaultK3sConfig).length > 0)
     delete variables[environmentName('k3sConfig')];
-  return variables;
+  const addsToCopy = environmentName('k3sConfig') in variables;
+  return loadConfig({ ...flags, k3s: addsToCopy ? { ...command, settings } : command }, variables);
 }
 
 export const unreadInstallerVariables = (environment: NodeJS.ProcessEnv): string[] =>

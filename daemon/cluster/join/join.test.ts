@@ -23,7 +23,7 @@ import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
 import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
-import { callJoinServer } from './join-call.ts';
+import { callJoinServer, parseJoinAddress } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
 import { startMembershipCheck } from './membership-check.ts';
@@ -286,4 +286,11 @@ t.test('a node is told when its clock is wrong', async (t) => {
   t.equal(clockProblem(0n, now), undefined, 'an older balsad does not say');
   t.match(told(-7200), /clock is 2h0m0s behind this server's: set it/);
   t.match(told(301), /clock is 5m1s ahead of this server's/);
+});
+
+t.test("the API's URL leads to the join port, and a token of k3s is named", async (t) => {
+  t.same(parseJoinAddress('https://[fd00::1]:6443/'), { host: 'fd00::1', port: 6441 });
+  t.same(parseJoinAddress('server:7441'), { host: 'server', port: 7441 });
+  t.throws(() => parseJoinAddress('http://server'), /is not <host>/);
+  t.throws(() => parseToken('K10::server:password'), /a token of k3s/);
 });

@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { loadConfig } from '../../../daemon/config/config.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { createTestNodes, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
@@ -84,11 +85,10 @@ if (onOwnHost(t, import.meta.url, 300_000)) {
     const kubeconfig = ['--kubeconfig=/etc/rancher/k3s/k3s.yaml', '--context=default'];
     t.equal(await first.kubectl([...kubeconfig, 'get', '--raw=/livez']), 'ok');
     t.equal(readFileSync('/etc/rancher/k3s/old.yaml', 'utf8'), 'of k3s');
-  });
-
-  await t.test("the first server keeps k3s's address ranges without the file", async (t) => {
-    await first.signal('SIGTERM');
-    await first.start(180_000);
-    t.equal(await get('.spec.clusterIP', 'service', 'kubernetes'), '10.43.0.1');
+    t.equal(
+      loadConfig({ dataDir: first.dataDir }, {}).serviceCidr,
+      '10.43.0.0/16',
+      'also for a start without the file',
+    );
   });
 }

@@ -17,6 +17,7 @@ const directory = t.testdir({
   bare: 'the-secret\n',
   session: 'aws_access_key_id = a\naws_secret_access_key = b\naws_session_token = c\n',
   content: 'what is uploaded',
+  'k3s.yaml': 'etcd-s3: true\netcd-s3-bucket: b\netcd-s3-access-key: of-k3s\netcd-s3-secret-key: secret\n',
 });
 const configWith = (...flags: string[]) =>
   configFromArguments([`--data-dir=${directory}`, '--node-name=n1', '--node-ip=192.0.2.1', ...flags]);
@@ -96,6 +97,10 @@ t.test('a server that misbehaves', async (t) => {
   t.match(refusal.message, /^cannot list s3:\/\/b\/ at .*SignatureDoesNotMatch: check --etcd-s3-credentials-file$/);
   t.match(signature, /Credential=the-id\/\d+\/eu-west-9\/s3\//);
   t.notMatch(inspect(refusal), /the-id|the=secret/);
+  await t.rejects(
+    new Bucket(configWith(`--etcd-s3-endpoint=${endpoint}`, `--k3s-config=${directory}/k3s.yaml`)).list(),
+  );
+  t.match(signature, /Credential=of-k3s\//);
 
   answer = (_, response) => response.writeHead(307, { location: `${endpoint}/elsewhere` }).end();
   await t.rejects(bucket.list(), /S3 returned 307/);
