@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceError } from '@grpc/grpc-js';
-import { diskOf, roomTolerance } from '../../../daemon/apimachinery/local-path-room.ts';
+import { freeBytesOf, roomTolerance } from '../../../daemon/apimachinery/local-path-room.ts';
 import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
   awaitedDirectoryOf,
@@ -24,7 +24,7 @@ import { inUseMessage, usersOf } from './directory-users.ts';
 import { type FoundDirectory, findDirectory, usedBytesOf } from './old-directory.ts';
 import { subjectOf } from './old-volumes.ts';
 import { copyEnds, mayPass } from './send.ts';
-import { whyK3sComesBack } from './this-machine.ts';
+import { freeBytesOn, whyK3sComesBack } from './this-machine.ts';
 
 export interface CopyFlags {
   readonly oldNode?: string;
@@ -71,7 +71,8 @@ async function whyNoRoom(copies: readonly Copy[], nodes: readonly Node[]): Promi
   for (const node of nodes) {
     const here = copies.filter(({ operation }) => operation.target.node === node.metadata.name);
     const directory = dirname(here[0]?.operation.target.path ?? '/');
-    const freeBytes = diskOf(node, directory)?.freeBytes ?? Number.POSITIVE_INFINITY;
+    const freeBytes = freeBytesOf(node, directory) ?? (await freeBytesOn(node, directory));
+    if (freeBytes === undefined) continue;
     let neededBytes = 0;
     for (const copy of here) neededBytes += await usedBytesOf(copy);
     if (neededBytes > freeBytes * (1 + roomTolerance))

@@ -45,7 +45,7 @@ function volume(name, spec = {}, { provisioner = 'rancher.io/local-path', phase 
 
 function plan(objects, { nodes = [newNode('n')], stored = [], ...flags } = {}) {
   const get = ({ resource }, done) =>
-    done(null, { body: Buffer.from(JSON.stringify({ items: resource === 'nodes' ? nodes : stored })) });
+    done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items: resource === 'nodes' ? nodes : stored })) });
   return planVolumes(exportOf(objects), { get }, flags);
 }
 

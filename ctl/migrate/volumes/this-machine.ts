@@ -1,5 +1,5 @@
 // What the machine that balsactl runs on is to the old cluster and to the new one.
-import { readdir, readFile, realpath } from 'node:fs/promises';
+import { readdir, readFile, realpath, statfs } from 'node:fs/promises';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -14,9 +14,20 @@ export async function isThisMachine(marks: readonly string[]): Promise<boolean> 
   return marks.some((mark) => own.includes(mark));
 }
 
+const runsHere = async (node: Node): Promise<boolean> => node.status?.nodeInfo?.bootID === (await bootId());
+
+/** On the disk where a directory is or would be made. Undefined unless the node runs on this machine. */
+export async function freeBytesOn(node: Node, directory: string): Promise<number | undefined> {
+  if (!(await runsHere(node))) return undefined;
+  return statfs(directory).then(
+    ({ bavail, bsize }) => bavail * bsize,
+    () => (directory === '/' ? undefined : freeBytesOn(node, dirname(directory))),
+  );
+}
+
 /** Where a path leads, or would once it is made. Links are resolved only for a node that runs on this machine. */
 export async function realPathOn(node: Node, path: string): Promise<string> {
-  if (node.status?.nodeInfo?.bootID !== (await bootId())) return path;
+  if (!(await runsHere(node))) return path;
   return realpath(path).catch(async () =>
     path === '/' ? path : join(await realPathOn(node, dirname(path)), basename(path)),
   );
