@@ -188,9 +188,10 @@ class RoutingBuilder {
     this.#rules.clear();
     this.#canaries = [];
     const here = this.#ingresses.filter((ingress) => this.#isHere(ingress));
-    const main = [...here, ...this.#ingresses.filter((ingress) => !this.#isHere(ingress))].filter(
-      (one) => !isCanary(one),
-    );
+    const elsewhere = this.#ingresses.filter((ingress) => !this.#isHere(ingress));
+    // Without the setting, age alone decides: an Ingress that has lost its path must not be published on the other port.
+    const ordered = this.#input.settings?.traefikClass ? [...here, ...elsewhere] : this.#ingresses;
+    const main = ordered.filter((ingress) => !isCanary(ingress));
     for (const ingress of main) for (const rule of this.#rulesOf(ingress)) this.#add(rule);
     // Last: the paths that rules name come first, whoever asks for them.
     for (const ingress of main) this.#addRedirects(ingress);
@@ -205,11 +206,10 @@ class RoutingBuilder {
     return hasEntryPoint(ingress, this.#entryPoint);
   }
 
-  /** As in ingress-nginx, a redirect or a snippet also answers for a host that has no paths. */
+  /** As in ingress-nginx, a redirect also answers for a host that has no paths. */
   #addPathless(owner: Ingress): void {
     const settings = settingsOf(owner);
-    const { redirect } = destination(settings, settings['rewrite-target'], undefined);
-    if (!redirect && !settings['configuration-snippet'] && !settings['force-ssl-redirect']) return;
+    if (!destination(settings, settings['rewrite-target'], undefined).redirect) return;
     for (const rule of owner.spec.rules ?? []) {
       const host = hostKey(rule.host);
       if (rule.http !== undefined || this.#isTaken(owner, host)) continue;
@@ -508,8 +508,11 @@ class RoutingBuilder {
   /** What cannot be resolved answers 503 until it can: another rule must not get its requests. */
   #upstream(ingress: Ingress, backend: IngressBackend, path = '/'): Upstream | number | undefined {
     if (backend.service === undefined) {
-      if (backend.resource === undefined) return 404;
-      this.#problem(ingress, 'UnsupportedBackend', `backends of kind ${backend.resource.kind} are not supported`);
+      this.#problem(
+        ingress,
+        'UnsupportedBackend',
+        `backends of kind ${backend.resource?.kind ?? '?'} are not supported`,
+      );
       return undefined;
     }
     const { references } = this.#input;

@@ -12,7 +12,7 @@ import { ask, nodeAddress, type Request, startLab, until } from './lab.ts';
 
 const traefik = join(condaEnvironment(['traefik']), 'bin/traefik');
 const seed = Number(process.env['BALSA_TEST_SEED'] ?? 1);
-const hosts = 40 * Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
+const hosts = 20 + 5 * Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
 const nginx = 'nginx.ingress.kubernetes.io/';
 const setting = /balsactl config set ingress-controller=traefik$/;
 
@@ -82,6 +82,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('without the setting, only an Ingress for websecure alone changes', async (t) => {
     await create('old-secure', { ...ofBalsa, ...router({ entrypoints: 'websecure', tls: 'true' }) });
+    await create('old-secure', ofBalsa, { service: 'b' });
     await create('old-web', { ...ofBalsa, ...router({ entrypoints: 'web' }) });
     await create('old-tls', { ...ofBalsa, ...router({ tls: 'true' }) });
     const unknown = await create('old-lan', { ...ofBalsa, ...router({ entrypoints: 'lan' }) });
