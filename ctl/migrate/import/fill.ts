@@ -1,10 +1,12 @@
 // The work of an import: the checks before the hold, and the writes under it.
 import { status } from '@grpc/grpc-js';
+import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { changeSettings, listOptions } from '../../cluster/settings.ts';
 import { escapeControls } from '../../output/terminal.ts';
+import { resourceName } from '../export-file.ts';
 import { fatesOf } from '../fates.ts';
 import { planVolumes } from '../volumes/index.ts';
 import { keepDefaultClasses } from './default-classes.ts';
@@ -14,7 +16,7 @@ import { nameOf } from './notes.ts';
 import { placeOf, plannedOf, planObjects, type TypedObject } from './plan.ts';
 import { freeServiceAddresses } from './service-addresses.ts';
 import { checkFixedSettings, settingChanges } from './settings.ts';
-import { type Refusal, storeObjects } from './store-objects.ts';
+import { type Refusal, storeObjects, waitUntilServed } from './store-objects.ts';
 import { retrying } from './target.ts';
 import { exemptStartOfWebhooks } from './webhooks.ts';
 
@@ -28,13 +30,16 @@ export interface Prepared {
 const refusalsShown = 50;
 
 /** Only reads. Throws if the export does not fit the cluster. */
-export async function prepare({ program, flags, exported, client, notes }: Import): Promise<Prepared> {
+export async function prepare({ program, flags, exported, client, target, notes }: Import): Promise<Prepared> {
   const fates = fatesOf(exported);
   const reply = await retrying(() => listOptions(program));
   const options = new Map(reply.options.map(({ name, value }) => [name, value]));
   const exportedMoving = fates.objects.filter(({ fate }) => fate.is === 'moves');
   const movingServices = plannedOf(exportedMoving, services);
   checkFixedSettings(exported, fates, movingServices, options, notes);
+  // The leader of a very new cluster may not have created these yet, and cannot under the hold.
+  if (!options.get('disable')?.split(',').includes('helm'))
+    await waitUntilServed(target, exportedMoving, new Set([helmcharts, helmchartconfigs].map(resourceName)));
   const volumes = await retrying(() => planVolumes(exported, client, flags));
   if (volumes.problems.length > 0) throw new Error(['nothing was imported:', ...volumes.problems].join('\n- '));
   for (const warning of volumes.warnings) notes.add(warning);

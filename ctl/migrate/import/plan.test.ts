@@ -1,6 +1,6 @@
 import t from 'tap';
 import { fatesOf } from '../fates.ts';
-import { exportOf, fromAddon, object, ownedBy } from '../testing/old-cluster.ts';
+import { exportOf, fromAddon, fromRelease, object, ownedBy } from '../testing/old-cluster.ts';
 import { keepDefaultClasses } from './default-classes.ts';
 import { copyNodeSettings } from './nodes.ts';
 import { Notes, nameOf } from './notes.ts';
@@ -55,6 +55,21 @@ t.test("the new cluster's own Secret is not replaced, and owns what the old one 
   t.same(Object.keys(stored), ['ConfigMap shop/a']);
   t.equal(stored['ConfigMap shop/a'].metadata.ownerReferences[0].uid, 'mine');
   t.match(notes.format(), /has its own of these.*\n +Secret shop\/key/);
+});
+
+t.test("k3s's Traefik moves whole, or leaves only its Service to one that the new cluster has installed", async (t) => {
+  const traefik = object('apps/v1', 'Deployment', 'kube-system/traefik', { metadata: fromRelease('traefik') });
+  const objects = [
+    object('helm.cattle.io/v1', 'HelmChart', 'kube-system/traefik', { metadata: fromAddon('traefik') }),
+    traefik,
+    object('apps/v1', 'ReplicaSet', 'kube-system/traefik-1', { metadata: ownedBy(traefik) }),
+    object('v1', 'Service', 'kube-system/traefik', { metadata: fromRelease('traefik'), spec: {} }),
+    object('traefik.io/v1alpha1', 'Middleware', 'shop/auth'),
+  ];
+  const stored = (chart) =>
+    Object.keys(plan(objects, { existing: { 'helmcharts.helm.cattle.io/kube-system/traefik': chart } }).stored);
+  t.same(stored(objects[0]), objects.map(nameOf), 'when the import is repeated');
+  t.same(stored({ metadata: { uid: 'new' } }), ['Service kube-system/traefik', 'Middleware shop/auth']);
 });
 
 t.test('only a running pod that names its node keeps it', async (t) => {

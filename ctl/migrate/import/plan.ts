@@ -5,6 +5,7 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { type ClusterExport, type ResourceType, resourceName } from '../export-file.ts';
+import { isOfTraefikRelease } from '../traefik-need.ts';
 import { adapter } from './adapt.ts';
 import type { Notes } from './notes.ts';
 
@@ -39,22 +40,40 @@ const replaceable =
 const volumeResources = new Set(['persistentvolumes', 'persistentvolumeclaims']);
 const madeByController = new Set(['pods', 'replicasets.apps', 'controllerrevisions.apps', 'jobs.batch']);
 
-/** Returns a function that tells whether an object was being deleted, by itself or with what it belongs to. */
-function deletionFinder({ resources }: ClusterExport): (one: TypedObject) => boolean {
-  const all = resources.flatMap(({ type, objects }) => objects.map((object) => ({ type, object })));
+type Predicate = (one: TypedObject) => boolean;
+
+/** Extends `holds` to the pods, ReplicaSets, revisions and Jobs of an object. */
+function withControlled(all: readonly TypedObject[], holds: Predicate): Predicate {
   const byUid = new Map(all.map((one) => [uidOf(one.object), one]));
-  const deleted = new Set(all.filter(({ object }) => object.metadata?.deletionTimestamp).map(placeOf));
   /** `depth` ends a circle of owners. */
-  function isDeleted(one: TypedObject, depth = 0): boolean {
-    const resource = resourceName(one.type);
-    if (deleted.has(`namespaces/${one.object.metadata?.namespace}`)) return true;
-    if (deleted.has(`customresourcedefinitions.apiextensions.k8s.io/${resource}`)) return true;
-    if (deleted.has(placeOf(one))) return !volumeResources.has(resource);
+  function follows(one: TypedObject, depth: number): boolean {
+    if (holds(one)) return true;
     const controller = byUid.get(controllerOf(one.object)?.uid ?? '');
-    if (controller === undefined || !madeByController.has(resource) || depth > 4) return false;
-    return !controller.object.metadata?.finalizers?.includes('orphan') && isDeleted(controller, depth + 1);
+    if (controller === undefined || !madeByController.has(resourceName(one.type)) || depth > 4) return false;
+    return !controller.object.metadata?.finalizers?.includes('orphan') && follows(controller, depth + 1);
   }
-  return (one) => isDeleted(one);
+  return (one) => follows(one, 0);
+}
+
+/** Finds what was being deleted, by itself or with what it belongs to. */
+function deletionFinder(all: readonly TypedObject[]): Predicate {
+  const deleted = new Set(all.filter(({ object }) => object.metadata?.deletionTimestamp).map(placeOf));
+  return withControlled(all, (one) => {
+    const resource = resourceName(one.type);
+    return (
+      deleted.has(`namespaces/${one.object.metadata?.namespace}`) ||
+      deleted.has(`customresourcedefinitions.apiextensions.k8s.io/${resource}`) ||
+      (deleted.has(placeOf(one)) && !volumeResources.has(resource))
+    );
+  });
+}
+
+/** Finds k3s's Traefik, if the new cluster has installed its own: two releases must not mix. Its addresses, data and CRDs move. */
+function secondTraefikFinder(all: readonly TypedObject[], existing: PlanInput['existing']): Predicate {
+  const found = existing.get('helmcharts.helm.cattle.io/kube-system/traefik');
+  if (found === undefined || all.some(({ object }) => uidOf(object) === uidOf(found))) return () => false;
+  const stays = ['Service', 'PersistentVolumeClaim', 'CustomResourceDefinition'];
+  return withControlled(all, ({ type, object }) => isOfTraefikRelease(object) && !stays.includes(type.kind));
 }
 
 /** A namespace keeps the UID that it has here: that of kube-system identifies the cluster in a backup repository. */
@@ -89,13 +108,18 @@ function retainUnclaimed(volume: PersistentVolume, newUids: ReadonlyMap<string, 
 }
 
 export function planObjects({ exported, moving, existing, skipped, nodes, notes }: PlanInput): TypedObject[] {
-  const isDeleted = deletionFinder(exported);
+  const all = exported.resources.flatMap(({ type, objects }) => objects.map((object) => ({ type, object })));
+  const [isDeleted, isSecondTraefik] = [deletionFinder(all), secondTraefikFinder(all, existing)];
   const adapt = adapter(exported, nodes, notes);
   /** By the UID in the old cluster, for each object that the new one will have. */
   const newUids = new Map<string, string>();
   const planned = moving.flatMap((one): TypedObject[] => {
     const { type } = one;
     if (skipped.has(placeOf(one))) return [];
+    if (isSecondTraefik(one)) {
+      notes.add("The new cluster's Traefik stays, and takes the place of the old one");
+      return [];
+    }
     if (isDeleted(one)) {
       notes.add('These were being deleted, and are left out', one.object);
       return [];

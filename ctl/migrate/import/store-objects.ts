@@ -60,8 +60,12 @@ async function storeAll(target: Target, objects: readonly TypedObject[], notes: 
   return refusals;
 }
 
-/** The objects of a CRD that is still not served are then refused by name. */
-async function waitUntilServed(target: Target, objects: readonly TypedObject[], names: Set<unknown>): Promise<void> {
+/** Waits for the CRDs `names`, if `objects` need them. The objects of one that is still not served are refused by name later. */
+export async function waitUntilServed(
+  target: Target,
+  objects: readonly TypedObject[],
+  names: Set<unknown>,
+): Promise<void> {
   const since = performance.now();
   for (const type of new Set(objects.map((one) => one.type)))
     while (names.has(resourceName(type)) && !(await target.serves(type)) && performance.now() - since < servedTimeoutMs)
