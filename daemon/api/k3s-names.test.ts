@@ -63,9 +63,10 @@ t.test("who looks for k3s's workloads is told Balsa's way", async (t) => {
   t.match((await on.get(`${system}/pods?labelSelector=k8s-app%3Dkube-dns`)).headers.warning, /has no pods/);
   t.match((await createPod(on, {}, 'rancher/k3s-upgrade:v1.34.1-k3s1')).body.message, /delete its Plan/);
 
-  const corefile = () => on.post(`${system}/configmaps?dryRun=All`, { metadata: { name: 'coredns' } });
-  t.notOk((await corefile()).headers.warning, 'CoreDNS may be what runs');
+  const spec = { selector: { 'k8s-app': 'kube-dns' }, ports: [{ port: 53 }] };
+  const exposeDns = () => on.post(`${system}/services?dryRun=All`, { metadata: { name: 'lan-dns' }, spec });
+  t.notOk((await exposeDns()).headers.warning, 'CoreDNS may be what runs');
   const labels = { 'service.kubernetes.io/service-proxy-name': 'balsa-dns' };
   await on.post(`${system}/services`, { metadata: { name: 'kube-dns', labels }, spec: { ports: [{ port: 53 }] } });
-  t.match((await corefile()).headers.warning, /coredns-custom/);
+  t.match((await exposeDns()).headers.warning, /--disable dns/);
 });

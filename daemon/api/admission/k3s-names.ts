@@ -33,10 +33,6 @@ export function k3sNames(registry: () => Registry, isOn: boolean): AdmissionPlug
           `the provisioner of a class cannot change. To let Balsa stand in for ${rancherProvisioner}, ${k3sNamesAdvice}`,
         );
     },
-    configmaps({ namespace, name, warn }) {
-      if (namespace === 'kube-system' && name === 'coredns' && hasOwnDns())
-        warn("Balsa's DNS does not read this ConfigMap: put forwarders, hosts and rewrites into coredns-custom");
-    },
     services({ namespace, object, warn }) {
       if (namespace === 'kube-system' && (object as Service).spec.selector?.['k8s-app'] === 'kube-dns' && hasOwnDns())
         warn("spec.selector: Balsa's DNS has no pods. To run CoreDNS instead, use --disable dns");
