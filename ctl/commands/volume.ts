@@ -36,7 +36,9 @@ export function addVolume(program: Command): void {
     .action((claim: string, flags: OutputFlags) => withVolumes(program, (client) => cancel(client, claim, flags)));
   volume
     .command('accept <name>')
-    .description('give up the data of a Missing volume, and go on with an empty directory or the one at its path')
+    .description(
+      'give up the data of a Missing or unmigrated volume, and go on with an empty directory or the one at its path',
+    )
     .option('--node <name>', "go on with that node's Diverged or Superseded copy instead; nothing is deleted")
     .option('--timeout <time>', 'how long to wait for the node', '1m')
     .addOption(jsonOption())

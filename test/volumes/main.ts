@@ -1,4 +1,4 @@
-/** `npm run test:volumes`: faults in every step of backups, restores, moves and growth, under a real PostgreSQL. docs/internals/testing.md has the options. */
+/** `npm run test:volumes`: faults in every step of backups, restores, moves, imports and growth, under a real PostgreSQL. docs/internals/testing.md has the options. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,9 +1,8 @@
-// The volumes of a migration. docs/internals/migration.md has the design.
+// The volumes of a migration. docs/internals/volume-operations.md has the design.
 import type { Command } from 'commander';
+import { ListOption } from '../../../daemon/config/repeated-flags.ts';
 
 export { type CopyFlags, type CopyReport, copyVolumes } from './copy.ts';
-export { mapNodes } from './node-names.ts';
-export { type OldVolumes, oldVolumesOf } from './old-volumes.ts';
 export { planVolumes, type VolumeFlags, type VolumePlan } from './plan.ts';
 export { copyAndTell, tellCopies } from './report.ts';
 
@@ -17,12 +16,8 @@ export const addCopyFlags = (command: Command): Command =>
 /** Gives `VolumeFlags`. */
 export const addVolumeFlags = (command: Command): Command =>
   addCopyFlags(command)
-    .option(
-      '--node <old=new>',
-      'the node that takes the volumes of an old node with another name; may be repeated',
-      (pair: string, pairs: string[] = []) => [...pairs, pair],
-    )
+    .addOption(new ListOption('--node <old=new>', 'the node that takes the place of an old node with another name'))
     .option(
       '--volume-dir <directory>',
-      "where the nodes keep the copied volumes; default: with the nodes' other volumes",
+      'where the nodes keep the copied volumes; default: where their class would put new ones',
     );

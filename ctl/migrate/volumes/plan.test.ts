@@ -35,6 +35,7 @@ function volume(name, spec = {}, { provisioner = 'rancher.io/local-path', phase 
     spec: {
       claimRef: { namespace: 'shop', name: 'db' },
       persistentVolumeReclaimPolicy: 'Delete',
+      storageClassName: 'local-path',
       nodeAffinity: onHost('a'),
       ...(!spec.hostPath && !spec.nfs && { local: { path: `${dataDir}/storage/${name}_shop_db` } }),
       ...spec,
@@ -43,9 +44,13 @@ function volume(name, spec = {}, { provisioner = 'rancher.io/local-path', phase 
   });
 }
 
-function plan(objects, { nodes = [newNode('n')], stored = [], ...flags } = {}) {
+function plan(objects, { nodes = [newNode('n')], stored = [], classes = [], ...flags } = {}) {
   const get = ({ resource }, done) =>
-    done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items: resource === 'nodes' ? nodes : stored })) });
+    done(null, {
+      body: Buffer.from(
+        JSON.stringify({ kind: 'List', items: { nodes, storageclasses: classes }[resource] ?? stored }),
+      ),
+    });
   return planVolumes(exportOf(objects), { get }, flags);
 }
 
@@ -64,6 +69,9 @@ t.test("a provisioner's volume waits on the only node for its files", async (t) 
   );
   t.same(volumes[0].metadata.finalizers, ['kubernetes.io/pv-protection', 'balsa.io/local-path-directory']);
   t.same((await plan(objects)).volumes, volumes, 'a repeated plan is the same');
+  const fields = { provisioner: 'balsa.io/local-path', parameters: { path: '/large' } };
+  const classes = [object('storage.k8s.io/v1', 'StorageClass', 'local-path', fields)];
+  t.equal(holdOf((await plan(objects, { classes })).volumes[0]).target.path, '/large/pvc-1_shop_db');
   const filled = withoutRememberedOrder(volumes[0]);
   t.equal(localPathOf(filled).path, '/new/pvc-1_shop_db', 'a restored store finds the files if they had arrived');
   t.same((await plan(objects, { stored: [filled] })).volumes[0], filled, 'a stored volume is not ordered again');
@@ -83,8 +91,8 @@ t.test('several nodes need successors', async (t) => {
   const nodes = [newNode('a'), newNode('n')];
   t.match((await plan(objects, { nodes })).problems, [/old node b has volumes.* --node b=<new node>/]);
   for (const pair of ['b', 'c=n', 'b=m'])
-    await t.rejects(plan(objects, { nodes, node: [pair] }), { message: `--node ${pair}:` });
-  const { problems, volumes, claims } = await plan(objects, { nodes, node: ['b=n'] });
+    await t.rejects(plan(objects, { nodes, node: pair }), { message: `--node ${pair}:` });
+  const { problems, volumes, claims } = await plan(objects, { nodes, node: 'a=a,b=n' });
   t.same(problems, []);
   t.same(volumes[0].spec.nodeAffinity, affinity('matchExpressions', hostname, 'n'));
   t.match(volumes.slice(1).map(holdOf), [

@@ -1,9 +1,10 @@
 // The checks of an import's volumes before anything is written, and the objects that are stored for them.
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { directoryOf, localPathRootOf } from '../../../daemon/apimachinery/local-path.ts';
+import { directoryOf, localPathProvisioner, localPathRootOf } from '../../../daemon/apimachinery/local-path.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
+import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
+import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { runsVolumeJobs } from '../../../daemon/apimachinery/volume-operation.ts';
 import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
@@ -19,8 +20,8 @@ import { type CopiedVolume, doomedDirectories, type Exported, isProvisioned, old
 import { realPathOn } from './this-machine.ts';
 
 export interface VolumeFlags extends CopyFlags {
-  /** Pairs of `<old>=<new>`. */
-  readonly node?: readonly string[];
+  /** Pairs of `<old>=<new>`, separated by commas. */
+  readonly node?: string;
   readonly volumeDir?: string;
 }
 
@@ -35,6 +36,11 @@ export interface VolumePlan {
   /** From the old nodes' names to those of their successors. */
   readonly nodes: ReadonlyMap<string, string>;
 }
+
+/** The directory that the new cluster's class of that name has for its volumes. */
+const classPathOf = (volume: PersistentVolume, classes: readonly StorageClass[]): string | undefined =>
+  classes.find(({ metadata, provisioner }) => metadata.name === classOf(volume) && provisioner === localPathProvisioner)
+    ?.parameters?.['path'];
 
 /** The copy never takes the place of the old directory, nor becomes its neighbour. */
 async function targetPathOf({ volume, from }: CopiedVolume, node: Node, root: string): Promise<string> {
@@ -82,16 +88,17 @@ export async function planVolumes(exported: Exported, target: ControlClient, fla
     throw new UsageError(`--volume-dir ${flags.volumeDir}: write an absolute path`);
   const { copied, others, warnings } = oldVolumesOf(exported);
   const [newNodes, stored] = await Promise.all([list<Node>(target, { resource: 'nodes' }), listVolumes(target)]);
+  const classes = await list<StorageClass>(target, { resource: 'storageclasses' });
   const oldNodes = objectsOf<Node>(exported, nodes);
   const namesOf = (all: readonly Node[]): string[] => all.map(({ metadata }) => metadata.name ?? '');
   const oldNames = [...new Set([...namesOf(oldNodes), ...copied.map(({ from }) => from.node)])];
-  const mapping = mapNodes(oldNames, namesOf(newNodes), flags.node);
+  const mapping = mapNodes(oldNames, namesOf(newNodes), flags.node?.split(','));
   const problems = new Set<string>();
   const volumes = others.map((volume) => withNewNodes(keptInPlace(volume), oldNodes, mapping));
   for (const one of copied) {
     const known = stored.find(({ metadata }) => metadata.uid === one.volume.metadata.uid);
     const node = newNodes.find(({ metadata }) => metadata.name === mapping.get(one.from.node));
-    const root = flags.volumeDir ?? (node && localPathRootOf(node));
+    const root = flags.volumeDir ?? classPathOf(one.volume, classes) ?? (node && localPathRootOf(node));
     if (known !== undefined) volumes.push(known);
     else if (node === undefined)
       problems.add(

@@ -17,6 +17,6 @@ export async function copyAndTell(connection: ConnectionFlags, flags: CopyFlags 
   tellCopies(report);
   const done = `${copied.length} ${copied.length === 1 ? 'volume' : 'volumes'} ${flags.prepare ? 'prepared' : 'copied'}`;
   const next = flags.prepare && copied.length > 0 ? '. Stop the old pods, and then run: balsactl migrate volumes' : '';
-  tell(flags, `${done}, ${waiting.length} ${flags.prepare ? 'not' : 'waiting'}${next}`, report);
+  tell(flags, flags.prepare ? `${done}${next}` : `${done}, ${waiting.length} waiting`, report);
   if (waiting.length > 0) process.exitCode = exitCodes.refused;
 }
