@@ -152,7 +152,8 @@ async function controllersRun(name) {
   await eventually('the default ServiceAccount', () => first.kubectl(['get', `-n=${name}`, 'serviceaccount/default']));
 }
 
-await first.start(90_000, ['--service-cidr=10.43.0.0/16']);
+first.configure('--service-cidr=10.43.0.0/16');
+await first.start();
 await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${await first.createToken('server')}`]);
 const systemUid = (await get('namespace/kube-system')).metadata.uid;
 
