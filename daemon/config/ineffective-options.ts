@@ -30,6 +30,11 @@ const dependencies: readonly Dependency[] = [
   },
   { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
   { options: /^acme/, needs: '--acme-email', isMet: (config) => config.acmeEmail !== '' },
+  {
+    options: /^ingress(NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,
+    needs: '--ingress-controller balsa: configure Traefik in its HelmChartConfig',
+    isMet: (config) => config.ingressController !== 'traefik',
+  },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
   {
     options: /^(snapshotter|defaultRuntime)$/,

@@ -24,6 +24,7 @@ import { References } from './references.ts';
 import { describeDrift, driftOf } from './release-drift.ts';
 import { ownerOf, type Release, type Revision, readHistory, releaseOf } from './release-history.ts';
 import { deployRelease, type HelmContext, uninstallRelease } from './run-helm.ts';
+import { withMovedTraefikValues } from './traefik-values.ts';
 import { valuesFiles } from './values.ts';
 
 export interface SyncContext extends HelmContext {
@@ -86,10 +87,10 @@ export class ChartSync {
     const configCrd = await this.#readConfig();
     this.#chart = await claim(this.#client, this.#chart, { ...release, chartCrd: crd?.metadata?.uid, configCrd });
     await revokeToken(this.#client, metadata.uid!);
-    const values = [
+    const values = withMovedTraefikValues(spec, [
       ...(await valuesFiles('HelmChart', spec, this.#references)),
       ...(await valuesFiles('HelmChartConfig', this.#config, this.#references)),
-    ];
+    ]);
     // Read after the values: if the namespace's deletion has taken some of them, this read shows it.
     if (!(await this.#isNamespaceLive())) return 0;
     const hash = hashOf(this.spec, values, metadata.annotations?.[redeployAnnotation]);

@@ -18,6 +18,7 @@ export interface TestImage {
   readonly name?: string;
   readonly files?: Files;
   readonly command?: readonly string[];
+  readonly entrypoint?: readonly string[];
   readonly architecture?: string;
 }
 
@@ -25,7 +26,10 @@ async function partsOf(image: TestImage): Promise<{ layer: Buffer; config: strin
   const layer = await tarOf(image.files ?? { hello: 'hello' });
   const rootfs = { type: 'layers', diff_ids: [`sha256:${sha256(layer)}`] };
   const platform = { os: 'linux', architecture: image.architecture ?? architecture() };
-  return { layer, config: JSON.stringify({ ...platform, config: { Cmd: image.command }, rootfs }) };
+  return {
+    layer,
+    config: JSON.stringify({ ...platform, config: { Cmd: image.command, Entrypoint: image.entrypoint }, rootfs }),
+  };
 }
 
 /** The files of an archive as `docker save` before version 25 and buildah's `docker-archive:` write it. */

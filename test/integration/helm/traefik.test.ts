@@ -165,6 +165,7 @@ await t.test('the built-in proxy serves until Traefik is ready', async (t) => {
     lab.clock.advance(10_000);
     return /no ready pod/.test(running.problem());
   });
+  await lab.outcome('traefik', /^Deployed/, 'kube-system');
   t.ok(await isBuiltIn('site'));
   await publishSettings(client, await classes(), { traefikClass: true });
   await createIngress('explicit', {}, 'traefik');
@@ -179,6 +180,26 @@ await t.test('the built-in proxy serves until Traefik is ready', async (t) => {
   t.equal((await createIngress('defaulted')).spec.ingressClassName, 'traefik');
   await createIngress('acme', { 'kubernetes.io/tls-acme': 'true' });
   await reports(/--acme-email renews no certificate.*default\/acme/);
+});
+
+await t.test('values for earlier charts reach the keys that they have moved to', async (t) => {
+  const valuesContent = `
+    globalArguments: [--a]
+    additionalArguments: [--b]
+    certResolvers: {le: {tlsChallenge: yes}}
+    ports:
+      web: {redirectTo: websecure, expose: true}
+      websecure: {tls: {certResolver: old, options: strict}, http: {tls: {certResolver: le}}, middlewares: [auth@file]}`;
+  await lab.apply('traefik', { valuesContent }, { resource: helmchartconfigs, namespace: 'kube-system' });
+  await until('the upgrade', async () => (await lab.values('traefik', 'kube-system')).ports);
+  t.has(await lab.values('traefik', 'kube-system'), {
+    additionalArguments: ['--a', '--b'],
+    certificatesResolvers: { le: { acme: { tlsChallenge: true } } },
+    ports: {
+      web: { expose: { default: true }, http: { redirections: { entryPoint: { to: 'websecure', scheme: 'https' } } } },
+      websecure: { http: { tls: { certResolver: 'le', options: 'strict' }, middlewares: ['auth@file'] } },
+    },
+  });
 });
 
 await t.test('the way back loses no guard and no data', async (t) => {
