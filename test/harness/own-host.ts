@@ -7,8 +7,8 @@ import type { TAP } from 'tap';
 
 const marker = 'BALSA_OWN_HOST';
 const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
-/** The shell stays as process 1, to reap orphans. */
-const init = ['sh', '-c', '"$@" & wait $!', 'sh'];
+/** The shell stays as process 1, to reap orphans, also while an interrupted program cleans up. */
+const init = ['sh', '-c', 'trap "" INT; "$@" & wait $!', 'sh'];
 
 const mount = (...args: string[]): void => void execFileSync('mount', ['--no-mtab', ...args]);
 

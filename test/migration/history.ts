@@ -42,6 +42,10 @@ export class History {
     return this.configmaps.filter(({ object }) => object.metadata.name.startsWith('link-'));
   }
 
+  get scheduled(): Change[] {
+    return this.pods.filter(({ object }) => object.spec.nodeName);
+  }
+
   assertNothingActedEarly(): void {
     assert.ifError(this.#failure);
     assert.deepEqual(
@@ -50,13 +54,10 @@ export class History {
       'no owned object was collected',
     );
     const imported = [...this.links, ...this.persistentvolumes].filter(({ type }) => type === 'ADDED');
-    assert.ok(imported.length > 0 && this.pods.length > 0, 'the import was seen');
-    assert.ok(revisionOf(this.pods[0]) > Math.max(...imported.map(revisionOf)), 'no pod came before the last object');
-    const ofJobs = this.pods.filter(({ object }) => object.metadata.labels?.['job-name'] !== undefined);
-    assert.deepEqual(
-      ofJobs.map(({ object }) => object.metadata.name),
-      [],
-      'no Job has run again',
-    );
+    assert.ok(imported.length > 0 && this.scheduled.length > 0, 'the import was seen');
+    const lastImported = Math.max(...imported.map(revisionOf));
+    assert.ok(revisionOf(this.scheduled[0]) > lastImported, 'no pod was scheduled before the last object was stored');
+    const ofJobs = this.scheduled.filter(({ object }) => object.metadata.labels?.['job-name'] !== undefined);
+    assert.deepEqual(ofJobs.map(({ object }) => object.metadata.name), [], 'no Job has run again');
   }
 }

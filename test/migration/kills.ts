@@ -17,7 +17,7 @@ const moments: Readonly<Record<string, (history: History, random: Random) => () 
     return () => history.links.length >= count;
   },
   'after the first volume': (history) => () => history.persistentvolumes.length > 0,
-  'after the first pod': (history) => () => history.pods.length > 0,
+  'after the first pod is scheduled': (history) => () => history.scheduled.length > 0,
   'during a copy': () => () => processesNamed('rsync').length > 0,
 };
 export const maxKills = Object.keys(moments).length;

@@ -9,7 +9,8 @@ kind: ValidatingWebhookConfiguration
 metadata: {name: closed}
 webhooks:
   - name: closed.example.com
-    clientConfig: {service: {namespace: shop, name: missing}}
+    # Its pod speaks no TLS, so every call fails.
+    clientConfig: {service: {namespace: shop, name: web, port: 80}}
     namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}
     rules:
       - operations: [CREATE]

@@ -35,6 +35,7 @@ export interface SourceOptions {
   readonly dataDir?: string;
   /** k3s's arguments, for the Node's annotation. `--disable` leaves out a manifest or ServiceLB; the others do nothing. */
   readonly nodeArgs?: readonly string[];
+  readonly nodeName?: string;
   /** False leaves out containerd, the kubelet and kube-proxy. */
   readonly agent?: boolean;
 }
@@ -60,7 +61,7 @@ export class SourceCluster {
     shieldSysctls(scope);
     createCgroupRoot(scope);
     this.testbed = new Testbed(scope);
-    this.host = this.testbed.host('old');
+    this.host = this.testbed.host(options.nodeName ?? 'old');
     writeCredentials(this.host.namespace.address);
     const admin = readKubeconfig(directKubeconfig);
     this.client = createHttpsClient({ servers: [admin.server], tls: admin });

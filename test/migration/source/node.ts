@@ -32,6 +32,8 @@ export async function startContainerd(host: TestNode): Promise<void> {
 export async function startAgent(host: TestNode, client: ApiClient, nodeArgs: readonly string[]): Promise<void> {
   const server = { client, kubeconfig: directKubeconfig };
   const { name, address } = host.namespace;
+  const masquerade = `-t nat -A POSTROUTING -s ${k3s.podCidr} ! -d ${k3s.podCidr} -m comment --comment flanneld -j MASQUERADE`;
+  await host.namespace.exec(['iptables', ...masquerade.split(' ')]);
   await startKubeProxy(host, server, { mode: 'iptables', clusterCIDR: k3s.podCidr });
   const settings = { clusterDNS: [k3s.clusterDns], authentication: { x509: { clientCAFile: `${k3s.tlsDir}/ca.crt` } } };
   await startKubelet(host, server, socket, settings, [`--root-dir=${k3s.kubeletDir}`, `--provider-id=k3s://${name}`]);
@@ -73,5 +75,5 @@ export async function killNode(host: TestNode): Promise<void> {
   for (const name of readdirSync('/run/netns'))
     if (name.startsWith('cni-')) await host.namespace.exec(['ip', 'netns', 'delete', name]);
   rmSync('/var/lib/cni', { recursive: true, force: true });
-  await host.namespace.exec(['sh', '-ec', 'iptables-save | grep -v -e KUBE- -e CNI- | iptables-restore']);
+  await host.namespace.exec(['sh', '-ec', 'iptables-save | grep -v -e KUBE- -e CNI- -e flannel | iptables-restore']);
 }
