@@ -1,9 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
+import { eventually } from '../../daemon/lib/testing/eventually.ts';
+import { inCgroups, makeCgroups, removeCgroup } from './own-cgroups.ts';
 
 const marker = 'BALSA_OWN_HOST';
 const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
@@ -47,20 +49,26 @@ export function onOwnHost(t: TAP, testFile: string, timeoutMs: number): boolean 
   return false;
 }
 
-/** The same for a program; does not return outside. */
-export function enterOwnHost(file: string): void {
+/** The same for a program, with cgroups of its own too: a real kubelet reads all that it sees. Does not return outside. */
+export async function enterOwnHost(file: string): Promise<void> {
   const given = process.env[marker];
   if (given !== undefined) {
     enter(given);
     return;
   }
   const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
+  const cgroups = makeCgroups(basename(directory));
+  // A cgroup weighs as much as one thread, and this one holds a whole host.
+  for (const path of cgroups.map((cgroup) => join(cgroup, 'cpu.shares')))
+    if (existsSync(path)) writeFileSync(path, '4096');
   const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
-  // The child gets a terminal's interrupt too, and this process removes the directory after it.
+  const [program, ...args] = inCgroups(cgroups, ['unshare', ...unshare, ...init, ...command]);
+  // The child gets a terminal's interrupt too, and this process cleans up after it.
   process.on('SIGINT', () => {});
   const env = { ...process.env, [marker]: directory };
-  const { status } = spawnSync('unshare', [...unshare, ...init, ...command], { env, stdio: 'inherit' });
+  const { status } = spawnSync(program, args, { env, stdio: 'inherit' });
   rmSync(directory, { recursive: true, force: true });
+  for (const path of cgroups) await eventually(`${path} is removed`, () => removeCgroup(path) ?? true);
   process.exit(status ?? 1);
 }
 

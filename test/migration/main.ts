@@ -26,7 +26,7 @@ const chosen = destinations.filter((name) => name === (options.to ?? name));
 if (chosen.length === 0) throw new Error(`--to takes ${destinations.join(' or ')}`);
 requireRoot();
 await preparePrograms();
-enterOwnHost(import.meta.url);
+await enterOwnHost(import.meta.url);
 
 for (const destination of chosen) {
   const log = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)} ${destination}: ${line}`);

@@ -17,7 +17,7 @@ const { values: options, positionals: command } = parseArgs({
   allowPositionals: true,
 });
 await preparePrograms();
-enterOwnHost(import.meta.url);
+await enterOwnHost(import.meta.url);
 
 process.exitCode = await withCleanUp(async (scope) => {
   const source = new SourceCluster(scope, {
