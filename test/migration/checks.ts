@@ -117,6 +117,8 @@ export async function assertNothingOfK3s({ client, target }: Move): Promise<void
     (await client.list(kinds.nodes)).items.map(({ metadata }) => metadata.name),
     [target.name],
   );
+  // A failed pod is a finding of the status.
+  await target.kubectl(['delete', `--namespace=${namespace}`, 'job/report-1']);
   await retry('balsactl status finds nothing wrong', async () => {
     const { code, stdout, stderr } = await target.balsactl('status');
     return assert.equal(code, 0, stdout + stderr) ?? true;

@@ -58,6 +58,10 @@ export class History {
     const lastImported = Math.max(...imported.map(revisionOf));
     assert.ok(revisionOf(this.scheduled[0]) > lastImported, 'no pod was scheduled before the last object was stored');
     const ofJobs = this.scheduled.filter(({ object }) => object.metadata.labels?.['job-name'] !== undefined);
-    assert.deepEqual(ofJobs.map(({ object }) => object.metadata.name), [], 'no Job has run again');
+    assert.deepEqual(
+      ofJobs.map(({ object }) => object.metadata.name),
+      [],
+      'no Job has run again',
+    );
   }
 }

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Report } from '../../ctl/migrate/check/report.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { createHttpsClient, type HttpsClient } from '../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
@@ -23,6 +24,12 @@ const withoutOldFiles = [
   `for path in /var/lib/rancher /etc/rancher ${k3s.kubeletDir}; do mount -t tmpfs hidden $path; done; mount --make-rshared /; exec "$@"`,
   'sh',
 ];
+
+/** Else the kubelet makes the files writable for their group at each start, which PostgreSQL refuses. */
+function keepingModes(object: KubernetesObject): KubernetesObject {
+  if (object.kind === 'StatefulSet') object.spec.template.spec.securityContext.fsGroupChangePolicy = 'OnRootMismatch';
+  return object;
+}
 
 /** Every write to a file, and every change of its owner, mode or name, changes this text. */
 export const oldFiles = (): string[] =>
@@ -67,7 +74,7 @@ export class Move {
     const old = { name: 'the old cluster', node: { directory: k3s.storageDir } };
     this.#writtenTo = [old, { name: 'Balsa', node: { directory: '/local-path/' } }];
     const site = {
-      server: { apply: (...objects: object[]) => source.apply('kubectl', objects) },
+      server: { apply: (...objects: object[]) => source.apply('kubectl', objects.map(keepingModes)) },
       retry: (what: string, attempt: () => unknown) => eventually(what, attempt, timeoutMs, 250),
     };
     this.database = new Database({ ...site, machines: this.#writtenTo }, 'db');

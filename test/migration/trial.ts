@@ -105,9 +105,9 @@ async function runSteps(scope: Scope, move: Move, { seed, kills, megabytes, log 
   assert.deepEqual(await checks.applicationState(move.client), state);
   await checks.assertWebhookGuards(move);
   await checks.assertHelmWorks(move);
-  await checks.assertNothingOfK3s(move);
   history.assertNothingActedEarly();
   history.stop();
+  await checks.assertNothingOfK3s(move);
   assert.deepEqual(oldFiles(), files, "the old cluster's files are unchanged");
   log('the application runs in Balsa');
 

@@ -125,11 +125,14 @@ export class SourceCluster {
     });
     if (isNew) await createOwnObjects(this);
     this.#processes.push(...(await startControllers(this.host)));
-    await Promise.all([
-      agent && startAgent(this.host, this.client, ['server', ...nodeArgs]),
-      isNew && deployAddons(this).then(() => reconcileHelmCharts(this)),
-    ]);
+    await Promise.all([agent && startAgent(this.host, this.client, ['server', ...nodeArgs]), isNew && this.#deploy()]);
     this.#reconcile();
+  }
+
+  async #deploy(): Promise<void> {
+    await deployAddons(this);
+    // A chart fails until the CRDs of another are served.
+    await eventually('the HelmCharts are installed', async () => (await reconcileHelmCharts(this)) ?? true, timeoutMs);
   }
 
   /** Does the work of k3s's own controllers until `killAll`. */
