@@ -60,7 +60,6 @@ const command = addCleanOptions(addConfigOptions(new Command('balsad'), warn))
     ]),
   )
   .description('Runs one node of a Balsa cluster in the foreground.')
-  .addHelpText('after', '\nbalsad server and balsad agent take the flags, variables and config.yaml of k3s.')
   .version(buildVersion)
   .helpCommand(false)
   .exitOverride()
@@ -100,6 +99,14 @@ addConfigOptions(command.command('crio-config'), warn)
     // With an endpoint, --cgroup-driver is allowed.
     flags = { ...command.opts(), ...own, containerRuntimeEndpoint: 'unix:///run/crio/crio.sock', crioConfig: true };
   });
+
+// For the help only: `splitK3sCommand` takes these words out before the parser sees them.
+for (const role of ['server', 'agent'])
+  command
+    .command(`${role} [flags...]`)
+    .description(`Runs one node as k3s ${role} would: with k3s's flags, K3S_* variables and config.yaml.`)
+    .exitOverride()
+    .action(() => command.error(`error: ${role} may be given once`));
 
 function fail(message: string, code = 1): never {
   process.stderr.write(`balsad: ${withSources(message, given)}\n`);

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { Command } from 'commander';
 import t from 'tap';
 import { program as balsactl } from '../../ctl/program.ts';
+import { isK3sRole } from '../../daemon/config/k3s/settings.ts';
 import { kebab, type OptionRow, optionRows } from '../../daemon/config/options.ts';
 import { parseOption } from '../../daemon/config/parse.ts';
 import { commandLinesOf } from './command-lines.ts';
@@ -47,6 +48,8 @@ function problemWith(command: Command, words: readonly string[]): string | undef
   const [first, ...rest] = words;
   const word = first?.replace(/^\[+|\]+$/g, '');
   if (word === undefined || word === '--') return undefined;
+  // The flags of k3s follow.
+  if (isK3sRole(word) && ['balsad', 'install', 'install.sh'].includes(command.name())) return undefined;
   if (/^-[-\w]/.test(word)) return flagProblem(command, word, rest);
   if (command.commands.length === 0 || isPlaceholder(word)) {
     const isExpected = command.registeredArguments.length > 0 || isPlaceholder(word) || /[[\]]/.test(first!);

@@ -83,8 +83,10 @@ export async function makeDirectory(
 ): Promise<void> {
   const files = isolatedFiles(path, { signal });
   const bytes = sizeToHold(sizeOf(volume), neededBytes);
+  // Volumes are writable for all, so a new directory of volumes keeps the host's users out. Those above it may be others' too.
+  await files.mkdir(dirname(dirname(path)), { recursive: true });
+  await files.mkdir(dirname(path), { recursive: true, mode: 0o700 });
   if (enforcesSize(volume) && (await imageOf(path, signal)) === undefined) {
-    await files.mkdir(dirname(path), { recursive: true });
     if (await hasProjectQuotas(rootOf(path), signal)) return makeWithQuota(path, bytes, signal);
     if (await removeIfEmpty(path, signal)) await linkNewImage(path, rootOf(path), volume.metadata.name ?? '', signal);
   }
