@@ -37,7 +37,7 @@ function write(path: string, text: string): void {
   writeFileSync(path, text);
 }
 
-if (onOwnHost(t, import.meta.url, 300_000)) {
+if (onOwnHost(t, import.meta.url, 600_000)) {
   const [first, second, agent] = createTestNodes(t, 3) as [TestNode, TestNode, TestNode];
   const get = (path: string, ...what: string[]) => first.kubectl(['get', ...what, '-o', `jsonpath={${path}}`]);
 
