@@ -123,7 +123,7 @@ await t.test("Traefik serves the Ingresses and its own objects on the node's por
   });
   const image = join(server.directory, 'traefik.tar');
   writeFileSync(image, await imageArchive());
-  t.equal((await server.balsactl('image', 'import', image)).code, 0);
+  t.equal((await server.balsactl('image', 'import', image, '--node', server.name)).code, 0);
   await kubectl('-n kube-system delete pod -l app.kubernetes.io/name=traefik');
   await answers('200', 'route.test', 'https');
   t.equal(await codeOf('route.test', 'https', server), '403', "the Middleware sees the client's address");
