@@ -29,7 +29,7 @@ t.test("k3s's own objects are replaced with what they control, and users' object
     deployment('shop/web', {}, fromAddon('coredns')),
   ];
   const set = object('apps/v1', 'ReplicaSet', 'kube-system/coredns-1', { metadata: ownedBy(coredns) });
-  const pod = (key, metadata = {}) => object('v1', 'Pod', key, { metadata, spec: { containers: [] } });
+  const oldPod = (key, metadata = {}) => object('v1', 'Pod', key, { metadata, spec: { containers: [] } });
   const service = (key, selector?) => [
     object('v1', 'Service', key, { spec: { selector } }),
     object('v1', 'Endpoints', key),
@@ -38,9 +38,9 @@ t.test("k3s's own objects are replaced with what they control, and users' object
     coredns,
     web,
     set,
-    pod('kube-system/dns', ownedBy(set)),
-    pod('shop/web', ownedBy(web)),
-    pod('shop/bare'),
+    oldPod('kube-system/dns', ownedBy(set)),
+    oldPod('shop/web', ownedBy(web)),
+    oldPod('shop/bare'),
   ];
   t.same(fatesByName([...objects, ...service('shop/web', { app: 'web' }), ...service('shop/nas')]), {
     'Deployment kube-system/coredns': 'replaced',

@@ -74,12 +74,12 @@ t.test("k3s's Traefik moves whole, or leaves only its Service to one that the ne
 
 t.test('only a running pod that names its node keeps it', async (t) => {
   const managedFields = [{ fieldsV1: { 'f:spec': { 'f:nodeName': {} } } }];
-  const pod = (name, phase, metadata) =>
+  const oldPod = (name, phase, metadata) =>
     object('v1', 'Pod', `shop/${name}`, { metadata, spec: { nodeName: 'old' }, status: { phase } });
   const { planned, notes } = plan([
-    pod('scheduled', 'Running'),
-    pod('pinned', 'Running', { managedFields }),
-    pod('done', 'Succeeded', { managedFields }),
+    oldPod('scheduled', 'Running'),
+    oldPod('pinned', 'Running', { managedFields }),
+    oldPod('done', 'Succeeded', { managedFields }),
   ]);
   t.strictSame(
     planned.map(({ object }) => [object.spec.nodeName, object.status.phase]),

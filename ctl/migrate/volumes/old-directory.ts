@@ -1,6 +1,6 @@
 // An old volume's directory on this machine. Programs read it only through a read-only mount, so not even access times change.
-import { realpath, stat, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readFile, realpath, stat, statfs } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import type { CopySource } from '../../../daemon/apimachinery/volume-copy.ts';
 import type { OldDirectory } from '../../../daemon/apimachinery/volume-operation.ts';
 import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
@@ -33,6 +33,12 @@ function inView(wrap: Wrap, script: string): Promise<string> {
   return runBriefly(wrap(program, args), { timeoutMs: walkTimeoutMs });
 }
 
+/** A provisioner makes a directory that all can write to. The kubelet, in the place of one whose disk is missing, does not. */
+async function mayLackItsDisk(directory: string): Promise<boolean> {
+  const fstab = (await readFile('/etc/fstab', 'utf8').catch(ifAbsent)) ?? '';
+  return ((await stat(directory)).mode & 0o002) === 0 || fstab.includes(basename(directory));
+}
+
 /** Returns the directory if it can be copied from here, or else why not and the way on. `oldNode`: what the user says this machine was. */
 export async function findDirectory(
   volume: string,
@@ -51,7 +57,7 @@ export async function findDirectory(
   const mounted = (await mountsBelow(directory)).find((point) => point !== directory);
   if (mounted !== undefined) return `what is mounted on ${mounted} would be left behind: unmount it`;
   const wrap = wrapperFor({ directory }, viewPath);
-  if ((await inView(wrap, 'find "$1" -mindepth 1 -print -quit')) === '')
+  if ((await inView(wrap, 'find "$1" -mindepth 1 -print -quit')) === '' && (await mayLackItsDisk(directory)))
     return `${path} is empty, as it would be without its disk. Mount that, or go on with an empty volume: ${giveUp}`;
   return { directory, wrap };
 }

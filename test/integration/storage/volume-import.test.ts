@@ -1,7 +1,17 @@
 // `balsactl migrate volumes`: the files of another cluster's volumes fill the volumes that wait for them.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -109,19 +119,25 @@ t.test('volumes are filled from the directories of another cluster', async (t) =
   });
 
   await t.test('a volume whose files cannot be copied waits, and holds up no other', async (t) => {
-    for (const name of ['empty', 'large', 'retained', 'foreign']) mkdirSync(oldOf(name));
+    for (const name of ['empty', 'large', 'retained', 'foreign', 'unused']) mkdirSync(oldOf(name), 0o755);
+    chmodSync(oldOf('unused'), 0o777);
     for (const name of ['retained', 'foreign']) writeFileSync(join(oldOf(name), 'row'), name);
     sh('large', 'fallocate -l 20M file');
     const claimRef = { namespace: 'default', name: 'retained', uid: 'gone' };
     await create(
-      ...['empty', 'missing'].flatMap((name) => [waiting(name), claim(name)]),
+      ...['empty', 'missing', 'unused'].flatMap((name) => [waiting(name), claim(name)]),
       waiting('large', { root: smallDisk }),
       waiting('retained', { spec: { claimRef, persistentVolumeReclaimPolicy: 'Retain' } }),
       waiting('foreign', { machine: ['another-machine'], spec: { claimRef: undefined } }),
     );
     await node.kubectl(['wait', 'pv/pvc-retained', '--for=jsonpath={.status.phase}=Released', '--timeout=90s']);
     const { code, stdout, stderr } = await copy();
-    t.same([code, stdout], [1, '1 volume copied, 4 waiting\n'], stderr);
+    t.same([code, stdout], [1, '2 volumes copied, 4 waiting\n'], stderr);
+    t.equal(
+      statSync(newOf('unused')).mode & 0o777,
+      0o777,
+      "a provisioner's empty directory is a volume like any other",
+    );
     t.match(stderr, /empty is empty.* balsactl volume accept pvc-empty/);
     t.match(stderr, /missing is not on this machine.* balsactl volume accept pvc-missing/);
     t.match(stderr, /default\/large waits: .*too little room/);
