@@ -66,8 +66,10 @@ t.test('volumes are filled from the directories of another cluster', async (t) =
   mkdirSync(oldOf('db'));
   writeOddFiles(oldOf('db'));
   sh('db', 'echo 1111 > row; chown 70:71 .; chmod 2770 .');
-  await create(waiting('db'), claim('db'), deploymentWithClaim('db'));
-  await volumeOf(node, 'db');
+  await create(waiting('db'), claim('db'));
+  // An import stores claims that are bound. The scheduler would choose a node for one that is not.
+  await node.kubectl(['wait', 'pvc/db', '--for=jsonpath={.status.phase}=Bound', '--timeout=90s']);
+  await create(deploymentWithClaim('db'));
 
   await t.test('a volume that waits is explained', async (t) => {
     const status = await node.balsactl('status');
