@@ -32,6 +32,11 @@ const alwaysMove = new Set(['namespaces', 'persistentvolumes', 'persistentvolume
 const followController = new Set(['pods', 'replicasets.apps', 'controllerrevisions.apps', 'jobs.batch']);
 const sliceControllers = ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'];
 
+/** A copy of k3s's class has its annotations too. Balsa's class in the place of one that retains would delete new volumes. */
+const isUsersClass = (object: KubernetesObject): boolean =>
+  object.kind === 'StorageClass' &&
+  (object.metadata?.name !== 'local-path' || (object as { reclaimPolicy?: string }).reclaimPolicy === 'Retain');
+
 function belongsTo(part: ReplacedPart, type: ResourceType, object: KubernetesObject): boolean {
   const { name = '', namespace = '', labels, annotations } = object.metadata ?? {};
   const isMarked = ([key, pattern]: [string, RegExp]): boolean => {
@@ -40,7 +45,7 @@ function belongsTo(part: ReplacedPart, type: ResourceType, object: KubernetesObj
   };
   return Boolean(
     part.resources?.test(type.kind === 'CustomResourceDefinition' ? name : resourceName(type)) ||
-      part.objects?.test(`${type.kind}/${namespace}/${name}`) ||
+      (!annotations?.['meta.helm.sh/release-name'] && part.objects?.test(`${type.kind}/${namespace}/${name}`)) ||
       (['', 'kube-system'].includes(namespace) && part.addons?.includes(addonOf(object) ?? '')) ||
       Object.entries(part.marks ?? {}).some(isMarked) ||
       part.has?.(object),
@@ -69,7 +74,7 @@ function partFinder(
   const isCrdInUse = (object: KubernetesObject): boolean =>
     object.kind === 'CustomResourceDefinition' && groupsInUse.has((object as { spec: { group: string } }).spec.group);
   return (type, object) => {
-    if (alwaysMove.has(resourceName(type))) return undefined;
+    if (alwaysMove.has(resourceName(type)) || isUsersClass(object)) return undefined;
     if (type.kind === 'ServiceAccount' && controllerAccounts.has(keyOf(object))) return controlPlane;
     if (replacesTraefik && isOfTraefikRelease(object) && !isCrdInUse(object)) return bundledTraefik;
     return parts.find((part) => belongsTo(part, type, object));

@@ -2,7 +2,7 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Part } from '../../daemon/config/parts.ts';
 import type { Fates } from './fates.ts';
-import { isOfTraefikRelease } from './traefik-need.ts';
+import { isBundledChart } from './traefik-need.ts';
 
 export interface OwnPart {
   /** For `--disable`. */
@@ -25,7 +25,7 @@ const signs: readonly (readonly [Part, (object: KubernetesObject) => boolean])[]
 
 export function ownPartsOf({ objects }: Fates): OwnPart[] {
   const moving = objects.filter(({ fate }) => fate.is === 'moves').map(({ object }) => object);
-  const hadBundledTraefik = objects.some(({ object }) => object.kind === 'HelmChart' && isOfTraefikRelease(object));
+  const hadBundledTraefik = objects.some(({ object }) => isBundledChart(object));
   // An Ingress that the cluster's own controller does not serve was not published.
   const ingress = ['ingress', ({ kind }: KubernetesObject) => kind === 'IngressClass' && !hadBundledTraefik] as const;
   return [...signs, ingress].flatMap(([part, shows]) => {

@@ -10,7 +10,7 @@ export interface ReplacedPart {
   readonly distributions?: readonly Distribution[];
   /** By `resourceName`, all of whose objects belong to the part. The CRD goes with them. */
   readonly resources?: RegExp;
-  /** Matches `<kind>/<namespace>/<name>`. */
+  /** Matches `<kind>/<namespace>/<name>` of an object that is in no Helm release. */
   readonly objects?: RegExp;
   /** The names of k3s's packaged manifests. */
   readonly addons?: readonly string[];
@@ -31,6 +31,11 @@ export function addonOf({ metadata }: KubernetesObject): string | undefined {
     : undefined;
 }
 
+/** Users' copies of a default role have its label too, and so do the manifests of CoreDNS. */
+const isDefaultRbac = ({ metadata: { name = '', labels = {} } = {} }: KubernetesObject): boolean =>
+  labels['kubernetes.io/bootstrapping'] === 'rbac-defaults' &&
+  /^(system:(?!coredns$).*|cluster-admin|admin|edit|view|extension-apiserver-authentication-reader)$/.test(name);
+
 export const controlPlane: ReplacedPart = {
   name: 'the control plane and its own objects',
   by: 'balsad',
@@ -39,11 +44,11 @@ export const controlPlane: ReplacedPart = {
   objects:
     /^((Service|Endpoints|EndpointSlice)\/default\/kubernetes|ServiceCIDR\/\/kubernetes|ConfigMap\/[^/]+\/kube-root-ca\.crt|ConfigMap\/kube-system\/(extension-apiserver-authentication|kube-apiserver-legacy-service-account-token-tracking)|PriorityClass\/\/system-(node|cluster)-critical|Secret\/kube-system\/bootstrap-token-.*)$/,
   marks: {
-    'kubernetes.io/bootstrapping': /^rbac-defaults$/,
     'kube-aggregator.kubernetes.io/automanaged': anything,
     'apf.kubernetes.io/autoupdate-spec': /^true$/,
     'kubernetes.io/config.mirror': anything,
   },
+  has: isDefaultRbac,
 };
 
 export const bundledTraefik: ReplacedPart = { name: 'Traefik', by: 'the built-in Ingress proxy' };

@@ -4,16 +4,36 @@ import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/helm-cha
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { traefikAnnotationsOf } from '../../daemon/apimachinery/traefik-annotations.ts';
+import { nodes, services } from '../../daemon/apimachinery/types/resources.ts';
 import { type ClusterExport, objectsOf, type ResourceType } from './export-file.ts';
 import { addonOf } from './replaced-parts.ts';
 
 const releases = ['traefik', 'traefik-crd'];
 const traefikGroup = /(^|\.)traefik\.(io|containo\.us)$/;
 
+/** A user's own HelmChart may have that name too. */
+export const isBundledChart = (object: KubernetesObject): boolean =>
+  object.kind === 'HelmChart' && keyOf(object) === 'kube-system/traefik' && addonOf(object) === 'traefik';
+
 export const hasBundledTraefik = (exported: ClusterExport): boolean =>
-  objectsOf(exported, helmcharts).some(
-    (chart) => keyOf(chart) === 'kube-system/traefik' && addonOf(chart) === 'traefik',
-  );
+  objectsOf(exported, helmcharts).some(isBundledChart);
+
+/** The addresses at which ServiceLB publishes a Service. */
+export const nodeAddressesOf = (exported: ClusterExport): Set<string> =>
+  new Set(objectsOf(exported, nodes).flatMap(({ status }) => status?.addresses?.map(({ address }) => address) ?? []));
+
+/** Traefik's Service, if clients reach it at an address that is no node's, as with MetalLB. The built-in proxy would not have that. */
+function serviceWithOwnAddress(exported: ClusterExport): KubernetesObject[] {
+  const ofNodes = nodeAddressesOf(exported);
+  return objectsOf(exported, services)
+    .filter((service) => keyOf(service) === 'kube-system/traefik')
+    .filter(({ spec, status }) =>
+      [
+        ...(spec.externalIPs ?? []),
+        ...(status?.loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname),
+      ].some((address) => address !== undefined && !ofNodes.has(address)),
+    );
+}
 
 /** The two HelmCharts, their releases' records, and what those releases hold. */
 export function isOfTraefikRelease(object: KubernetesObject): boolean {
@@ -39,5 +59,8 @@ function needs({ group, resource }: ResourceType, object: KubernetesObject): boo
 /** The objects that only the real Traefik serves. None if the cluster has a Traefik of its own, which moves like any application. */
 export const objectsNeedingTraefik = (exported: ClusterExport): KubernetesObject[] =>
   hasBundledTraefik(exported)
-    ? exported.resources.flatMap(({ type, objects }) => objects.filter((object) => needs(type, object)))
+    ? [
+        ...serviceWithOwnAddress(exported),
+        ...exported.resources.flatMap(({ type, objects }) => objects.filter((object) => needs(type, object))),
+      ]
     : [];

@@ -40,6 +40,8 @@ export function formatReport({
   const flags = Object.entries(settings).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${kebab(name)} ${value}`],
   );
+  // The import cannot turn off the network of a running cluster.
+  if (ownParts.some(({ part }) => part === 'network')) flags.push('--disable network');
   const width = Math.max(0, ...Object.values(moves).map((count) => String(count).length));
   const fails = findings.some(({ severity }) => severity === 'fails');
   const parts = [
@@ -55,7 +57,7 @@ export function formatReport({
     ),
     ...section('The real Traefik moves too, for:', shortened(needingTraefik)),
     ...section(
-      'The import turns off these built-in parts:',
+      'These built-in parts will be off:',
       ownParts.map(({ part, object }) => `${part}, for ${object}`),
     ),
     ...section('Needs attention:', findingLines(findings, 'attention')),

@@ -1,5 +1,6 @@
 import { gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
 import { helmGroup } from '../../../daemon/apimachinery/helm-chart.ts';
+import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
 import * as builtIn from '../../../daemon/apimachinery/types/resources.ts';
 import { customRules } from '../../../daemon/dns/custom-rules.ts';
 import { annotationsOf, readAsTraefik } from '../../../daemon/ingress/annotations.ts';
@@ -7,7 +8,8 @@ import { objectsOf, resourceName } from '../export-file.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
-const { configmaps, customresourcedefinitions, deployments, ingresses } = builtIn;
+const { clusterrolebindings, configmaps, customresourcedefinitions, deployments, ingressclasses, ingresses, nodes } =
+  builtIn;
 
 /** Alpha and beta versions are not served. */
 const servedResources = new Set(
@@ -21,7 +23,9 @@ const usesBuiltInProxy = ({ fates }: Survey): boolean =>
 
 function annotationWarnings(survey: Survey, closed: boolean): string[] {
   if (!usesBuiltInProxy(survey)) return [];
+  const ofOtherControllers = objectsOf(survey.moving, ingressclasses).map(({ metadata }) => metadata.name);
   return objectsOf(survey.moving, ingresses)
+    .filter((ingress) => !ofOtherControllers.includes(classNameOf(ingress)))
     .map(readAsTraefik)
     .filter((ingress) => annotationsOf(ingress).closed === closed)
     .flatMap((ingress) =>
@@ -29,10 +33,28 @@ function annotationWarnings(survey: Survey, closed: boolean): string[] {
     );
 }
 
-/** The zones of a Corefile other than the root, and upstream resolvers other than the host's. */
+/** The zones of a Corefile other than the root, upstream resolvers other than the host's, and entries of `hosts`. */
 const corefileEdits = (corefile: string): string[] =>
-  corefile.match(/^[^\s#.}][^\n{]*(?=\{)|(?<=^\s*)(rewrite|template) [^\n{]*|(?<=^\s*)forward +\S+ +[^\s/][^\n{]*/gm) ??
-  [];
+  corefile.match(
+    /^[^\s#.}][^\n{]*(?=\{)|(?<=^\s*)(rewrite|template) [^\n{]*|(?<=^\s*)forward +\S+ +[^\s/][^\n{]*|(?<=^ +)[\da-f]*[.:][\da-f.:]+ +\w.*/gm,
+  ) ?? [];
+
+/** k3s keeps the lines that users add to those of the nodes. */
+function addedHosts({ exported }: Survey, nodeHosts: string): string[] {
+  const names = objectsOf(exported, nodes).flatMap(({ metadata, status }) => [
+    metadata.name,
+    ...(status?.addresses ?? []).map(({ address }) => address),
+  ]);
+  const isAdded = (line: string): boolean =>
+    line
+      .split(/\s+/)
+      .slice(1)
+      .some((name) => !names.includes(name));
+  return nodeHosts
+    .split('\n')
+    .map((line) => line.replace(/#.*/, '').trim())
+    .filter(isAdded);
+}
 
 export const clusterRules: readonly Rule[] = [
   {
@@ -80,14 +102,26 @@ export const clusterRules: readonly Rule[] = [
     severity: 'fails',
     what: "These edits of CoreDNS's Corefile do not move",
     wayOut: 'put them into the ConfigMap kube-system/coredns-custom: see docs/guide/networking.md',
-    find: ({ fates }) =>
-      fates.objects
+    find: (survey) =>
+      survey.fates.objects
         .filter(
           ({ object, fate }) => fate.is === 'replaced' && describeObject(object) === 'ConfigMap kube-system/coredns',
         )
-        .flatMap(({ object }) => corefileEdits((object as { data?: { Corefile?: string } }).data?.Corefile ?? ''))
+        .map(({ object }) => (object as { data?: { Corefile?: string; NodeHosts?: string } }).data)
+        .flatMap((data) => [...corefileEdits(data?.Corefile ?? ''), ...addedHosts(survey, data?.NodeHosts ?? '')])
         .map((line) => line.trim())
         .filter((line) => !line.startsWith('import ')),
+  },
+  {
+    id: 'edited-admin-binding',
+    severity: 'fails',
+    what: 'These were added to the ClusterRoleBinding cluster-admin, which does not move',
+    wayOut: 'give them a binding of their own before the export',
+    find: ({ exported, moving }) =>
+      objectsOf(exported, clusterrolebindings)
+        .filter((one) => one.metadata.name === 'cluster-admin' && !objectsOf(moving, clusterrolebindings).includes(one))
+        .flatMap(({ subjects = [] }) => subjects.filter(({ name }) => name !== 'system:masters'))
+        .map(({ kind, name, namespace }) => describeObject({ kind, metadata: { name, namespace } })),
   },
   {
     id: 'rancher',

@@ -21,7 +21,7 @@ export interface Report {
   readonly replaced: readonly { readonly name: string; readonly by: string; readonly objects: readonly string[] }[];
   /** The objects because of which the import chooses the real Traefik. */
   readonly needingTraefik: readonly string[];
-  /** The built-in parts that the import turns off, and the object that takes the place of each. */
+  /** The built-in parts that will be off, and the object that takes the place of each. */
   readonly ownParts: readonly { readonly part: string; readonly object: string }[];
   readonly findings: readonly Finding[];
 }

@@ -57,11 +57,23 @@ export const storageRules: readonly Rule[] = [
     id: 'host-path',
     severity: 'attention',
     what: 'These use files of the host, which are not copied',
-    wayOut: 'nothing on the same machine; for another, copy or mount them there before the import',
+    wayOut:
+      'on the same machine the new pods write to them, so back them up; for another, copy or mount them there before the import',
     find: (survey) =>
       hostPathsOf(survey).flatMap(({ subject, path }) =>
         distributionPaths.test(path) || systemPaths.test(path) ? [] : [subject],
       ),
+  },
+  {
+    id: 'shared-volume',
+    severity: 'attention',
+    what: 'Both clusters have the same data in these volumes, which are not copied',
+    wayOut:
+      "stop the old cluster's pods before the import, and delete none of these claims in either cluster; to go back to today's data, back them up",
+    find: ({ moving }) =>
+      objectsOf(moving, persistentvolumes)
+        .filter(({ spec }) => (spec.nfs ?? spec.csi) !== undefined)
+        .map(describeObject),
   },
   {
     id: 'released-volume',
@@ -75,7 +87,7 @@ export const storageRules: readonly Rule[] = [
     severity: 'attention',
     what: "The driver of these volumes keeps their data on the old nodes' disks, which are not copied",
     wayOut:
-      "back them up with the driver's own tools; then install Balsa on the same machines, under the same node names",
+      "back them up with the driver's own tools; then install Balsa on the same machines, under the same node names. For Longhorn, first move the stopped cluster's /var/lib/kubelet away",
     find: ({ moving }) =>
       objectsOf(moving, persistentvolumes)
         .filter(({ spec }) => nodeDrivers.test(spec.csi?.driver ?? ''))

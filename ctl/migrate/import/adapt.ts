@@ -7,6 +7,7 @@ import {
   managedByAnnotation,
 } from '../../../daemon/apimachinery/helm-chart.ts';
 import { accountUidAnnotation, tokenSecretType } from '../../../daemon/apimachinery/legacy-token.ts';
+import { localPathProvisioner } from '../../../daemon/apimachinery/local-path.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../../../daemon/apimachinery/types/apiextensions-v1.ts';
@@ -14,9 +15,11 @@ import type { DaemonSet, Deployment } from '../../../daemon/apimachinery/types/a
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
-import { configmaps, daemonsets, nodes, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { configmaps, daemonsets, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import { nodeAddressesOf } from '../traefik-need.ts';
 import type { Notes } from './notes.ts';
 
 interface Context {
@@ -48,6 +51,8 @@ const namesItsNode = ({ metadata }: Pod): boolean =>
 /** A pod is scheduled again as it was admitted, so it needs no webhook. A finished one is on no node, where nothing can start it. */
 function unbindPod(pod: Pod, { successors, notes }: Context): void {
   const isFinished = isPodTerminal(pod);
+  delete pod.spec.ephemeralContainers;
+  delete pod.status?.ephemeralContainerStatuses;
   if (isFinished || !namesItsNode(pod)) delete pod.spec.nodeName;
   if (isFinished) return;
   const named = pod.spec.nodeName ?? pod.spec.nodeSelector?.['kubernetes.io/hostname'];
@@ -56,7 +61,6 @@ function unbindPod(pod: Pod, { successors, notes }: Context): void {
       'These ask for a node by a name that no node here has. Join one of that name, or change their workloads',
       pod,
     );
-  delete pod.spec.ephemeralContainers;
   pod.status = { phase: 'Pending', qosClass: pod.status?.qosClass };
 }
 
@@ -105,6 +109,16 @@ function storeExportedVersion(crd: CustomResourceDefinition, { exported, notes }
   notes.add('These get another storage version, because theirs is not served', crd);
 }
 
+/** MicroK8s's provisioner does not move, so new claims of its classes would wait for ever. */
+function handOverClass(storageClass: StorageClass, { exported, notes }: Context): void {
+  if (exported.source.distribution !== 'MicroK8s' || storageClass.provisioner !== 'microk8s.io/hostpath') return;
+  const path = storageClass.parameters?.['pvDir'];
+  storageClass.provisioner = localPathProvisioner;
+  storageClass.volumeBindingMode = 'WaitForFirstConsumer';
+  storageClass.parameters = path === undefined ? {} : { path };
+  notes.add(`These get the provisioner ${localPathProvisioner}`, storageClass);
+}
+
 function releaseDevices(claim: ResourceClaim): void {
   claim.status = {};
   dropFinalizers(claim, /^resource\.kubernetes\.io\/delete-protection$/);
@@ -141,6 +155,7 @@ const adaptations: Readonly<Record<string, (object: never, context: Context) => 
   'jobs.batch': noteUnfinishedJob,
   services: dropNodeAddresses,
   secrets: dropOldToken,
+  'storageclasses.storage.k8s.io': handOverClass,
   'customresourcedefinitions.apiextensions.k8s.io': storeExportedVersion,
   'resourceclaims.resource.k8s.io': releaseDevices,
   'helmcharts.helm.cattle.io': handOverChart,
@@ -154,13 +169,12 @@ export function adapter(
 ): (type: ResourceType, object: KubernetesObject) => void {
   const serviceOf = ({ metadata: { namespace, labels = {} } }: DaemonSet): string =>
     `${labels['svccontroller.k3s.cattle.io/svcnamespace'] ?? namespace}/${labels['svccontroller.k3s.cattle.io/svcname']}`;
-  const addresses = objectsOf(exported, nodes).flatMap(({ status }) => status?.addresses ?? []);
   const context: Context = {
     exported,
     successors,
     notes,
     ofServiceLb: new Set(objectsOf(exported, daemonsets).map(serviceOf)),
-    nodeAddresses: new Set(addresses.map(({ address }) => address)),
+    nodeAddresses: nodeAddressesOf(exported),
   };
   return (type, object) => {
     dropFinalizers(object, staleFinalizers);

@@ -18,7 +18,9 @@ function rangeProblem(exported: ClusterExport, services: readonly Service[], opt
   const own = listOf(options, 'service-cidr');
   const added = objectsOf(exported, servicecidrs).filter(({ metadata }) => metadata.name !== 'kubernetes');
   const ranges = [...own, ...added.flatMap(({ spec }) => spec?.cidrs ?? [])];
-  const reserved = [nthAddress(own[0]!, 1), canonicalIp(options.get('cluster-dns') ?? '')];
+  // Without the built-in DNS, that address is for the Service of the user's own, whatever its name.
+  const dns = listOf(options, 'disable').includes('dns') ? [] : [canonicalIp(options.get('cluster-dns') ?? '')];
+  const reserved = [nthAddress(own[0]!, 1), ...dns];
   for (const service of services)
     for (const address of clusterIpsOf(service)) {
       const has = `${nameOf(service)} has the address ${address}`;
