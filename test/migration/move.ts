@@ -71,7 +71,7 @@ export class Move {
       this.target = source.testbed.host('new');
       this.target.programs = { ...programs, balsad: [...withoutOldFiles, ...programs.balsad] };
     }
-    const old = { name: 'the old cluster', node: { directory: k3s.storageDir } };
+    const old = { name: 'the old cluster', node: { directory: '/k3s/storage/' } };
     this.#writtenTo = [old, { name: 'Balsa', node: { directory: '/local-path/' } }];
     const site = {
       server: { apply: (...objects: object[]) => source.apply('kubectl', objects.map(keepingModes)) },
