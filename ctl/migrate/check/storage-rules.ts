@@ -12,7 +12,7 @@ const distributionPaths =
   /^\/(var\/lib\/(rancher|k0s|etcd)|etc\/(rancher|k0s|kubernetes)|var\/snap\/microk8s|run\/k0s)(\/|$)/;
 /** Every Linux host has them, and they hold no application's data. */
 const systemPaths =
-  /^\/($|(dev|proc|sys|run|etc|lib|usr|boot|tmp|var\/(run|log|lib\/(kubelet|docker|containerd|cni))|opt\/cni)(\/|$))/;
+  /^\/($|(dev|proc|sys|run|etc|lib|lib64|usr|boot|tmp|var\/(run|log|lib\/(kubelet|docker|containerd|cni))|opt\/cni)(\/|$))/;
 /** They keep the data on the cluster's own nodes, in a form of their own. */
 const nodeDrivers = /longhorn|ceph\.com$|openebs|linstor|topolvm|directpv/;
 
