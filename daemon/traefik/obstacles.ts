@@ -9,6 +9,7 @@ import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.
 import type { ApiClient } from '../client/api-client.ts';
 import { gatewayResource } from '../gateway/gateway-objects.ts';
 import { guardsIgnoredByTraefik } from '../ingress/annotations.ts';
+import { traefikRouter } from '../ingress/traefik-router.ts';
 import { findArgument, type Workload } from './release.ts';
 
 interface IngressRoute extends KubernetesObject {
@@ -55,6 +56,19 @@ export const lostClasses = (served: readonly Ingress[], classes: readonly Ingres
     .map(
       (ingress) =>
         `Traefik would not serve the Ingress ${keyOf(ingress)} of the class ${classNameOf(ingress)}: set its spec.ingressClassName to balsa`,
+    );
+
+/** Without `--ingress-traefik-class`, the built-in proxy would serve these on a port from which Traefik keeps them. */
+export const lostEntryPoints = (ingresses: readonly Ingress[]): string[] =>
+  ingresses
+    .filter((ingress) => {
+      const { entryPoints, refusals } = traefikRouter(ingress, true);
+      const isPrivate = refusals.some(({ name, isGuard }) => name === 'router.entrypoints' && isGuard);
+      return isPrivate || (!entryPoints.includes('web') && traefikRouter(ingress, false).entryPoints.includes('web'));
+    })
+    .map(
+      (ingress) =>
+        `the Ingress ${keyOf(ingress)} would be served on port 80: run balsactl config set ingress-traefik-class=true`,
     );
 
 export async function gatewaysOnWebPorts(client: ApiClient): Promise<string[]> {

@@ -20,7 +20,14 @@ import { problemOf } from '../helm/chart-status.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { crdChart, isBalsasChart, traefikChart } from './charts.ts';
-import { gatewaysOnWebPorts, listIngressRoutes, lostClasses, lostGuards, unnamedGuards } from './obstacles.ts';
+import {
+  gatewaysOnWebPorts,
+  listIngressRoutes,
+  lostClasses,
+  lostEntryPoints,
+  lostGuards,
+  unnamedGuards,
+} from './obstacles.ts';
 import { giveOwnClassTo, markAwaitingTraefik, reclaim } from './own-class.ts';
 import {
   findArgument,
@@ -43,7 +50,7 @@ export interface TraefikSwitchOptions {
   /** `--ingress-traefik-class`. */
   readonly servesTraefikClass: boolean;
   readonly hasAcme: boolean;
-  /** Of the periodic check: during a switch or a problem, and otherwise. */
+  /** Of the periodic check: during a switch or a new problem, and otherwise. */
   readonly pollMs?: { readonly busy: number; readonly idle: number };
   readonly logger: Logger;
 }
@@ -57,6 +64,8 @@ interface State {
 }
 
 const shownProblems = 3;
+/** A problem that lasts longer waits for a user, and each round lists all Ingresses. */
+const busyRounds = 120;
 const deleteCommand = `kubectl -n ${traefikKey.namespace} delete helmchart ${traefikKey.name}`;
 
 function summary(all: readonly string[]): string | undefined {
@@ -80,12 +89,14 @@ export class TraefikSwitch {
   readonly #loop: SyncLoop;
   #problem: string | undefined;
   #warning: string | undefined;
+  #roundsWithoutChange = 0;
 
   constructor(options: TraefikSwitchOptions) {
     const { client, logger, pollMs = { busy: 1000, idle: 15_000 } } = options;
     this.#options = options;
     this.#client = client;
-    const interval = (): number => (this.#problem === undefined ? pollMs.idle : pollMs.busy);
+    const interval = (): number =>
+      this.#problem === undefined || this.#roundsWithoutChange >= busyRounds ? pollMs.idle : pollMs.busy;
     this.#loop = new SyncLoop({
       sync: () => this.#sync(),
       minInterval: pollMs.busy,
@@ -124,7 +135,9 @@ export class TraefikSwitch {
     }
     const workloads = chart ? await workloadsOf(client, chart) : [];
     const state = { chart, classes, workloads, ingresses: (await client.list(ingresses)).items };
-    this.#problem = await (this.#options.isChosen ? this.#toTraefik(state) : this.#toBuiltIn(state));
+    const problem = await (this.#options.isChosen ? this.#toTraefik(state) : this.#toBuiltIn(state));
+    this.#roundsWithoutChange = problem === this.#problem ? this.#roundsWithoutChange + 1 : 0;
+    this.#problem = problem;
   }
 
   /** Returns what is still to be waited for. */
@@ -195,6 +208,7 @@ export class TraefikSwitch {
     const moving =
       hasBuiltIn && hasTraefikTakenOver(classes) ? ingresses.filter((one) => isForTraefik(one, classes)) : [];
     const obstacles = await unnamedGuards(client, workloads, moving);
+    if (!this.#options.servesTraefikClass) obstacles.push(...lostEntryPoints(moving));
     if (chart !== undefined && !isBalsasChart(chart))
       obstacles.push(`the HelmChart ${keyOf(chart)} is your own: save it, and run ${deleteCommand}`);
     else if (chart !== undefined && (await uninstallDeletesData(client, chart)))
