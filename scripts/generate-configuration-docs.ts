@@ -97,6 +97,8 @@ A node that has joined a cluster keeps the \`--role\` that it joined with. Optio
 | \`balsad leave\` | drains this node, removes it from its cluster for good and stops the \`balsad\` that runs here |
 | \`balsad rejoin <server>\` | [replaces this node's certificates and store](../guide/clusters.md#rejoin-a-node), keeps all else, and exits |
 | \`balsad crio-config\` | prints [CRI-O's drop-in](../guide/installation.md#use-cri-o) for a node with these options |
+| \`balsad server\` | runs a server with [k3s's flags and files](k3s.md#commands) |
+| \`balsad agent\` | the same for an agent |
 
 These flags have no key in the file, and only \`--config\` has a variable:
 
