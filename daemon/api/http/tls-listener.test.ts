@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, get } from 'node:https';
 import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { connect as connectSecurely } from 'node:tls';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
@@ -57,3 +58,21 @@ t.test(
     await Promise.all([listener.close(10), second.closed]);
   },
 );
+
+t.test('a body of several TLS records is read while the previous answer drains', async (t) => {
+  const listener = await listen({
+    host: '127.0.0.1',
+    port: 0,
+    tls: { ...pair, clientCa: authority.cert },
+    async onExchange(exchange) {
+      if (exchange.method === 'GET') exchange.respond(200, {}, 'x'.repeat(1 << 20));
+      else exchange.respond(201, {}, `read ${(await exchange.readBody(1 << 20).catch(() => '')).length}`);
+    },
+    logger: createLogger('test', 'silent'),
+  });
+  t.teardown(() => listener.close(0));
+  const socket = connectSecurely({ port: listener.address.port, host: '127.0.0.1', ca: authority.cert });
+  const post = `POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 40000\r\n\r\n${'y'.repeat(40_000)}`;
+  socket.write(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${post}`);
+  t.match((await text(socket)).slice(-200), /HTTP.1.1 201 .*read 40000$/s);
+});

@@ -65,6 +65,15 @@ const idleCheckMs = 20;
 const backlog = 0xffff;
 const socketOptions = { noDelay: true, ...tcpKeepalive };
 
+/**
+ * Node's HTTP parser reads past a socket's stream until the socket has had a listener for data. Node pauses that parser while a long
+ * response drains, and then fails the next request at its second TLS record. The stream holds such records back.
+ */
+function readThroughStream(socket: TLSSocket): void {
+  const listener = (): void => {};
+  socket.on('data', listener).off('data', listener);
+}
+
 /** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { logger } = options;
@@ -154,7 +163,10 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     else if (socket.alpnProtocol === tunnelAlpn) {
       tunnels.add(socket.once('close', () => tunnels.delete(socket)));
       options.onTunnel?.(socket);
-    } else http1.emit('connection', socket);
+    } else {
+      http1.emit('connection', socket);
+      readThroughStream(socket);
+    }
   });
   tls.on('tlsClientError', (error) => {
     handshakeErrors.inc();
