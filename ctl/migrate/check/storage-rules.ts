@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { objectsOf } from '../export-file.ts';
 import { isBeingDeleted, oldVolumesOf } from '../volumes/old-volumes.ts';
@@ -74,6 +75,17 @@ export const storageRules: readonly Rule[] = [
       objectsOf(moving, persistentvolumes)
         .filter(({ spec }) => (spec.nfs ?? spec.csi) !== undefined)
         .map(describeObject),
+  },
+  {
+    id: 'volume-disk',
+    severity: 'attention',
+    what: "These directories of volumes are outside the distribution's own, and their copies go to Balsa's",
+    wayOut:
+      'to keep the copies on that disk, import with --volume-dir, and set the path of the StorageClass for new claims',
+    find: ({ exported }) =>
+      oldVolumesOf(exported)
+        .copied.filter(({ from }) => !distributionPaths.test(from.path))
+        .map(({ from }) => `${from.node}:${posix.dirname(from.path)}`),
   },
   {
     id: 'released-volume',

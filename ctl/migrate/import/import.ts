@@ -18,6 +18,7 @@ import { type ClusterExport, readExport } from '../export-file.ts';
 import { copyVolumes, tellCopies, type VolumeFlags } from '../volumes/index.ts';
 import { fillCluster, prepare } from './fill.ts';
 import { Notes } from './notes.ts';
+import { requireNoOldPods } from './old-pods.ts';
 import { requireNewCluster, requireServersThatHold } from './preconditions.ts';
 import { hasCode, retrying, type Target, targetOf } from './target.ts';
 import { endExemptions } from './webhooks.ts';
@@ -61,6 +62,7 @@ async function importObjects(run: Import, imports: ImportsClient, file: string):
   if (last.id === id && last.state === 'imported') return undefined;
   // Begin refuses while another import is unfinished, and says how to go on.
   if (last.state === '' || last.state === 'imported') await requireNewCluster(run.target);
+  await requireNoOldPods();
   await requireServersThatHold(run.client, run.program.opts<ConnectionFlags>());
   const prepared = await prepare(run);
   await retrying(() => call((done) => imports.begin({ id, file: resolve(file) }, done)), status.FAILED_PRECONDITION);
