@@ -1,10 +1,13 @@
 import t, { type Test } from 'tap';
+import { helmcharts } from '../apimachinery/helm-chart.ts';
 import { controllerName } from '../apimachinery/ingress-class.ts';
 import { traefikController } from '../apimachinery/traefik.ts';
 import { ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
+import { loadConfig } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
+import { startTraefikSwitch } from '../node/leader.ts';
 import { TraefikSwitch } from './traefik-switch.ts';
 
 const pollMs = { busy: 1, idle: 1_000_000 };
@@ -47,4 +50,14 @@ t.test('a problem that lasts is checked less often', async (t) => {
   const timers = t.capture(globalThis, 'setTimeout', setTimeout);
   await switchBack(t, { entrypoints: 'vpn' });
   t.ok(await eventually('the long pause', () => timers.calls.some(({ args }) => args[1] === pollMs.idle), 60_000, 20));
+});
+
+t.test('the option makes the leader order both charts', async (t) => {
+  const client = new FakeClient();
+  const config = loadConfig({ dataDir: t.testdir(), nodeIp: '192.0.2.1', ingressController: 'traefik' }, {});
+  const logger = createLogger('test', 'silent');
+  const running = startTraefikSwitch({ leader: { clientFor: () => client } }, { config, logger });
+  t.teardown(() => running.stop());
+  await eventually('the first round', () => /not installed yet/.test(running.problem()), 60_000, 5);
+  t.same((await client.list(helmcharts)).items.map(({ metadata }) => metadata.name).sort(), ['traefik', 'traefik-crd']);
 });

@@ -566,7 +566,7 @@ const optionRows: readonly Row[] = [
     'ingressTrustedProxies ingressProxyProtocol ingressAccessLog ingressNginxClass ingressExclusiveHosts',
   ),
   options(integration('ingress/ingress'), 'ingressTraefikClass ingressDefaultCertificate ingressRedirectHttps'),
-  options(integration('helm/traefik'), 'ingressController'),
+  options(unit('traefik/traefik-switch'), 'ingressController'),
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
   options(integration('network/network-host'), 'proxyMode'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
