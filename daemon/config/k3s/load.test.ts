@@ -211,3 +211,12 @@ t.test("a Node's annotation gives flags, without tokens", async (t) => {
     notes: [{ source: '--selinux', reason: 'containers get no SELinux labels' }],
   });
 });
+
+t.test("the user's files in k3s's data directory are named, since Balsa does not read them", async (t) => {
+  const notesOf = (...names) => load('', { files: Object.fromEntries(names.map((name) => [`k3s/${name}`, ''])) }).notes;
+  t.same(notesOf('server/manifests/coredns.yaml', 'agent/pod-manifests/.haproxy.yaml.swp'), []);
+  t.match(notesOf('server/manifests/mine.yaml', 'agent/pod-manifests/haproxy.yaml'), [
+    /^k3s\/server\/manifests: not honoured: copy/,
+    /^k3s\/agent\/pod-manifests: not honoured: .*static pods.*--pod-manifest-path/,
+  ]);
+});

@@ -98,6 +98,11 @@ const userDirectories = [
     reason: "copy your own archives to images in Balsa's data directory",
   },
   {
+    path: 'agent/pod-manifests',
+    isUsers: (name: string) => !name.startsWith('.'),
+    reason: 'copy your static pods to a directory of their own, and name it with --pod-manifest-path',
+  },
+  {
     path: 'agent/etc/containerd',
     isUsers: (name: string) => name.endsWith('.tmpl'),
     reason: "put the template's settings into containerd/config.toml.d in Balsa's data directory",
