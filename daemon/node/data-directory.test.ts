@@ -23,6 +23,6 @@ t.test("every documented entry but the user's counts as balsad's, which --clean 
   const names = paths.map((path) => path.split('/')[0].replace('<time>', '2026-01-05T06-00-00'));
   t.same(
     names.filter((name) => !ownEntries.test(name)),
-    ['manifests', 'images'],
+    ['manifests', 'static', 'images'],
   );
 });

@@ -39,7 +39,8 @@ const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
   {
     name: 'limits',
-    match: /^daemon\/(lib\/cache-growth|api\/registry\/(store-quota|storage-reserve|storage-limit))\./,
+    match:
+      /^daemon\/(lib\/cache-growth|api\/costly-requests|controllers\/brakes\/brakes|api\/registry\/(store-quota|storage-reserve|storage-limit))\./,
     groups: ['slow'],
     jobs: 2,
     precompiled: true,
