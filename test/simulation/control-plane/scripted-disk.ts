@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pino } from 'pino';
 import {
   directoryOf,
@@ -91,6 +91,11 @@ export class ScriptedDisk {
   /** Moves over what has been made below the mount point meanwhile, as an administrator would. */
   mount(): void {
     if (!existsSync(this.#unmounted)) return;
+    for (const [name, file] of this.#files) {
+      if (!existsSync(dirname(file)) || !existsSync(file.replace(this.#mounted, this.#unmounted))) continue;
+      this.#onBroken('a volume is made once', name);
+      rmSync(dirname(file), { recursive: true });
+    }
     for (const below of [identitiesName, ''])
       for (const name of namesIn(join(this.#mounted, below)).filter((one) => one !== identitiesName))
         renameSync(join(this.#mounted, below, name), join(this.#unmounted, below, name));
