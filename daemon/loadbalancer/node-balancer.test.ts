@@ -136,7 +136,6 @@ async function startCluster(t, customGroups: string[] = []) {
   client.seed(nodes, node('a', '192.0.2.1', { ports: '' }));
   const informers = createSharedInformers(client, logger);
   const host = new Set(['22/TCP']);
-  const hostOnLoopback = new Set<string>();
   const balancer = new NodeBalancer({
     informers,
     client,
@@ -144,7 +143,7 @@ async function startCluster(t, customGroups: string[] = []) {
     addresses: ['192.0.2.1'],
     clusterPorts: ['6443/TCP'],
     ingressPorts: [],
-    listening: async ([address]) => new Set([...host, ...(address === '127.0.0.1' ? hostOnLoopback : [])]),
+    listening: async () => new Set(host),
     checkIntervalMs: 10,
     releaseDelayMs: 0,
     onChange() {},
@@ -163,8 +162,7 @@ async function startCluster(t, customGroups: string[] = []) {
     );
   const patch = (name: string, body: object, options = {}) =>
     client.patch(services, { namespace: 'default', name }, body, { type: 'merge', ...options });
-  const served = async () => [...(await balancer.frontends()).keys()];
-  return { client, balancer, host, hostOnLoopback, get, told, patch, served };
+  return { client, host, get, told, patch, served: async () => [...(await balancer.frontends()).keys()] };
 }
 
 t.test('a node serves the ports that are free on its host, and gives one back without a server', async (t) => {
@@ -194,19 +192,6 @@ t.test('a node serves the ports that are free on its host, and gives one back wi
   await patch('git', { status: { loadBalancer: { ingress: null } } }, { subresource: 'status' });
   await told('git', /left to another load balancer, because it removed/);
   t.same(addressesOf(await get('git')), []);
-});
-
-t.test('a node also serves a port on 127.0.0.1, unless a program of the host listens there', async (t) => {
-  const { client, balancer, hostOnLoopback } = await startCluster(t);
-  const addresses = async () => (await balancer.frontends()).get('default/web 80/TCP');
-  await client.create(services, service('web', [80]));
-  await until(addresses);
-  t.same(await addresses(), ['192.0.2.1', '127.0.0.1']);
-  hostOnLoopback.add('80/TCP');
-  await until(async () => (await addresses())?.length === 1);
-  t.same(await addresses(), ['192.0.2.1']);
-  hostOnLoopback.clear();
-  await until(async () => (await addresses())?.length === 2);
 });
 
 t.test("--disable load-balancer takes the nodes' addresses away, and no others", async (t) => {

@@ -43,8 +43,6 @@ export interface NodeBalancerOptions {
 type Frontends = ReadonlyMap<string, readonly string[]>;
 
 const never = 2 ** 31 - 1;
-/** IPv6 cannot route from loopback to a pod. */
-const loopback = '127.0.0.1';
 
 /**
  * A node's part in serving LoadBalancer Services on its own addresses. It reports which of their ports are free on this host, and
@@ -55,7 +53,6 @@ export class NodeBalancer {
   readonly #addresses: readonly string[];
   readonly #node: Informer<Node>;
   readonly #services = new Map<string, Service>();
-  /** By port, and by `127.0.0.1 port` for what listens there. */
   readonly #usedAt = new Map<string, number>();
   readonly #check: SyncLoop;
   readonly #report: SyncLoop;
@@ -107,13 +104,9 @@ export class NodeBalancer {
     clearTimeout(this.#timer);
     if (wanted.length > 0) this.#timer = setTimeout(() => this.#check.request(), checkIntervalMs).unref();
     const used = wanted.length === 0 ? [] : await listening(this.#addresses);
-    const usedOnLoopback = wanted.length === 0 ? [] : await listening([loopback]);
     const now = performance.now();
     for (const [port, usedAt] of this.#usedAt) if (now - usedAt >= releaseDelayMs) this.#usedAt.delete(port);
     for (const port of used) this.#usedAt.set(port, now);
-    for (const port of usedOnLoopback) this.#usedAt.set(`${loopback} ${port}`, now);
-    const addressesFor = (port: string): readonly string[] =>
-      this.#usedAt.has(`${loopback} ${port}`) ? this.#addresses : [...new Set([...this.#addresses, loopback])];
     const stateOf = (port: string): PortState => {
       if (clusterPorts.includes(port)) return 'cluster';
       if (!this.#usedAt.has(port)) return 'free';
@@ -124,7 +117,7 @@ export class NodeBalancer {
     for (const service of wanted) {
       const own = service.status?.loadBalancer?.ingress?.find(({ ip = '' }) => this.#addresses.includes(ip));
       for (const port of own?.ports?.map(portKey) ?? [])
-        if (stateOf(port) === 'free') frontends.set(`${keyOf(service)} ${port}`, addressesFor(port));
+        if (stateOf(port) === 'free') frontends.set(`${keyOf(service)} ${port}`, this.#addresses);
     }
     if (!isDeepStrictEqual(frontends, this.#frontends)) {
       this.#frontends = frontends;
