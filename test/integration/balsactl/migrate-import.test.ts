@@ -62,7 +62,7 @@ const fillers = Array.from({ length: 150 }, (_, index) => `shop/filler-${index}`
 const objects = [
   // Dependents come before their owners.
   old('v1', 'Secret', 'shop/password', { metadata: ownedBy(database), data: { password: btoa('hunter2') } }),
-  old('v1', 'Secret', 'shop/token', {
+  old('v1', 'Secret', 'default/token', {
     metadata: { annotations: { 'kubernetes.io/service-account.name': 'default' } },
     type: 'kubernetes.io/service-account-token',
     data: { token: btoa('old') },
@@ -222,7 +222,7 @@ await t.test('an import goes on after kills of balsactl and of a server', async 
   const { code, stdout, stderr } = await migrate(file, '--skip-refused', '--timeout=1s');
   t.match(stdout, /refused, and are left out:\n +StatefulSet shop\/broken/);
   t.match(stdout, /spec\.fieldOfTheFuture is unknown here, and was dropped:\n +Deployment shop\/web/);
-  t.match(stdout, /new tokens.*\n +Secret shop\/token/);
+  t.match(stdout, /new tokens.*\n +Secret default\/token/);
   t.match({ code, stderr }, { code: 1, stderr: /the webhook Service shop\/hook has no ready pod/ });
 });
 
@@ -246,7 +246,10 @@ await t.test('the objects are what they were, and the controllers leave them so'
   t.equal((await get('persistentvolume/share')).spec.persistentVolumeReclaimPolicy, 'Retain');
   t.match(await get('namespace/kube-system'), { metadata: { uid: systemUid, labels: { team: 'platform' } } });
   t.same((await get('-n=default', 'serviceaccount/default')).imagePullSecrets, [{ name: 'registry' }]);
-  await eventually('a new token', async () => atob((await get('secret/token')).data.token).split('.').length === 3);
+  await eventually(
+    'a new token',
+    async () => atob((await get('-n=default', 'secret/token')).data.token).split('.').length === 3,
+  );
   t.match(await first.tryKubectl(['create', '-n=shop', 'configmap', 'mine']), { stderr: /failed calling webhook/ });
 });
 
