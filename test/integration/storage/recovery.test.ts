@@ -85,7 +85,10 @@ await t.test('one command restores the cluster on another machine', options, asy
     /default.cache +\S+ +none +stays\ndefault.db +\S+ +\w{8} +\w+ +\w+ +restore here\ndefault.files .* stays/,
   );
   await spare.start();
-  t.equal(await inVolume(spare, 'db', readData), 'db\n1\n');
+  const withEvents = async (error: Error) => {
+    throw new Error(`${await spare.kubectl(['get', 'events', '--field-selector=type=Warning'])}\n${error.message}`);
+  };
+  t.equal(await inVolume(spare, 'db', readData).catch(withEvents), 'db\n1\n');
   t.equal(await inShop(spare, readData), 'cart\n1\n');
   t.equal((await volumeOf(spare, 'files')).node, agent.name);
 });
