@@ -1,4 +1,4 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { withCache } from './cache.ts';
@@ -14,4 +14,17 @@ t.test('a cache that a power cut or a kill may have damaged is not used again', 
   t.same(await listed(), ['index'], 'it outlasts a success, and a failure of the repository');
   await t.rejects(failing('Failed'));
   t.same(await listed(), []);
+});
+
+t.test('a cache is shared only once restic has created it', async (t) => {
+  const dataDir = t.testdir();
+  const given = () => withCache(dataDir, async (directory) => directory);
+  await withCache(dataDir, async (directory) => {
+    t.equal(await given(), undefined);
+    await mkdir(join(directory, 'id'));
+    await writeFile(join(directory, 'id/version'), '');
+    t.equal(await given(), undefined);
+    await writeFile(join(directory, 'id/version'), '1');
+    t.equal(await given(), directory);
+  });
 });

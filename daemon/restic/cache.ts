@@ -32,9 +32,16 @@ async function hasRoom(directory: string): Promise<boolean> {
   return bavail * bsize > maxCacheBytes;
 }
 
+/** restic does not write a new cache's `version` atomically, and another restic fails on reading it empty. */
+async function isCreated(directory: string): Promise<boolean> {
+  const repositories = (await readdir(directory, { withFileTypes: true })).filter((entry) => entry.isDirectory());
+  const versions = await Promise.all(repositories.map(({ name }) => stat(join(directory, name, 'version'))));
+  return versions.length > 0 && versions.every(({ size }) => size > 0);
+}
+
 /**
- * `use` gets no directory on a disk that is nearly full or read-only. The last user trims the cache. It begins empty in each process,
- * and after a failure of no known cause.
+ * `use` gets no directory while another restic creates the cache, or on a disk that is nearly full or read-only. The last user trims
+ * the cache. It begins empty in each process, and after a failure of no known cause.
  */
 export async function withCache<T>(
   dataDir: string | undefined,
@@ -42,13 +49,15 @@ export async function withCache<T>(
 ): Promise<T> {
   if (dataDir === undefined) return use(undefined);
   const directory = cacheDirectoryOf(dataDir);
-  if (users++ === 0 && !isTrusted) {
+  const isFirst = users++ === 0;
+  if (isFirst && !isTrusted) {
     isTrusted = true;
     trimmed = trimmed.then(() => Promise.allSettled([emptyCache(directory)]));
   }
   try {
     await trimmed;
-    return await use((await hasRoom(directory).catch(() => false)) ? directory : undefined);
+    const isUsable = async (): Promise<boolean> => (await hasRoom(directory)) && (isFirst || isCreated(directory));
+    return await use((await isUsable().catch(() => false)) ? directory : undefined);
   } catch (error) {
     if (isResticError(error, 'Failed')) isTrusted = false;
     throw error;
