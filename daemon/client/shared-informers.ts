@@ -9,6 +9,7 @@ import { type Clock, systemClock } from '../lib/clock.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { workFor } from '../lib/thread-turns.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
@@ -44,6 +45,8 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   readonly lister: IndexedCache<T>;
   readonly #client: ApiClient;
   readonly #resource: Resource<T>;
+  /** Its name as the source of a stall. */
+  readonly #source: string;
   readonly #options: InformerOptions;
   readonly #logger: Logger;
   /** While lists fail, the component works with old objects, or none. */
@@ -67,6 +70,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   ) {
     this.#client = client;
     this.#resource = resource;
+    this.#source = `informer of ${resource.resource}`;
     this.#options = options;
     this.#logger = logger;
     this.#listFailure = new LastingFailure(logger, 30_000);
@@ -235,6 +239,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   }
 
   #call({ logger = this.#logger }: InformerHandler<T>, handle: () => void): void {
+    workFor(this.#source);
     try {
       handle();
     } catch (error) {

@@ -1,4 +1,5 @@
 import { afterMicrotasks } from './after-microtasks.ts';
+import { workFor } from './thread-turns.ts';
 
 /** How long background work runs in one turn of the event loop: longer when the rest of the turn was, so that it is not starved. */
 const sliceMs = { least: 4, most: 24, shareOfTheRest: 1 / 6 };
@@ -10,6 +11,7 @@ const batchSize = 8;
 const saturation = { utilization: 0.9, windowMs: 250 };
 
 interface Lane {
+  readonly name: string;
   readonly waiting: (() => void)[];
   /** Thread time that the lane's tasks have taken. */
   usedMs: number;
@@ -36,7 +38,7 @@ export class BackgroundWork {
 
   /** Resolves when the caller may start. What it does until it next waits for I/O is charged to `lane`, one of a few names. */
   turn(name: string): Promise<void> {
-    const lane = this.#lanes.get(name) ?? { waiting: [], usedMs: 0 };
+    const lane = this.#lanes.get(name) ?? { name, waiting: [], usedMs: 0 };
     this.#lanes.set(name, lane);
     if (lane.waiting.length === 0) lane.usedMs = Math.max(lane.usedMs, this.#floorMs);
     if (!this.#isRunning) this.#runInNextTurn();
@@ -83,6 +85,7 @@ export class BackgroundWork {
     else if (now >= until) this.#runInNextTurn();
     else {
       this.#floorMs = lane.usedMs;
+      workFor(lane.name);
       for (const start of lane.waiting.splice(0, batchSize)) start();
       afterMicrotasks(() => {
         const end = this.#now();

@@ -1,3 +1,5 @@
+import { currentSource, workFor } from './thread-turns.ts';
+
 /** The longest that one request may keep a turn of the event loop: everybody else waits for that long. */
 export const turnMs = 2;
 /** The same while others have little to do: a write takes several turns, and waits in each. */
@@ -11,6 +13,7 @@ export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmedia
 export class TimeSlices {
   #until = performance.now() + turnMs;
   #items = 0;
+  readonly #source = currentSource();
 
   /** To be asked before each item. */
   isOver(): boolean {
@@ -28,6 +31,7 @@ export class TimeSlices {
       now = performance.now();
     } while (now - before > shortTurnMs / 4 && now - began < 3 * turnMs);
     this.#until = now + Math.min(turnMs, Math.max(shortTurnMs, (now - began) / 6));
+    workFor(this.#source);
   }
 }
 
@@ -62,6 +66,7 @@ async function workOff(): Promise<void> {
   try {
     while (waiting.length > 0) {
       await nextTurn();
+      workFor('watch responses');
       const tasks = waiting;
       waiting = [];
       await inTimeSlices(tasks, (task) => task());

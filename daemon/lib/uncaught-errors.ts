@@ -3,6 +3,7 @@
 
 import type { EventEmitter } from 'node:events';
 import type { Logger } from './logger.ts';
+import { workFor } from './thread-turns.ts';
 
 export interface Uncaught {
   readonly err: unknown;
@@ -38,6 +39,7 @@ export function guarded<Args extends unknown[]>(
   callback: (...args: Args) => unknown,
 ): (...args: Args) => void {
   return (...args) => {
+    workFor(logger);
     try {
       const result = callback(...args);
       if (result instanceof Promise) inBackground(logger, result);
@@ -51,6 +53,7 @@ export function guarded<Args extends unknown[]>(
 export function guardListeners<T extends EventEmitter>(logger: Logger, emitter: T): T {
   const emit = emitter.emit.bind(emitter);
   emitter.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    workFor(logger);
     try {
       return emit(event, ...args);
     } catch (err) {

@@ -5,6 +5,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { backgroundWork } from '../../lib/background-work.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { workFor } from '../../lib/thread-turns.ts';
 import { StoreError } from '../../store/store.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
 import { noteDecision } from '../audit/notes.ts';
@@ -23,7 +24,7 @@ import { badRequest, internalError, timeout, unauthorized } from '../status-erro
 import { attempts } from './access-metrics.ts';
 import { joinRequestBatch } from './request-batch.ts';
 import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
-import { type IsServed, inflightRequests, observeRequest, observeTermination } from './request-metrics.ts';
+import { type IsServed, inflightRequests, observeRequest, observeTermination, sourceOf } from './request-metrics.ts';
 
 const readOnlyVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head']);
 
@@ -79,6 +80,7 @@ export class HandlerChain {
     const info = parseRequest(exchange.method, exchange.url);
     // A batch starts after the controllers' slice, which takes far longer than a get.
     await (info?.verb === 'get' && backgroundWork.isRunning ? undefined : joinRequestBatch());
+    workFor('authentication');
     const { isServed } = this.#options;
     const warnings: string[] = [];
     let audited: AuditedRequest | undefined;
@@ -146,6 +148,7 @@ export class HandlerChain {
     const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
     const bodyHandled = readOnlyVerbs.has(info.verb) ? undefined : budgetBody(exchange, identity.name);
     try {
+      workFor(sourceOf(info, this.#options.isServed));
       const attributes = attributesOf(identity, info);
       const preparing = authorizer.prepare(attributes);
       if (preparing !== undefined) await preparing;

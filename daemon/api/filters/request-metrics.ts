@@ -146,6 +146,12 @@ export type IsServed = (resource: ResourceRequest) => boolean;
 
 const verbOf = (info: RequestInfo): string => (isConnection(info) ? 'CONNECT' : (own(verbs, info.verb) ?? 'OTHER'));
 
+/** Names a request as the source of a stall. */
+export function sourceOf({ verb, resource, path }: RequestInfo, isServed: IsServed): string {
+  if (resource !== undefined && isServed(resource) && Object.hasOwn(verbs, verb)) return `${verb} ${resource.resource}`;
+  return path.startsWith('/openapi/') ? '/openapi' : namedPaths.has(path) ? path : 'other requests';
+}
+
 function scopeOf({ verb, resource }: RequestInfo): string {
   if (resource === undefined) return '';
   return resource.name !== '' || verb === 'create' ? 'resource' : resource.namespace !== '' ? 'namespace' : 'cluster';

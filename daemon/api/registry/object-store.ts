@@ -1,4 +1,5 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { workFor } from '../../lib/thread-turns.ts';
 import { type KeyValue, type Store, StoreError, type TxnRequest, type TxnResult } from '../../store/store.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { alreadyExists, entityTooLarge, internalError, serviceUnavailable, timeout } from '../status-errors.ts';
@@ -145,6 +146,7 @@ export class ObjectStore {
         failure: [{ range: { key } }, ...whoHolds(fence)],
       }),
     );
+    workFor('results of writes');
     checkFence(fence, result);
     if (!result.succeeded) return { newer: this.#newer(current.row, current.key, result.responses[0]) };
     this.observer?.written(current.row.storage, result.revision, fieldManager, identity.name);
@@ -175,6 +177,7 @@ export class ObjectStore {
     try {
       release = this.#limit.reserve(growth);
       const result = await this.#store.txn(request);
+      workFor('results of writes');
       if (!result.succeeded) this.#hub.ownWrites.withdraw(write);
       return result;
     } catch (error) {

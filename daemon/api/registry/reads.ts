@@ -1,4 +1,5 @@
 import { Mutex } from '../../lib/mutex.ts';
+import { workFor } from '../../lib/thread-turns.ts';
 import { inTimeSlices } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
@@ -130,6 +131,7 @@ export class Reads {
 
   /** What is selected of the state at the time of the call. */
   async #fromCache(cache: ResourceCache, selection: Selection): Promise<StoredObject[]> {
+    workFor(`list ${selection.row.handle.resource}`);
     if (selection.name !== undefined && (selection.namespace !== '' || !selection.row.handle.namespaced)) {
       const one = cache.get(cacheKey(selection.namespace, selection.name));
       if (one !== undefined && looksAtConverted(selection)) await viewsOf([one], selection.row);
@@ -219,6 +221,7 @@ export class Reads {
     let copiedBytes = 0;
     let pageLength = limit;
     for await (const page of storePages(this.#store, first, rangeEnd, revision)) {
+      workFor(`list ${selection.row.handle.resource}`);
       if (count === 0) count = page.count;
       const states = page.kvs.flatMap((kv) => {
         const key = kv.key.toString('utf8', cut);

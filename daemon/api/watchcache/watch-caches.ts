@@ -1,5 +1,6 @@
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
+import { workFor } from '../../lib/thread-turns.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
 import { memoryBudget } from '../memory-budget.ts';
@@ -218,6 +219,7 @@ export class WatchCaches {
     let revision = 0;
     let heldBytes = 0;
     for await (const page of storePages(this.#store, registryKey, registryEnd)) {
+      workFor('watch cache');
       revision = page.revision;
       for (const kv of page.kvs) {
         const place = this.#place(kv.key);
@@ -251,6 +253,7 @@ export class WatchCaches {
   }
 
   #onEvents(events: readonly WatchEvent[], seen: number): void {
+    workFor('watch cache');
     const changes = new Map<ResourceCache, CacheChange[]>();
     for (const event of events) {
       if (this.#joining.size > 0) this.#noteJoining(event);

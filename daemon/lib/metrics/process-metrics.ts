@@ -1,5 +1,6 @@
 import { createHistogram, type Histogram } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
+import { StallMetrics } from './stall-metrics.ts';
 
 /** Every sample wakes the process, so an idle one takes few. They drift past the polls of each whole second. */
 const sampleMs = { busy: 10, idle: 1100 };
@@ -16,26 +17,30 @@ const statistics: Readonly<Record<string, (lags: Histogram) => number>> = {
   p99: (lags) => lags.percentile(99),
 };
 
-/** Calls `record` with the microseconds by which each of a series of timers was late. */
-function sampleEventLoopLag(record: (microseconds: number) => void): void {
+/** Calls `record` from each of a series of timers, with the time at which the timer was due. */
+function sampleEventLoopLag(record: (dueAt: number) => void): void {
   const sample = (ms: number): void => {
     const dueAt = performance.now() + ms;
     const before = performance.eventLoopUtilization();
     setTimeout(() => {
-      record(Math.max(1, Math.round((performance.now() - dueAt) * 1000)));
+      record(dueAt);
       sample(performance.eventLoopUtilization(before).utilization > busyUtilization ? sampleMs.busy : sampleMs.idle);
     }, ms).unref();
   };
   sample(sampleMs.busy);
 }
 
-/** Adds `process_*` and `nodejs_*`, once. The statistics of the event loop's lag cover the time since the last scrape. */
+/** Adds `process_*`, `nodejs_*` and `balsa_event_loop_*`, once. The statistics of the event loop's lag cover the time since the last scrape. */
 export function collectProcessMetrics(registry: Registry): void {
   if (registry.getSingleMetric('process_cpu_seconds_total') !== undefined) return;
   // prom-client's own sampler has a fixed rate and cannot be turned off. Its gauges are replaced below.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 2 ** 31 - 1 });
   const lags = createHistogram({ figures: 2 });
-  sampleEventLoopLag((microseconds) => lags.record(microseconds));
+  const stalls = new StallMetrics(registry);
+  sampleEventLoopLag((dueAt) => {
+    lags.record(Math.max(1, Math.round((performance.now() - dueAt) * 1000)));
+    stalls.onTimer(dueAt);
+  });
   const gauges = Object.entries(statistics).map(([statistic, read], index) => {
     const name = `nodejs_eventloop_lag_${statistic}_seconds`;
     registry.removeSingleMetric(name);
