@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs or upgrades Balsa from its archive; see docs/guide/archive.md.
+# Installs or upgrades Balsa from its archive; see docs/guide/installation.md.
 set -eu
 
 home=/opt/balsa

@@ -1,5 +1,5 @@
 // npm run archive [-- --arch arm64] [-- --out <directory>] [-- --no-build]: builds balsa-<version>-linux-<architecture>.tar.gz,
-// its .sha256 and install.sh in dist/. docs/guide/archive.md describes them.
+// its .sha256 and install.sh in dist/. docs/guide/installation.md describes them.
 import { createHash } from 'node:crypto';
 import {
   copyFileSync,
