@@ -1,7 +1,7 @@
 import type { Identity } from '../apimachinery/identity.ts';
 import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
-import type { InformerOptions, SharedWatch, StartedInformer } from './informer.ts';
+import type { InformerOptions, ListerWatcher, SharedWatch, StartedInformer } from './informer.ts';
 
 export interface ObjectKey {
   /** Absent for a cluster-scoped resource. */
@@ -86,6 +86,11 @@ export interface ApiClient {
   onInformer?(resource: Resource, options: InformerOptions, informer: StartedInformer): () => void;
   /** Returns what an informer follows instead of making its own requests, if there is such a watch. The informer applies its label selector. */
   sharedWatch?<T extends KubernetesObject>(resource: Resource<T>, options: InformerOptions): SharedWatch<T> | undefined;
+  /** Returns what an informer calls instead of `list` and `watch`, if the resource has a cheaper form. */
+  listerWatcher?<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: InformerOptions,
+  ): ListerWatcher<T> | undefined;
   get<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends KubernetesObject>(resource: Resource<T>, options?: ListOptions): Promise<ObjectList<T>>;
   /** Ends (returns) when the server ends the watch or the signal is aborted. */

@@ -39,8 +39,8 @@ export interface Http2Request {
 export interface Http2Response {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The body, in UTF-8 chunks; must be read or closed. */
-  readonly stream: AsyncIterable<string> & { close(): void };
+  /** The body, in UTF-8 chunks or else as `bytes`; must be read or closed. */
+  readonly stream: AsyncIterable<string> & { close(): void; bytes(): AsyncIterable<Buffer> };
 }
 
 /** No server could be reached, or the one asked was lost before it answered. */
@@ -224,7 +224,7 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
 }
 
 /** Node 24's own iterator reports a premature close for a response that is complete before the first read. */
-async function* chunksOf(stream: ClientHttp2Stream): AsyncGenerator<string> {
+async function* chunksOf<T>(stream: ClientHttp2Stream): AsyncGenerator<T> {
   if (stream.closed && !stream.destroyed && stream.rstCode === constants.NGHTTP2_NO_ERROR) {
     for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) yield chunk;
   } else {
@@ -249,7 +249,6 @@ function respond(session: ClientHttp2Session, request: Http2Request): Promise<Ht
     signal?.addEventListener('abort', abort, { once: true });
     let answered = false;
     let refused = false;
-    stream.setEncoding('utf8');
     stream.on('error', () => {
       refused ||= stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
     });
@@ -261,7 +260,11 @@ function respond(session: ClientHttp2Session, request: Http2Request): Promise<Ht
     });
     stream.once('response', (headers) => {
       answered = true;
-      const body = { [Symbol.asyncIterator]: () => chunksOf(stream), close: () => stream.close() };
+      const body = {
+        [Symbol.asyncIterator]: () => chunksOf<string>(stream.setEncoding('utf8')),
+        bytes: () => chunksOf<Buffer>(stream),
+        close: () => stream.close(),
+      };
       resolve({ status: headers[':status'] ?? 0, headers, stream: body });
     });
     if (request.body !== undefined) {

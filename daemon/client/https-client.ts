@@ -28,7 +28,7 @@ export interface HttpsClientOptions {
   readonly logger?: Logger;
 }
 
-export interface HttpsClient extends ApiClient {
+export interface HttpsClient extends ApiClient, Pick<RestClient, 'openCollection'> {
   /** Moves to another server if it is connected to this one. Requests and watches in flight end. */
   leave(server: string): void;
   /** Ends all requests and watches. */
@@ -69,13 +69,13 @@ class Http2Client extends RestClient implements HttpsClient {
 
   /** The response once it is a good one. What a server did not do, or asks to be asked again later, is tried again. */
   protected async send(request: RestRequest): Promise<Http2Response> {
-    const { contentType, ...rest } = request;
+    const { contentType, accept = 'application/json', ...rest } = request;
     for (let attempt = 0; ; attempt++) {
       const token = typeof this.#token === 'function' ? this.#token() : this.#token;
       const sent: Http2Request = {
         ...rest,
         headers: {
-          accept: 'application/json',
+          accept,
           'user-agent': this.#userAgent,
           ...(contentType === undefined ? {} : { 'content-type': contentType }),
           ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),

@@ -1,4 +1,5 @@
-import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
+import type { ListOptions, WatchEvent, WatchOptions } from './api-client.ts';
 
 export interface InformerHandler<T> {
   /** Logs what this handler throws, where components share the informer. Default: the informer's logger. */
@@ -43,6 +44,12 @@ export interface SharedInformers {
   /** Starts what has been asked for since the last call and resolves once all have synced. */
   start(): Promise<void>;
   stop(): Promise<void>;
+}
+
+/** Lists and watches one resource for one informer. */
+export interface ListerWatcher<T> {
+  list(options: ListOptions): Promise<ObjectList<T>>;
+  watch(options: WatchOptions): AsyncIterable<WatchEvent<T>>;
 }
 
 /** An informer that runs, or is about to. */

@@ -24,10 +24,14 @@ export interface RestRequest {
   readonly contentType?: string;
   readonly signal?: AbortSignal;
   readonly isWatch?: boolean;
+  /** Default: JSON. */
+  readonly accept?: string | undefined;
 }
 
 export interface RestResponse {
-  readonly stream: AsyncIterable<string> & { close(): void };
+  readonly headers?: { readonly 'content-type'?: string | undefined };
+  /** The body, in UTF-8 chunks or else as `bytes`. */
+  readonly stream: AsyncIterable<string> & { close(): void; bytes?(): AsyncIterable<Buffer> };
 }
 
 const contentTypes: Readonly<Record<PatchType, string>> = {
@@ -54,8 +58,7 @@ export abstract class RestClient implements ApiClient {
   }
 
   async list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions = {}): Promise<ObjectList<T>> {
-    const path = `${collectionPath(resource, options)}${queryString(selection(options))}`;
-    const list = await this.#json<ObjectList<T>>('GET', path);
+    const list = await jsonOf<ObjectList<T>>(await this.openCollection(resource, 'list', options));
     // Go writes an empty list as null, and some aggregated APIs name no kind.
     return withItemTypes({ ...list, kind: list.kind ?? '', items: list.items === null ? [] : list.items });
   }
@@ -64,34 +67,26 @@ export abstract class RestClient implements ApiClient {
     resource: Resource<T>,
     options: WatchOptions = {},
   ): AsyncGenerator<WatchEvent<T>> {
-    const query = queryString({
-      ...selection(options),
-      watch: 'true',
-      allowWatchBookmarks: options.allowWatchBookmarks,
-      timeoutSeconds: options.timeoutSeconds,
-      ...(options.sendInitialEvents === true
-        ? { sendInitialEvents: true, resourceVersionMatch: options.resourceVersionMatch ?? 'NotOlderThan' }
-        : {}),
-    });
+    yield* watchEventsOf<T>(await this.openCollection(resource, 'watch', options));
+  }
+
+  /** Sends a list or a watch, and returns the response unread. */
+  openCollection(
+    resource: Resource,
+    verb: 'list' | 'watch',
+    options: WatchOptions,
+    accept?: string,
+  ): Promise<RestResponse> {
+    const isWatch = verb === 'watch';
+    const query = queryString({ ...selection(options), ...(isWatch && watching(options)) });
     const { signal } = options;
-    const response = await this.send({
+    return this.send({
       method: 'GET',
-      isWatch: true,
       path: `${collectionPath(resource, options)}${query}`,
-      ...(signal === undefined ? {} : { signal }),
+      ...(isWatch && { isWatch }),
+      ...(accept !== undefined && { accept }),
+      ...(signal !== undefined && { signal }),
     });
-    try {
-      for await (const line of lines(response.stream)) {
-        yield JSON.parse(line) as WatchEvent<T>;
-      }
-    } catch (error) {
-      // A watch that breaks is one that ended: who watches goes on from the last version.
-      if (!isStreamEnd(error)) {
-        throw error;
-      }
-    } finally {
-      response.stream.close();
-    }
   }
 
   create<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions = {}): Promise<T> {
@@ -156,12 +151,31 @@ export abstract class RestClient implements ApiClient {
       path,
       ...(body === undefined ? {} : { body: JSON.stringify(body), contentType }),
     });
-    const text = await textOf(response.stream);
-    try {
-      return JSON.parse(text) as T;
-    } catch (error) {
-      throw apiError('InternalError', `the server's answer is not JSON: ${errorMessage(error)}`);
-    }
+    return jsonOf(response);
+  }
+}
+
+export async function jsonOf<T>(response: RestResponse): Promise<T> {
+  const text = await textOf(response.stream);
+  try {
+    return JSON.parse(text) as T;
+  } catch (error) {
+    throw apiError('InternalError', `the server's answer is not JSON: ${errorMessage(error)}`);
+  }
+}
+
+export async function* watchEventsOf<T>(response: RestResponse): AsyncGenerator<WatchEvent<T>> {
+  for await (const line of untilCut(response, lines(response.stream))) yield JSON.parse(line) as WatchEvent<T>;
+}
+
+/** Passes on what is read from a watch, and closes it. A watch that breaks has ended: the client resumes from the last version. */
+export async function* untilCut<T>(response: RestResponse, items: AsyncIterable<T>): AsyncGenerator<T> {
+  try {
+    yield* items;
+  } catch (error) {
+    if (!isStreamEnd(error)) throw error;
+  } finally {
+    response.stream.close();
   }
 }
 
@@ -181,6 +195,16 @@ function collectionPath(resource: Resource, { namespace }: ListOptions): string 
 function selection(options: ListOptions): Record<string, string | number | undefined> {
   const { labelSelector, fieldSelector, resourceVersion, resourceVersionMatch, limit } = options;
   return { labelSelector, fieldSelector, resourceVersion, resourceVersionMatch, limit, continue: options.continue };
+}
+
+function watching(options: WatchOptions): Record<string, string | number | boolean | undefined> {
+  const { allowWatchBookmarks, timeoutSeconds, sendInitialEvents, resourceVersionMatch = 'NotOlderThan' } = options;
+  return {
+    watch: 'true',
+    allowWatchBookmarks,
+    timeoutSeconds,
+    ...(sendInitialEvents === true && { sendInitialEvents, resourceVersionMatch }),
+  };
 }
 
 function writing(options: WriteOptions): Record<string, string | undefined> {

@@ -13,7 +13,14 @@ import { workFor } from '../lib/thread-turns.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import type { ApiClient } from './api-client.ts';
 import { IndexedCache } from './indexed-cache.ts';
-import type { Informer, InformerHandler, InformerOptions, SharedInformers, SharedWatch } from './informer.ts';
+import type {
+  Informer,
+  InformerHandler,
+  InformerOptions,
+  ListerWatcher,
+  SharedInformers,
+  SharedWatch,
+} from './informer.ts';
 import { listAndWatch, type Retry } from './list-and-watch.ts';
 
 export interface SharedInformersOptions {
@@ -135,10 +142,14 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
 
   #listAndWatch(): Promise<void> {
     const { signal } = this.#abort;
+    const source: ListerWatcher<T> = this.#client.listerWatcher?.(this.#resource, this.#options) ?? {
+      list: (options) => this.#client.list(this.#resource, options),
+      watch: (options) => this.#client.watch(this.#resource, options),
+    };
     return listAndWatch<T>({
-      list: () => this.#list(),
+      list: () => this.#list(source),
       watch: (resourceVersion) =>
-        this.#client.watch(this.#resource, {
+        source.watch({
           ...this.#options,
           resourceVersion,
           allowWatchBookmarks: true,
@@ -172,8 +183,8 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     return syncsWithoutUnreadable.has(`${this.#resource.group}/${this.#resource.resource}`);
   }
 
-  async #list(): Promise<string> {
-    const list = await this.#client.list(this.#resource, {
+  async #list(source: ListerWatcher<T>): Promise<string> {
+    const list = await source.list({
       ...this.#options,
       skipUnreadable: this.#syncsWithoutUnreadable,
       // A watch cache may answer.

@@ -1,7 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
+import type { Resource } from '../apimachinery/resource.ts';
+import { endpointslices, namespaces, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
+import { withNetworkView } from '../client/network-view-reader.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
@@ -146,7 +149,7 @@ export function remoteAccess(
   const httpsClients: HttpsClient[] = [];
   // Agents spread over the servers: the first would otherwise serve all watches, and its loss move them all at once.
   const firstServer = randomInt(Math.max(servers.length, 1));
-  const clientWith = (pair: KeyPair): ApiClient => {
+  const clientWith = (pair: KeyPair): HttpsClient => {
     const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
     const client = createHttpsClient({
       servers,
@@ -160,13 +163,20 @@ export function remoteAccess(
     httpsClients.push(client);
     return client;
   };
-  const proxyClient = clientWith(pairs['kube-proxy']);
-  const sharing = shareWatches(proxyClient, logger);
+  const proxyClient = withNetworkView(clientWith(pairs['kube-proxy']));
+  const networkClient = withNetworkView(clientWith(pairs['balsa-network']));
+  const readers = new Map<Resource, ApiClient>([
+    [services, proxyClient],
+    [endpointslices, proxyClient],
+    [nodes, proxyClient],
+    [namespaces, networkClient],
+  ]);
+  const sharing = shareWatches(readers, logger);
   const clients = {
     kubelet: sharing(clientWith(pairs.kubelet)),
     'kube-proxy': sharing(proxyClient),
     coredns: sharing(clientWith(pairs.coredns)),
-    'balsa-network': clientWith(pairs['balsa-network']),
+    'balsa-network': sharing(networkClient),
     'balsa-ingress': sharing(clientWith(pairs['balsa-ingress'])),
   };
   return {

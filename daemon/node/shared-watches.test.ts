@@ -14,7 +14,7 @@ function agent(t: Test) {
   const client = new FakeClient();
   for (const name of ['a', 'b']) client.seed(services, { metadata: key(name), spec: { ports: [{ port: 80 }] } });
   client.recordReads = true;
-  const sharing = shareWatches(client, logger);
+  const sharing = shareWatches(new Map([[services, client]]), logger);
   const component = (options?: InformerOptions) => {
     const informers = createSharedInformers(sharing(client), logger);
     t.teardown(() => informers.stop());
@@ -29,8 +29,7 @@ t.test('components share one watch, for as long as any of them runs', async (t) 
   const { client, component, count } = agent(t);
   const first = component();
   await first.started;
-  const [a, b] = first.lister.list();
-  t.equal(a!.spec, b!.spec, 'equal parts of different objects are in memory once');
+  const [a] = first.lister.list();
   const second = component();
   await second.started;
   t.equal(second.lister.get('default/a'), a);

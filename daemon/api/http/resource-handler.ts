@@ -9,6 +9,7 @@ import { decodeBody } from '../codec/decode-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
 import { observeDeprecated } from '../filters/request-metrics.ts';
 import { emptyListAdvice } from '../k3s-advice.ts';
+import { asksForNetworkView, serveViewList, serveViewWatch } from '../network-view/view-responses.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
 import type { DeleteRequest } from '../registry/deletion.ts';
 import type { ListPage } from '../registry/reads.ts';
@@ -109,8 +110,10 @@ export class ResourceHandler {
         if (this.#history === undefined) throw badRequest('history is off on this server: see --history-retention');
         return this.#history.serve(context, row);
       case 'list':
+        if (asksForNetworkView(context, row)) return serveViewList(this.#api.registry, context, row);
         return this.#list(context, row);
       case 'watch':
+        if (asksForNetworkView(context, row)) return serveViewWatch(this.#api.registry, context, row);
         return serveWatch(this.#api, context, row);
       case 'create':
         // The name in the path of a custom resource counts for nothing: that in the body does.

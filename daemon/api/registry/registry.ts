@@ -4,6 +4,7 @@ import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
 import { joinRequestBatch } from '../filters/request-batch.ts';
 import { memoryBudget } from '../memory-budget.ts';
+import { NetworkViews } from '../network-view/network-views.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { CacheUsage } from '../watchcache/cache-usage.ts';
 import { ReadBarrier } from '../watchcache/read-barrier.ts';
@@ -31,6 +32,7 @@ export class Registry {
   readonly objects: ObjectStore;
   readonly reads: Reads;
   readonly watches: Watches;
+  readonly networkViews: NetworkViews;
   readonly reservations: Reservations;
   readonly writes: Writes;
   readonly deletion: Deletion;
@@ -61,6 +63,7 @@ export class Registry {
     this.objects = new ObjectStore(store, this.hub, this.limit);
     this.reads = new Reads(store, this.hub, new ReadBarrier(store));
     this.watches = new Watches(this.hub, this.reads, logger);
+    this.networkViews = new NetworkViews(this.hub, logger);
     this.reservations = new Reservations((revision) => this.hub.waitFor(revision, 10_000));
     const parts = {
       objects: this.objects,

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import t from 'tap';
+import { withPartsOf } from '../../apimachinery/shared-parts.ts';
 import { deepFreeze } from '../../client/testing/fake-objects.ts';
-import { shareWithSiblings, withPartsOf } from './shared-parts.ts';
+import { shareWithSiblings } from './shared-parts.ts';
 
 /** Few names and values, so that two of these have parts in common. */
 const { json } = fc.letrec((tie) => ({

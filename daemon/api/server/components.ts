@@ -92,7 +92,14 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
     ignores: isApiError,
     start: startListener,
   }),
-  watches: row({ needs: ['registry'], start: ({ registry }, { onStop }) => onStop(() => registry.watches.stop()) }),
+  watches: row({
+    needs: ['registry'],
+    start: ({ registry }, { onStop }) =>
+      onStop(() => {
+        registry.watches.stop();
+        registry.networkViews.stop();
+      }),
+  }),
   crds: row({
     needs: ['extensions'],
     async start({ extensions: { customResources } }, { onStop }) {

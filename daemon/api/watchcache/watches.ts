@@ -43,6 +43,16 @@ const bookmarkMs = 60_000;
 /** Without `timeoutSeconds` a watch ends after 30 to 60 minutes, spread so that not all come back at once. */
 const minTimeoutSeconds = 1800;
 
+export function watchTimeoutMs(timeoutSeconds = 0): number {
+  const seconds = timeoutSeconds > 0 ? timeoutSeconds : minTimeoutSeconds * (1 + Math.random());
+  return Math.min(seconds * 1000, 0x7fffffff);
+}
+
+export const beforeRestoreError = (from: number, revision: number): ApiError | undefined =>
+  from - revision > maxRevisionsAhead
+    ? expired(`resource version ${from} is from before a restore (${revision})`)
+    : undefined;
+
 /** WATCH from the caches. */
 export class Watches {
   readonly #hub: WatchCaches;
@@ -80,8 +90,9 @@ export class Watches {
     if (version === '') await this.#reads.reach(undefined);
     else if (from > this.#hub.revision && !(await this.#hub.waitFor(from, catchUpMs))) {
       if (wantsState) throw tooLargeResourceVersion(from, this.#hub.revision);
-      if (from - this.#hub.revision > maxRevisionsAhead) {
-        sink.onEnd(expired(`resource version ${from} is from before a restore (${this.#hub.revision})`));
+      const restored = beforeRestoreError(from, this.#hub.revision);
+      if (restored !== undefined) {
+        sink.onEnd(restored);
         return () => undefined;
       }
       sink = laterSink(sink, from);
@@ -135,18 +146,12 @@ export class Watches {
     };
     const bookmarks = query.allowBookmarks ? every(bookmarkMs, { logger: this.#logger }, bookmark) : undefined;
 
-    const seconds =
-      query.timeoutSeconds !== undefined && query.timeoutSeconds > 0
-        ? query.timeoutSeconds
-        : minTimeoutSeconds * (1 + Math.random());
-    const deadline = setTimeout(
-      () => {
-        // The last word saves the client a list: it goes on from here. After a moment's watch there is no need.
-        if (query.allowBookmarks && seconds > 2) bookmark();
-        end();
-      },
-      Math.min(seconds * 1000, 0x7fffffff),
-    );
+    const timeoutMs = watchTimeoutMs(query.timeoutSeconds);
+    const deadline = setTimeout(() => {
+      // The last word saves the client a list: it goes on from here. After a moment's watch there is no need.
+      if (query.allowBookmarks && timeoutMs > 2000) bookmark();
+      end();
+    }, timeoutMs);
     deadline.unref();
     const revision = this.#hub.revision;
     const onState = (): void => {

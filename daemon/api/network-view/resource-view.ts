@@ -1,0 +1,165 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Delta, DeltaBatch, deltaOf } from '../../apimachinery/network-view/deltas.ts';
+import { bookmarkFrame, encodeBatch } from '../../apimachinery/network-view/frames.ts';
+import type { Reducer } from '../../apimachinery/network-view/reduce.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
+import { inTimeSlices, nextTurn } from '../../lib/time-slices.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
+import type { StoredObject } from '../registry/stored-object.ts';
+import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
+import type { WatchCaches } from '../watchcache/watch-caches.ts';
+import { type Batch, BatchLog, bytesOf } from './batch-log.ts';
+
+export interface ViewWatcher {
+  /** The log has grown. */
+  onBatch(): void;
+  /** The view has stopped: the client has to watch again. */
+  onEnd(): void;
+}
+
+/** A batch costs a write for each watcher, so the pause between batches grows with their number. */
+const pauseMsPerWatcher = 0.5;
+const maxPauseMs = 1000;
+const watchersPerTurn = 200;
+/** A client that is further behind lists again, which costs the server less. */
+const maxReplayedEvents = 10_000;
+
+/** The network view of one resource: each change is reduced and encoded once, for all watchers. It keeps no copy of the objects. */
+export class ResourceView {
+  readonly log: BatchLog;
+  readonly #hub: WatchCaches;
+  readonly #cache: ResourceCache;
+  readonly #reduce: Reducer;
+  readonly #logger: Logger;
+  readonly #watchers = new Set<ViewWatcher>();
+  readonly #unsubscribe: readonly (() => void)[];
+  readonly #snapshots = new Mutex();
+  readonly #replays = new Mutex();
+  #snapshot: Batch | undefined;
+  #pending = new DeltaBatch();
+  /** Resolves once the next batch may begin. */
+  #paused: Promise<void> = Promise.resolve();
+  #isScheduled = false;
+  isStopped = false;
+
+  constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, logger: Logger) {
+    this.#hub = hub;
+    this.#cache = cache;
+    this.#reduce = reduce;
+    this.#logger = logger;
+    this.log = new BatchLog(hub.revision);
+    this.#unsubscribe = [
+      cache.subscribe((events) => this.#onEvents(events)),
+      cache.onReset(() => this.stop()),
+      cache.onUnreadable(() => this.stop()),
+    ];
+  }
+
+  get watchers(): number {
+    return this.#watchers.size;
+  }
+
+  /** Returns the function that ends the watch. */
+  watch(watcher: ViewWatcher): () => void {
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  /** Returns the frames of a list that is as new as what watchers have; undefined if the view has stopped or the snapshot took too long. */
+  async list(): Promise<Buffer[] | undefined> {
+    const snapshot = await this.#snapshots.run(() => this.#usableSnapshot() ?? this.#takeSnapshot());
+    const later = this.log.since(snapshot.revision);
+    if (later === undefined || this.isStopped) return undefined;
+    const revision = Math.max(snapshot.revision, this.log.revision);
+    return [...[snapshot, ...later].flatMap(({ frames }) => frames), bookmarkFrame(revision)];
+  }
+
+  /** Extends the log back to `revision` from the cache's history, if that reaches so far: the client comes from another server. */
+  reachBack(revision: number): Promise<void> {
+    return this.#replays.run(async () => {
+      const { floor } = this.log;
+      const events = revision < floor ? this.#cache.since(revision)?.filter((one) => one.revision <= floor) : undefined;
+      if (events === undefined || events.length > maxReplayedEvents) return;
+      const batch = new DeltaBatch();
+      await inTimeSlices(events, (event) => this.#add(batch, event));
+      const frames = await encodeBatch(batch.deltas(), floor);
+      if (this.log.floor === floor) this.log.prepend(revision, { revision: floor, frames });
+    });
+  }
+
+  /** Tells the watchers the present revision, from which they can resume on any server. */
+  bookmark(): void {
+    if (this.#hub.revision > this.log.revision) this.#schedule();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    for (const watcher of [...this.#watchers]) watcher.onEnd();
+  }
+
+  #onEvents(events: readonly CacheEvent[]): void {
+    for (const event of events) this.#add(this.#pending, event);
+    if (this.#pending.size > 0) this.#schedule();
+  }
+
+  #add(batch: DeltaBatch, { type, object, previous }: CacheEvent): void {
+    batch.add(object.key, previous && this.#reduced(previous), type === 'DELETED' ? undefined : this.#reduced(object));
+  }
+
+  /** An object of the wrong shape, which another program has put into the store, is left out. */
+  #reduced(stored: StoredObject): ReturnType<Reducer> {
+    try {
+      return this.#reduce(stored.borrow());
+    } catch (error) {
+      this.#logger.error({ key: stored.key, err: error }, 'an object is left out of the network view');
+      return undefined;
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    const published = this.#paused.then(nextTurn).then(() => this.#publish());
+    this.#paused = published.catch(() => this.stop());
+    inBackground(this.#logger, published);
+  }
+
+  async #publish(): Promise<void> {
+    const [batch, { revision }] = [this.#pending, this.#hub];
+    this.#pending = new DeltaBatch();
+    this.#isScheduled = false;
+    if (this.isStopped) return;
+    this.log.append({ revision, frames: await encodeBatch(batch.deltas(), revision) });
+    const pause = delay(Math.min(this.#watchers.size * pauseMsPerWatcher, maxPauseMs), undefined, { ref: false });
+    let count = 0;
+    for (const watcher of this.#watchers) {
+      watcher.onBatch();
+      if (++count % watchersPerTurn === 0) await nextTurn();
+    }
+    this.#usableSnapshot();
+    await pause;
+  }
+
+  /** A snapshot serves, with the batches after it, until those are larger than the snapshot. */
+  #usableSnapshot(): Batch | undefined {
+    const snapshot = this.#snapshot;
+    const later = snapshot && this.log.since(snapshot.revision);
+    if (later === undefined || bytesOf(later) > bytesOf([snapshot!])) this.#snapshot = undefined;
+    return this.#snapshot;
+  }
+
+  async #takeSnapshot(): Promise<Batch> {
+    const { revision } = this.#hub;
+    this.#snapshot = { revision, frames: await encodeBatch(this.#deltasOf(this.#cache.list('')), revision) };
+    return this.#snapshot;
+  }
+
+  *#deltasOf(objects: readonly StoredObject[]): Generator<Delta | undefined> {
+    for (const stored of objects) {
+      const reduced = this.#reduced(stored);
+      yield reduced && deltaOf(stored.key, reduced);
+    }
+  }
+}

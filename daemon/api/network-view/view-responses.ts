@@ -1,0 +1,124 @@
+// Lists and watches in the network view. They are ordinary requests to authentication, authorization, flow control and audit.
+import { networkViewType } from '../../apimachinery/network-view/frames.ts';
+import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
+import { watchStarted } from '../filters/request-metrics.ts';
+import type { ResponseStream } from '../http/exchange.ts';
+import { checkListOptions, selectionFrom } from '../http/list-options.ts';
+import { integerParameter } from '../http/options.ts';
+import type { HandlerContext } from '../http/resource-handler.ts';
+import { commonHeaders } from '../http/response.ts';
+import { withResponseMemory } from '../http/response-budget.ts';
+import { watchEvents } from '../http/watch-metrics.ts';
+import { parseRevision, requireReadable } from '../registry/reads.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import { timeout, tooOldResourceVersion } from '../status-errors.ts';
+import { beforeRestoreError, watchTimeoutMs } from '../watchcache/watches.ts';
+import type { ResourceView } from './resource-view.ts';
+
+/** The frames are shared. TLS copies what is written, and writes wait from this backlog on. */
+const maxBacklogBytes = 64 * 1024;
+
+const unsupportedParameters = [
+  'labelSelector',
+  'fieldSelector',
+  'continue',
+  'resourceVersionMatch',
+  'sendInitialEvents',
+];
+
+/** Whether the request prefers the view, and is one that an informer makes: for all objects, a list of any version or a watch from one. */
+export function asksForNetworkView({ exchange, info, request }: HandlerContext, row: ResourceDescriptor): boolean {
+  const version = info.query.get('resourceVersion');
+  return (
+    exchange.headers.accept?.split(',', 1)[0] === networkViewType &&
+    reducerOf(row.handle) !== undefined &&
+    request.namespace === '' &&
+    request.name === '' &&
+    unsupportedParameters.every((name) => !info.query.get(name)) &&
+    (info.verb === 'list' ? version === '0' : Number(version) > 0)
+  );
+}
+
+function viewFor(registry: Registry, { info, request }: HandlerContext, row: ResourceDescriptor): ResourceView {
+  checkListOptions(info.query, info.verb === 'watch');
+  requireReadable(registry.hub.cacheOf(row), selectionFrom(row, request, info.query));
+  return registry.networkViews.of(row);
+}
+
+const openStream = ({ exchange, warnings }: HandlerContext): ResponseStream =>
+  exchange.stream(200, { ...commonHeaders(exchange, warnings), 'Content-Type': networkViewType });
+
+export async function serveViewList(
+  registry: Registry,
+  context: HandlerContext,
+  row: ResourceDescriptor,
+): Promise<void> {
+  const { exchange } = context;
+  const frames = await viewFor(registry, context, row).list();
+  if (frames === undefined) throw timeout('the objects changed faster than they could be listed', 1);
+  await withResponseMemory(exchange, 2 * maxBacklogBytes, async (claim) => {
+    const stream = openStream(context);
+    for (const frame of frames) {
+      if (stream.backlog >= maxBacklogBytes) await stream.drained();
+      if (exchange.isClosed) return;
+      claim.progress();
+      stream.write(frame);
+    }
+    stream.end();
+  });
+}
+
+export async function serveViewWatch(
+  registry: Registry,
+  context: HandlerContext,
+  row: ResourceDescriptor,
+): Promise<void> {
+  const { exchange, info } = context;
+  let revision = parseRevision(info.query.get('resourceVersion') ?? '');
+  const timeoutMs = watchTimeoutMs(integerParameter(info.query, 'timeoutSeconds'));
+  const restored = beforeRestoreError(revision, registry.hub.revision);
+  if (restored !== undefined) throw restored;
+  const view = viewFor(registry, context, row);
+  if (revision < view.log.floor) await view.reachBack(revision);
+  if (revision < view.log.floor) throw tooOldResourceVersion(revision, view.log.floor);
+  if (exchange.headersSent || exchange.isClosed) return;
+
+  const stream = openStream(context);
+  const count = watchEvents(row.handle);
+  let isOver = false;
+  let isWaiting = false;
+  const release = (): void => {
+    isOver = true;
+    leave();
+    clearTimeout(deadline);
+  };
+  const end = (): void => {
+    release();
+    stream.end();
+  };
+  const send = (): void => {
+    if (isOver || isWaiting) return;
+    const batches = view.log.since(revision);
+    if (batches === undefined) end();
+    for (const batch of batches ?? []) {
+      if (stream.backlog >= maxBacklogBytes) {
+        isWaiting = true;
+        void stream.drained().then(() => {
+          isWaiting = false;
+          send();
+        });
+        return;
+      }
+      for (const frame of batch.frames) stream.write(frame);
+      count(batch.frames.map(({ length }) => length));
+      revision = batch.revision;
+    }
+  };
+  const leave = view.watch({ onBatch: send, onEnd: end });
+  const deadline = setTimeout(end, timeoutMs).unref();
+  exchange.onClose(watchStarted(info));
+  exchange.onClose(release);
+  if (view.isStopped) end();
+  else send();
+}

@@ -1,0 +1,95 @@
+// The network view: the fields that a node's proxy, DNS, routes and NetworkPolicies use of the whole cluster's objects.
+// A change to the kept fields needs a new version in `networkViewType`, because agents and servers of two releases meet.
+import { isPodTerminal } from '../conditions.ts';
+import type { KubernetesObject, Resource } from '../resource.ts';
+import type { Namespace, Node, Pod, Service } from '../types/core-v1.ts';
+import type { Endpoint, EndpointSlice } from '../types/discovery-v1.ts';
+import type { ObjectMeta } from '../types/meta-v1.ts';
+
+/** Returns the object as the view has it, or undefined if the object is not in the view. */
+export type Reducer = (object: KubernetesObject) => KubernetesObject | undefined;
+
+const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
+
+const identityOf = ({ name, namespace, uid, labels }: ObjectMeta): ObjectMeta => ({ name, namespace, uid, labels });
+
+function metadataOf(metadata: ObjectMeta, keepsAnnotation: (name: string) => boolean): ObjectMeta {
+  const { creationTimestamp, deletionTimestamp } = metadata;
+  const kept = Object.entries(metadata.annotations ?? {}).filter(([name]) => keepsAnnotation(name));
+  const annotations = kept.length === 0 ? undefined : Object.fromEntries(kept);
+  return { ...identityOf(metadata), annotations, creationTimestamp, deletionTimestamp };
+}
+
+const isNotLastApplied = (name: string): boolean => name !== lastAppliedAnnotation;
+
+/** Keeps a pod that has, or will get, an address of its own. Its named ports, with those of sidecars, stand in one container. */
+function reducePod(pod: Pod): Pod | undefined {
+  const { metadata, spec, status } = pod;
+  if (!spec?.nodeName || spec.hostNetwork === true) return undefined;
+  const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
+  const ports = [...(spec.containers ?? []), ...sidecars]
+    .flatMap((container) => container.ports ?? [])
+    .flatMap(({ name, protocol, containerPort }) => (name === undefined ? [] : { name, protocol, containerPort }));
+  const podIPs = status?.podIPs ?? [];
+  return {
+    metadata: identityOf(metadata),
+    spec: { nodeName: spec.nodeName, containers: ports.length === 0 ? [] : [{ name: '', ports }] },
+    status: isPodTerminal(pod)
+      ? { phase: status?.phase }
+      : podIPs.length > 1
+        ? { podIPs }
+        : { podIP: podIPs[0]?.ip ?? status?.podIP },
+  };
+}
+
+/** The managers of the status tell which load balancer has written the addresses. */
+function reduceService({ metadata, spec, status }: Service): Service {
+  const managedFields = metadata.managedFields
+    ?.filter(({ subresource }) => subresource === 'status')
+    .map(({ manager, subresource, fieldsV1 }) => ({ manager, subresource, fieldsV1 }));
+  return { metadata: { ...metadataOf(metadata, isNotLastApplied), managedFields }, spec, status };
+}
+
+/** A node that runs from its checkpoint finds the endpoints of its own pods by their UIDs. */
+const reduceEndpoint = ({ targetRef, ...endpoint }: Endpoint): Endpoint => ({
+  ...endpoint,
+  targetRef: targetRef && { kind: targetRef.kind, uid: targetRef.uid },
+});
+
+const reduceSlice = ({ metadata, addressType, ports, endpoints }: EndpointSlice): EndpointSlice => ({
+  metadata: metadataOf(metadata, isNotLastApplied),
+  addressType,
+  ports,
+  endpoints: (endpoints ?? []).map(reduceEndpoint),
+});
+
+const nodeAnnotations: ReadonlySet<string> = new Set(
+  ['node-ips', 'pod-routing', 'wireguard-public-key', 'wireguard-relays', 'haproxy', 'load-balancer-ports'].map(
+    (name) => `balsa.io/${name}`,
+  ),
+);
+
+const reduceNode = ({ metadata, spec, status }: Node): Node => ({
+  metadata: metadataOf(metadata, (name) => nodeAnnotations.has(name)),
+  spec,
+  status: {
+    addresses: status?.addresses,
+    conditions: status?.conditions?.map(({ lastHeartbeatTime: _heartbeat, ...condition }) => condition),
+  },
+});
+
+const reduceNamespace = ({ metadata }: Namespace): KubernetesObject => ({ metadata: identityOf(metadata) });
+
+const reducers: ReadonlyMap<string, (object: never) => KubernetesObject | undefined> = new Map(
+  Object.entries({
+    '/v1/pods': reducePod,
+    '/v1/services': reduceService,
+    '/v1/nodes': reduceNode,
+    '/v1/namespaces': reduceNamespace,
+    'discovery.k8s.io/v1/endpointslices': reduceSlice,
+  }),
+);
+
+/** Undefined: the resource has no network view. */
+export const reducerOf = ({ group, version, resource }: Resource): Reducer | undefined =>
+  reducers.get(`${group}/${version}/${resource}`) as Reducer | undefined;
