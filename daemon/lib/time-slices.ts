@@ -5,7 +5,9 @@ export const turnMs = 2;
 /** The same while others have little to do: a write takes several turns, and waits in each. */
 const shortTurnMs = 0.5;
 /** How many items are looked at between two looks at the clock. */
-const glanceEvery = 16;
+const glanceEvery = { small: 16, large: 1 };
+
+type ItemSize = keyof typeof glanceEvery;
 
 export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -14,10 +16,16 @@ export class TimeSlices {
   #until = performance.now() + turnMs;
   #items = 0;
   readonly #source = currentSource();
+  readonly #glanceEvery: number;
+
+  /** `large`: one item may fill a slice. */
+  constructor(items: ItemSize = 'small') {
+    this.#glanceEvery = glanceEvery[items];
+  }
 
   /** To be asked before each item. */
   isOver(): boolean {
-    return ++this.#items % glanceEvery === 0 && performance.now() >= this.#until;
+    return ++this.#items % this.#glanceEvery === 0 && performance.now() >= this.#until;
   }
 
   /** Lets turns pass until one had little to do, or the others have had their share. */
@@ -36,12 +44,18 @@ export class TimeSlices {
 }
 
 /** Visits all items, however many they are, while others are served in between. A few are visited at once. */
-export async function inTimeSlices<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
-  const slices = new TimeSlices();
+export async function inTimeSlices<T>(items: Iterable<T>, visit: (item: T) => void, size?: ItemSize): Promise<void> {
+  const slices = new TimeSlices(size);
   for (const item of items) {
     if (slices.isOver()) await slices.yield();
     visit(item);
   }
+}
+
+export async function flatMapInTimeSlices<T, R>(items: Iterable<T>, map: (item: T) => readonly R[]): Promise<R[]> {
+  const results: R[] = [];
+  await inTimeSlices(items, (item) => results.push(...map(item)));
+  return results;
 }
 
 const longList = 1000;

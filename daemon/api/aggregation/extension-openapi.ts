@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isJsonObject, type JsonObject } from '../customresources/json-schema.ts';
-import { documentToProtobuf } from '../openapi/document-protobuf.ts';
+import { encodeEntries } from '../openapi/document-encoding.ts';
+import { protobufEncoding } from '../openapi/document-protobuf.ts';
 import type { ForeignDocuments } from '../openapi/openapi.ts';
 import { toOpenApiV3 } from './openapi-conversion.ts';
 
@@ -19,14 +20,15 @@ const objectIn = (value: JsonObject | undefined, name: string): JsonObject => {
 };
 
 /** Of the old document, which is one for all that a server has, the part about one group version. */
-function partOf(document: JsonObject | undefined, groupVersion: string): ForeignDocuments['v2'] {
+async function partOf(document: JsonObject | undefined, groupVersion: string): Promise<ForeignDocuments['v2']> {
   const prefix = `/apis/${groupVersion}/`;
   const paths = Object.fromEntries(
     Object.entries(objectIn(document, 'paths')).filter(([path]) => path.startsWith(prefix)),
   );
   const part = { paths, definitions: objectIn(document, 'definitions') };
   // One document for all means that one part with a fault in it would take it from everyone.
-  documentToProtobuf({ swagger: '2.0', info: { title: '', version: '' }, ...part });
+  await encodeEntries(Object.entries(part.paths), protobufEncoding.path);
+  await encodeEntries(Object.entries(part.definitions), protobufEncoding.schema);
   return part;
 }
 
@@ -42,7 +44,7 @@ export async function readOpenApi(
   if (known?.url === url) return known;
   const { code, text } = await get(url);
   if (code !== 200) return undefined;
-  return { url, v3: Buffer.from(text), v2: partOf(await readJson(get, '/openapi/v2'), groupVersion) };
+  return { url, v3: Buffer.from(text), v2: await partOf(await readJson(get, '/openapi/v2'), groupVersion) };
 }
 
 /** Of a server that has only the old document. */
@@ -51,7 +53,7 @@ async function readOlder(
   groupVersion: string,
   known: ForeignDocuments | undefined,
 ): Promise<ForeignDocuments | undefined> {
-  const part = partOf(await readJson(get, '/openapi/v2'), groupVersion);
+  const part = await partOf(await readJson(get, '/openapi/v2'), groupVersion);
   if (Object.keys(part.paths).length === 0) return undefined;
   const v3 = Buffer.from(JSON.stringify(toOpenApiV3(part.paths, part.definitions)));
   const url = createHash('sha256').update(v3).digest('hex');

@@ -69,26 +69,32 @@ t.test('the work for CRDs grows with their number, not with its square', async (
 
 t.test('a schema is built only for a document that shows it', async (t) => {
   const openApi = new OpenApi('v1.36.0');
-  const publish = (group, schema) =>
-    openApi.setCustom(`${group}/v1`, customOpenApi([crd(group, 'Gear', schema)], group, 'v1'));
-  const builds = t.capture(globalThis, 'structuredClone', structuredClone);
+  const built: string[] = [];
+  const publish = (group, schema) => {
+    const custom = customOpenApi([crd(group, 'Gear', schema)], group, 'v1');
+    const recorded = ([name, build]) => [name, (flavour) => built.push(name) && build(flavour)];
+    openApi.setCustom(`${group}/v1`, { ...custom, schemas: new Map([...custom.schemas].map(recorded)) });
+  };
+  const read = async (asked) => ({ etag: (await asked).etag, body: await (await asked).body() });
   for (const group of ['a.example.com', 'b.example.com', 'c.example.com']) publish(group, { type: 'object' });
-  openApi.v3Index();
-  const core = openApi.v3('apis/apps/v1');
-  t.equal(builds().length, 0);
-  const before = openApi.v3('apis/a.example.com/v1');
-  t.equal(builds().length, 1);
-  const v2 = openApi.v2('json');
+  await openApi.v3Index();
+  const core = await read(openApi.v3('apis/apps/v1'));
+  t.same(built, []);
+  const before = await read(openApi.v3('apis/a.example.com/v1'));
+  t.same(built.sort(), ['com.example.a.v1.Gear', 'com.example.a.v1.GearList']);
+  const v2 = await read(openApi.v2('json'));
 
   publish('a.example.com', { type: 'object', description: 'It has teeth.' });
   for (const [old, now] of [
-    [before, openApi.v3('apis/a.example.com/v1')],
-    [v2, openApi.v2('json')],
+    [before, await read(openApi.v3('apis/a.example.com/v1'))],
+    [v2, await read(openApi.v2('json'))],
   ]) {
     t.not(now.etag, old.etag);
     t.ok(now.body.includes('It has teeth.'));
   }
+  const kept = await read(openApi.v3('apis/apps/v1'));
   publish('d.example.com', { type: 'object' });
-  t.equal(openApi.v3('apis/apps/v1').etag, core.etag, 'other documents stay in the caches of clients');
-  t.equal(openApi.v3('apis/apps/v1').body, core.body);
+  const later = await read(openApi.v3('apis/apps/v1'));
+  t.equal(later.etag, core.etag, 'other documents stay in the caches of clients');
+  t.equal(later.body, kept.body);
 });

@@ -7,6 +7,8 @@ import type {
   CustomResourceDefinitionCondition,
 } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { workFor } from '../../lib/thread-turns.ts';
+import { TimeSlices } from '../../lib/time-slices.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
@@ -165,7 +167,11 @@ export class CustomResources {
     while (this.#dirty.size > 0 && !this.#stopped) {
       const names = this.#dirty;
       this.#dirty = new Set();
+      const slices = new TimeSlices('large');
       for (const name of names) {
+        if (slices.isOver()) await slices.yield();
+        if (this.#stopped) return;
+        workFor(this.#logger);
         try {
           await this.#reconcile(name);
         } catch (error) {

@@ -13,7 +13,7 @@ const crd = (openAPIV3Schema: object, more: object = {}): CustomResourceDefiniti
 });
 const kinds = [{ group: 'example.com', kind: 'Widget', version: 'v1' }];
 const schemaIn = (flavour: 'v2' | 'v3', definition: CustomResourceDefinition, name = 'Widget') =>
-  customOpenApi([definition], 'example.com', 'v1').schemas(flavour).get(`com.example.v1.${name}`);
+  customOpenApi([definition], 'example.com', 'v1').schemas.get(`com.example.v1.${name}`)?.(flavour);
 
 t.test('a kind that takes any field says nothing of its fields to readers of OpenAPI 2.0', (t) => {
   const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { SubresourceFacts } from '../../apimachinery/codec/schema.ts';
-import { equalJson } from '../../apimachinery/json-value.ts';
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionVersion,
@@ -104,7 +104,7 @@ function resourceSchema(
   if (flavour === 'v2' && schema['x-kubernetes-preserve-unknown-fields'] === true) {
     return { type: 'object', ...extensions };
   }
-  const body = structuredClone(flavour === 'v2' ? forV2(schema) : schema) as Json;
+  const body = copyJson(flavour === 'v2' ? forV2(schema) : schema) as Json;
   unfold(body, flavour);
   const { apiVersion: _apiVersion, kind: _kind, metadata: _metadata, ...own } = (body['properties'] ?? {}) as Json;
   return {
@@ -147,6 +147,14 @@ function listSchema(
   };
 }
 
+const knownDigests = new WeakMap<object, string>();
+
+function digestOf(spec: CustomResourceDefinition['spec']): string {
+  const digest = knownDigests.get(spec) ?? hash('sha256', JSON.stringify([balsaVersion, spec]));
+  knownDigests.set(spec, digest);
+  return digest;
+}
+
 /** What the custom resources of one group version add to the OpenAPI documents. Schemas are built on demand and not kept. */
 export function customOpenApi(
   crds: readonly Pick<CustomResourceDefinition, 'spec'>[],
@@ -155,7 +163,7 @@ export function customOpenApi(
 ): CustomGroupVersion {
   const kinds: ServedKind[] = [];
   const builders = new Map<string, (flavour: Flavour) => Json>();
-  const versions: CustomResourceDefinitionVersion[] = [];
+  const digests: (() => string)[] = [];
   for (const { spec } of crds) {
     const served = spec.versions.find(({ name }) => name === version);
     if (served === undefined) continue;
@@ -181,17 +189,9 @@ export function customOpenApi(
       listSchemaName,
       isCustom: true,
     });
-    versions.push(served);
+    digests.push(() => digestOf(spec));
     builders.set(definition, (flavour) => resourceSchema(served, flavour, group, version, names.kind));
     builders.set(listSchemaName, (flavour) => listSchema(spec, served, flavour));
   }
-  let digest: string | undefined;
-  return {
-    kinds,
-    schemas: (flavour) => new Map([...builders].map(([name, build]) => [name, build(flavour)])),
-    digest() {
-      digest ??= hash('sha256', JSON.stringify([balsaVersion, kinds, versions]));
-      return digest;
-    },
-  };
+  return { kinds, schemas: builders, digests };
 }

@@ -233,7 +233,16 @@ function byPriority(versions: GroupVersion[]): GroupVersion[] {
   );
 }
 
-function resourcesOf(row: ResourceDescriptor): ApiResource[] {
+/** Discovery is put together again with each new CRD. */
+const described = new WeakMap<ResourceDescriptor, readonly ApiResource[]>();
+
+function resourcesOf(row: ResourceDescriptor): readonly ApiResource[] {
+  const resources = described.get(row) ?? describe(row);
+  described.set(row, resources);
+  return resources;
+}
+
+function describe(row: ResourceDescriptor): ApiResource[] {
   const { group, version, resource, kind, namespaced, verbs } = row.handle;
   const facts = resourceFacts(group, version, resource);
   const stored = row.stored?.handle ?? row.handle;

@@ -4,6 +4,7 @@ import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { type Labels as AnyLabels, removeEntries, removeSeries } from '../../lib/metrics/remove-series.ts';
 import { own } from '../../lib/own-keys.ts';
+import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 import { mediaTypeOf } from '../http/body.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { isConnection, type RequestInfo, type ResourceRequest } from './request-info.ts';
@@ -26,19 +27,19 @@ const durationBounds = [
   0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60,
 ];
 publishHistogram(durations, 'Seconds from a request to the end of its answer.', () =>
-  [...series.values()].flatMap((one) => one.whole.samples(durations, { ...one.labels, dry_run: one.dry_run })),
+  flatMapInTimeSlices(series.values(), (one) => one.whole.samples(durations, { ...one.labels, dry_run: one.dry_run })),
 );
 
 const objective = 'apiserver_request_sli_duration_seconds';
 const objectiveBounds = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 publishHistogram(objective, 'Seconds that requests take without their waits for webhooks and for a seat.', () =>
-  [...series.values()].flatMap((one) => one.own.samples(objective, one.labels)),
+  flatMapInTimeSlices(series.values(), (one) => one.own.samples(objective, one.labels)),
 );
 
 const sizes = 'apiserver_response_sizes';
 const sizeBounds = [1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
 publishHistogram(sizes, 'Bytes that answers have.', () =>
-  [...series.values()].flatMap((one) => one.sizes?.samples(sizes, one.labels) ?? []),
+  flatMapInTimeSlices(series.values(), (one) => one.sizes?.samples(sizes, one.labels) ?? []),
 );
 
 const terminations = new Counter({

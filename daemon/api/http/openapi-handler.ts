@@ -19,7 +19,7 @@ async function send(
     sendBytes(exchange, 304, headers, contentType, '');
     return;
   }
-  await sendShared(exchange, headers, contentType, document.body);
+  await sendShared(exchange, headers, contentType, await document.body());
 }
 
 /** Serves `/openapi/v2` (JSON, or the protobuf form that old kubectls ask for) and `/openapi/v3`. */
@@ -34,7 +34,7 @@ export function createOpenApiHandler(openApi: OpenApi): PathHandler {
       else
         await send(
           exchange,
-          openApi.v2(protobuf ? 'protobuf' : 'json'),
+          await openApi.v2(protobuf ? 'protobuf' : 'json'),
           protobuf ? openApiV2Protobuf : 'application/json',
           null,
         );
@@ -42,8 +42,9 @@ export function createOpenApiHandler(openApi: OpenApi): PathHandler {
     }
     const name = path.slice('/openapi/v3/'.length);
     const isAdvised = getsAdvice(exchange.headers['user-agent']);
-    const index = (): OpenApiDocument => (isAdvised ? withMissingApis(openApi.v3Index()) : openApi.v3Index());
-    const document = path === '/openapi/v3' ? index() : openApi.v3(name);
+    const index = (): Promise<OpenApiDocument> =>
+      isAdvised ? openApi.v3Index().then(withMissingApis) : openApi.v3Index();
+    const document = await (path === '/openapi/v3' ? index() : openApi.v3(name));
     const advice = document === undefined && isAdvised ? adviceFor(name) : undefined;
     if (advice !== undefined) {
       const headers = { ...commonHeaders(exchange, [advice]), 'Cache-Control': 'no-store' };

@@ -14,7 +14,7 @@ import type { HealthChecks } from './health.ts';
 import { checkRoute, negotiate, parseAccept, routeTypes } from './negotiate.ts';
 import { integerParameter } from './options.ts';
 import { cpuProfile } from './profile.ts';
-import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
+import { commonHeaders, sendBytes, sendShared, sendText, sendValue, wantsPretty } from './response.ts';
 
 export interface PathServices {
   readonly discovery: Discovery;
@@ -171,7 +171,7 @@ function aggregatedVersion(accept: string | undefined): 'v2' | 'v2beta1' | undef
 }
 
 async function metricsText({ exchange }: PathContext): Promise<void> {
-  sendBytes(exchange, 200, commonHeaders(exchange), metrics.contentType, await apiMetricsText());
+  await sendShared(exchange, commonHeaders(exchange), metrics.contentType, Buffer.from(await apiMetricsText()));
 }
 
 function healthHandler(health: HealthChecks, path: string): Handler | undefined {

@@ -4,6 +4,7 @@ import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { type Labels, removeEntries, removeSeries } from '../../lib/metrics/remove-series.ts';
+import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 
 const events = new Counter({
   name: 'apiserver_watch_events_total',
@@ -22,7 +23,7 @@ const series = new Map<string, Series>();
 const name = 'apiserver_watch_events_sizes';
 const bounds = [1, 2, 4, 8, 16, 32, 64, 128].map((kibibytes) => kibibytes * 1024);
 publishHistogram(name, 'Bytes that events of watches have.', () =>
-  [...series.values()].flatMap(({ buckets, labels }) => buckets.samples(name, labels)),
+  flatMapInTimeSlices(series.values(), ({ buckets, labels }) => buckets.samples(name, labels)),
 );
 
 /** Returns what counts the events sent to one watcher of a resource, by their sizes in bytes. */

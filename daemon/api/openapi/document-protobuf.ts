@@ -1,26 +1,40 @@
-import { BinaryWriter } from '@bufbuild/protobuf/wire';
+import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { stringify } from 'yaml';
+import { BoundedCache, cacheBytes, textBytes } from '../../lib/bounded-cache.ts';
+import { writeMessage } from '../../lib/protobuf-writer.ts';
+import type { Encoding } from './document-encoding.ts';
 import type { Json } from './schemas.ts';
 
-/**
- * An OpenAPI 2.0 document in the protobuf form that `openapi.v2.Document` (gnostic) defines: field numbers are
- * that format's. The JSON form drives the writing, and only what Kubernetes' documents hold is there.
- */
-export function documentToProtobuf(document: Json): Buffer {
-  const writer = new BinaryWriter();
+// An OpenAPI 2.0 document in the protobuf form that `openapi.v2.Document` (gnostic) defines: field numbers are
+// that format's. The JSON form drives the writing, and only what Kubernetes' documents hold is there.
+
+export const protobufEncoding: Encoding = {
+  path: (name, item) => writeMessage((writer) => named(writer, 2, name, () => pathItem(writer, item))),
+  schema: (name, item) => writeMessage((writer) => named(writer, 1, name, () => schema(writer, item))),
+  document: (document, paths, schemas) => [
+    writeMessage((writer) => head(writer, document)),
+    ...messageOf(8, paths),
+    ...messageOf(9, schemas),
+    writeMessage((writer) => security(writer, document)),
+  ],
+};
+
+/** The chunks of a message whose fields are encoded already. */
+function messageOf(field: number, fields: readonly Uint8Array[]): Uint8Array[] {
+  const length = fields.reduce((sum, bytes) => sum + bytes.length, 0);
+  return [writeMessage((writer) => writer.tag(field, lengthDelimited).uint32(length)), ...fields];
+}
+
+function head(writer: BinaryWriter, document: Json): void {
   text(writer, 1, document['swagger']);
   message(writer, 2, () => {
     const info = document['info'] as Json;
     text(writer, 1, info['title']);
     text(writer, 2, info['version']);
   });
-  message(writer, 8, () => {
-    for (const [name, item] of entries(document['paths'])) named(writer, 2, name, () => pathItem(writer, item as Json));
-  });
-  message(writer, 9, () => {
-    for (const [name, item] of entries(document['definitions']))
-      named(writer, 1, name, () => schema(writer, item as Json));
-  });
+}
+
+function security(writer: BinaryWriter, document: Json): void {
   for (const requirement of (document['security'] as Json[] | undefined) ?? []) {
     message(writer, 12, () => {
       for (const name of Object.keys(requirement)) named(writer, 1, name, () => {});
@@ -31,8 +45,6 @@ export function documentToProtobuf(document: Json): Buffer {
       named(writer, 1, name, () => message(writer, 2, () => apiKey(writer, item as Json)));
     }
   });
-  const bytes = writer.finish();
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 const entries = (value: unknown): [string, unknown][] => Object.entries((value ?? {}) as Json);
@@ -66,9 +78,18 @@ function named(writer: BinaryWriter, field: number, name: string, fill: () => vo
   });
 }
 
+/** By their JSON. Writing YAML is slow, and a few values come thousands of times. */
+const yamlTexts = new BoundedCache<string>(cacheBytes.small);
+
 /** `Any`: readers look at the YAML only. */
 function any(writer: BinaryWriter, value: unknown): void {
-  text(writer, 2, typeof value === 'string' ? `${JSON.stringify(value)}\n` : stringify(value));
+  const json = `${JSON.stringify(value)}\n`;
+  let yaml = typeof value === 'string' ? json : yamlTexts.get(json);
+  if (yaml === undefined) {
+    yaml = stringify(value);
+    yamlTexts.set(json, yaml, textBytes(yaml));
+  }
+  text(writer, 2, yaml);
 }
 
 function extensions(writer: BinaryWriter, field: number, value: Json): void {

@@ -1,23 +1,17 @@
 // kubectl and helm refuse an object of an API that is not served without sending it. Their only request about it is for the OpenAPI
 // document of its group version, if the index lists one. So their index lists Traefik's, and the empty document comes with a warning.
-import { createHash } from 'node:crypto';
 import { missingApiAdvice } from '../../apimachinery/traefik.ts';
-import type { OpenApiDocument } from './openapi.ts';
+import { type OpenApiDocument, smallDocument } from './openapi.ts';
 
 /** Other clients may read every document. */
 export const getsAdvice = (userAgent = ''): boolean => /^(kubectl|helm)\b/i.test(userAgent);
 
-function documentOf(content: object): OpenApiDocument {
-  const body = Buffer.from(JSON.stringify(content));
-  return { body, etag: `"${createHash('sha512').update(body).digest('hex').toUpperCase()}"` };
-}
-
-export function withMissingApis(index: OpenApiDocument): OpenApiDocument {
+export async function withMissingApis(index: OpenApiDocument): Promise<OpenApiDocument> {
   const missing = [...missingApiAdvice.keys()].map((version) => [
     `apis/${version}`,
     { serverRelativeURL: `/openapi/v3/apis/${version}` },
   ]);
-  return documentOf({ paths: { ...Object.fromEntries(missing), ...JSON.parse(String(index.body)).paths } });
+  return smallDocument({ paths: { ...Object.fromEntries(missing), ...JSON.parse(String(await index.body())).paths } });
 }
 
 /** `name`: such as `apis/traefik.io/v1alpha1`. */

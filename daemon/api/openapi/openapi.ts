@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto';
+import { inTimeSlices, TimeSlices } from '../../lib/time-slices.ts';
 import { readDescriptions } from './descriptions.ts';
-import { documentToProtobuf } from './document-protobuf.ts';
+import { DocumentCache } from './document-cache.ts';
+import { type Encoding, type Entry, encodeDocument, jsonEncoding, slots } from './document-encoding.ts';
+import { protobufEncoding } from './document-protobuf.ts';
 import { discoveryOperations, type Operation, operationsOf } from './operations.ts';
 import { pathItems } from './path-items.ts';
-import { allSchemas, type Json, type SchemaSet } from './schemas.ts';
+import { definitionSchema, type Flavour, type Json, type SchemaSet, wantReferred } from './schemas.ts';
 import { builtinKinds, groupVersionPath, type ServedKind } from './served-kinds.ts';
 
 /** Content types of `/openapi/v2`: clients ask for the one with `@`, and are told the one without. */
@@ -11,7 +14,7 @@ export const openApiV2Protobuf = 'application/com.github.proto-openapi.spec.v2.v
 export const openApiV2ProtobufAsked = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';
 
 export interface OpenApiDocument {
-  readonly body: Buffer;
+  body(): Promise<Buffer>;
   /** Quoted, as the header has it. */
   readonly etag: string;
 }
@@ -19,9 +22,9 @@ export interface OpenApiDocument {
 /** What custom resources add: kinds, and the schemas that their `definition` and lists name, in each flavour. */
 export interface CustomGroupVersion {
   readonly kinds: readonly ServedKind[];
-  readonly schemas: (flavour: 'v2' | 'v3') => ReadonlyMap<string, Json>;
-  /** Changes whenever the kinds or their schemas do, and builds no schema. */
-  readonly digest: () => string;
+  readonly schemas: ReadonlyMap<string, (flavour: Flavour) => Json>;
+  /** One for each kind. It changes whenever the kind or its schemas do, and builds no schema. */
+  readonly digests: readonly (() => string)[];
 }
 
 /** What another server says of a group version that it serves behind this one. */
@@ -35,7 +38,9 @@ export interface ForeignDocuments {
 const discovery = discoveryOperations(builtinKinds);
 /** The newer documents are named as the paths that they tell of. */
 const documentOf = ({ path }: Operation): string => path.slice(1, -1);
-const securityText = 'Bearer Token authentication';
+const securitySchemes = {
+  BearerToken: { type: 'apiKey', name: 'authorization', in: 'header', description: 'Bearer Token authentication' },
+};
 
 /** Of what is kept by group version, the part that a document shows: all for `v2`, one for `apis/<group>/<version>`. */
 function shownIn<T>(document: string, byGroupVersion: ReadonlyMap<string, T>): T[] {
@@ -43,28 +48,59 @@ function shownIn<T>(document: string, byGroupVersion: ReadonlyMap<string, T>): T
   return keys.flatMap((key) => byGroupVersion.get(key) ?? []);
 }
 
-/**
- * The OpenAPI documents of the API. Each is made when it is asked for and removed when memory is wanted elsewhere: an
- * idle daemon holds none.
- */
+const sha512 = (content: string | Buffer): string => createHash('sha512').update(content).digest('hex').toUpperCase();
+
+export function smallDocument(content: object): OpenApiDocument {
+  const body = Buffer.from(JSON.stringify(content));
+  return { body: async () => body, etag: `"${sha512(body)}"` };
+}
+
+/** What a document is made of, as it was when the document was asked for. */
+interface Content {
+  readonly flavour: Flavour;
+  readonly discovery: readonly Operation[];
+  readonly kinds: readonly ServedKind[];
+  readonly custom: readonly CustomGroupVersion[];
+  readonly foreign: readonly ForeignDocuments[];
+}
+
+/** Of two entries with one name the later counts: definitions that all share are this server's. */
+function* pathsOf({ discovery, kinds, foreign }: Content, set: SchemaSet): Generator<Entry> {
+  for (const { v2 } of foreign) yield* Object.entries(v2.paths);
+  yield* Object.entries(pathItems(discovery, set));
+  for (const kind of kinds) yield* Object.entries(pathItems(operationsOf(kind), set));
+}
+
+/** Every schema that the paths have wanted, and all that those lead to. */
+function* schemasOf({ custom, foreign }: Content, set: SchemaSet): Generator<Entry> {
+  for (const { v2 } of foreign) yield* Object.entries(v2.definitions);
+  const builders = new Map(custom.flatMap(({ schemas }) => [...schemas]));
+  for (const name of set.wanted) {
+    const given = builders.get(name)?.(set.flavour);
+    if (given !== undefined) wantReferred(given, set);
+    yield [name, given ?? definitionSchema(name, set)];
+  }
+}
+
+/** The OpenAPI documents of the API. Each is made in time slices when its body is asked for. */
 export class OpenApi {
   readonly #version: string;
   readonly #custom = new Map<string, CustomGroupVersion>();
   readonly #foreign = new Map<string, ForeignDocuments>();
-  readonly #documents = new Map<string, WeakRef<Buffer>>();
-  readonly #hashes = new Map<string, string>();
-  #index: OpenApiDocument | undefined;
+  readonly #bodies: DocumentCache;
+  #index: Promise<OpenApiDocument> | undefined;
 
-  /** Such as `v1.36.0`. */
-  constructor(version: string) {
+  /** `version`: such as `v1.36.0`. */
+  constructor(version: string, bodies: DocumentCache = new DocumentCache()) {
     this.#version = version;
+    this.#bodies = bodies;
   }
 
   /** Publishes, replaces or (undefined) withdraws the custom resources of a group version: `example.com/v1`. */
   setCustom(groupVersion: string, custom: CustomGroupVersion | undefined): void {
     if (custom === undefined) this.#custom.delete(groupVersion);
     else this.#custom.set(groupVersion, custom);
-    this.#forget(groupVersion);
+    this.#index = undefined;
   }
 
   /** Publishes, replaces or (undefined) withdraws what an extension server says of its group version. */
@@ -72,121 +108,86 @@ export class OpenApi {
     if (this.#foreign.get(groupVersion) === documents) return;
     if (documents === undefined) this.#foreign.delete(groupVersion);
     else this.#foreign.set(groupVersion, documents);
-    this.#forget(groupVersion);
-  }
-
-  /** Evicts the documents that show a group version. */
-  #forget(groupVersion: string): void {
-    for (const name of ['v2/json', 'v2/protobuf', `apis/${groupVersion}`]) this.#documents.delete(name);
-    for (const name of ['v2', `apis/${groupVersion}`]) this.#hashes.delete(name);
     this.#index = undefined;
   }
 
-  #kinds(): readonly ServedKind[] {
-    return [...builtinKinds, ...[...this.#custom.values()].flatMap(({ kinds }) => kinds)];
-  }
-
-  #document(name: string, make: () => Buffer): Buffer {
-    const kept = this.#documents.get(name)?.deref();
-    if (kept !== undefined) return kept;
-    const made = make();
-    this.#documents.set(name, new WeakRef(made));
-    return made;
+  #content(name: string): Content {
+    const isWhole = name === 'v2';
+    const custom = shownIn(name, this.#custom);
+    const kinds = [...builtinKinds, ...custom.flatMap(({ kinds }) => kinds)];
+    return {
+      flavour: isWhole ? 'v2' : 'v3',
+      discovery: discovery.filter((operation) => isWhole || documentOf(operation) === name),
+      kinds: kinds.filter((kind) => isWhole || groupVersionPath(kind) === name),
+      custom,
+      foreign: shownIn(name, this.#foreign),
+    };
   }
 
   /** Follows from what the document is made of, so that it is known without making it. */
-  #hash(name: string): string {
-    let hash = this.#hashes.get(name);
-    if (hash === undefined) {
-      hash = this.#makeHash(name);
-      this.#hashes.set(name, hash);
-    }
-    return hash;
+  async #hash(name: string, { custom, foreign }: Content): Promise<string> {
+    const lines = [this.#version, name, ...foreign.map(({ url }) => url)];
+    const digests = custom.flatMap(({ digests }) => digests);
+    await inTimeSlices(digests, (digest) => lines.push(digest()), 'large');
+    return sha512(lines.join('\n'));
   }
 
-  #makeHash(name: string): string {
-    const custom = shownIn(name, this.#custom).map(({ digest }) => digest());
-    const foreign = shownIn(name, this.#foreign).map(({ url }) => url);
-    const text = [this.#version, name, ...custom, ...foreign].join('\n');
-    return createHash('sha512').update(text).digest('hex').toUpperCase();
-  }
-
-  #make(name: string, operations: readonly Operation[]): { paths: Json; schemas: Json } {
-    const flavour = name === 'v2' ? 'v2' : 'v3';
-    const set: SchemaSet = { flavour, descriptions: readDescriptions(), wanted: new Set() };
-    const paths = pathItems(operations, set);
-    const custom = new Map(shownIn(name, this.#custom).flatMap(({ schemas }) => [...schemas(flavour)]));
-    return { paths, schemas: allSchemas(set, custom) };
-  }
-
-  #v2Object(): Json {
-    const { paths, schemas } = this.#make('v2', [...discovery, ...this.#kinds().flatMap(operationsOf)]);
-    const foreign = [...this.#foreign.values()].map(({ v2 }) => v2);
-    return {
-      swagger: '2.0',
-      info: { title: 'Kubernetes', version: this.#version },
-      paths: Object.assign({}, ...foreign.map((one) => one.paths), paths) as Json,
-      // Definitions that all share are this server's.
-      definitions: Object.assign({}, ...foreign.map((one) => one.definitions), schemas) as Json,
-      securityDefinitions: {
-        BearerToken: { type: 'apiKey', name: 'authorization', in: 'header', description: securityText },
-      },
-      security: [{ BearerToken: [] }],
+  /** `key` names the document and its form. */
+  #document(key: string, hash: string, content: Content, encoding: Encoding, frame: Json): OpenApiDocument {
+    const make = (): Promise<Buffer> => {
+      const set: SchemaSet = { flavour: content.flavour, descriptions: readDescriptions(), wanted: new Set() };
+      return encodeDocument(encoding, frame, pathsOf(content, set), schemasOf(content, set));
     };
+    return { etag: `"${hash}"`, body: () => this.#bodies.get(key, hash, make) };
   }
 
   /** `/openapi/v2`. */
-  v2(form: 'json' | 'protobuf'): OpenApiDocument {
-    const make = () => {
-      const document = this.#v2Object();
-      return form === 'json' ? Buffer.from(JSON.stringify(document)) : documentToProtobuf(document);
-    };
-    return { body: this.#document(`v2/${form}`, make), etag: `"${this.#hash('v2')}"` };
+  async v2(form: 'json' | 'protobuf'): Promise<OpenApiDocument> {
+    const content = this.#content('v2');
+    const encoding = form === 'json' ? jsonEncoding : protobufEncoding;
+    return this.#document(`v2/${form}`, await this.#hash('v2', content), content, encoding, {
+      swagger: '2.0',
+      info: { title: 'Kubernetes', version: this.#version },
+      paths: slots.paths,
+      definitions: slots.schemas,
+      securityDefinitions: securitySchemes,
+      security: [{ BearerToken: [] }],
+    });
   }
 
   /** `/openapi/v3`: where the document of each group version is. */
-  v3Index(): OpenApiDocument {
+  v3Index(): Promise<OpenApiDocument> {
     this.#index ??= this.#makeIndex();
     return this.#index;
   }
 
-  #makeIndex(): OpenApiDocument {
-    const foreign = [...this.#foreign.keys()].map((groupVersion) => `apis/${groupVersion}`);
-    const names = [
-      ...new Set([...this.#kinds().map(groupVersionPath), ...discovery.map(documentOf), ...foreign]),
-    ].sort();
-    const paths = Object.fromEntries(
-      names.map((name) => [name, { serverRelativeURL: `/openapi/v3/${name}?hash=${this.#hash(name)}` }]),
-    );
-    const body = Buffer.from(JSON.stringify({ paths }));
-    return { body, etag: `"${createHash('sha512').update(body).digest('hex').toUpperCase()}"` };
+  async #makeIndex(): Promise<OpenApiDocument> {
+    const added = [...this.#custom.keys(), ...this.#foreign.keys()].map((groupVersion) => `apis/${groupVersion}`);
+    const names = new Set([...builtinKinds.map(groupVersionPath), ...discovery.map(documentOf), ...added]);
+    const paths: Json = {};
+    const slices = new TimeSlices('large');
+    for (const name of [...names].sort()) {
+      if (slices.isOver()) await slices.yield();
+      paths[name] = { serverRelativeURL: `/openapi/v3/${name}?hash=${await this.#hash(name, this.#content(name))}` };
+    }
+    return smallDocument({ paths });
   }
 
   /** `/openapi/v3/<name>`, such as `api/v1` or `apis/apps/v1`; undefined when there is no such group version. */
-  v3(name: string): OpenApiDocument | undefined {
-    const foreign = this.#foreign.get(name.replace(/^apis\//, ''));
-    if (foreign !== undefined) return { body: foreign.v3, etag: `"${this.#hash(name)}"` };
-    const kinds = this.#kinds().filter((kind) => groupVersionPath(kind) === name);
-    const own = discovery.filter((operation) => documentOf(operation) === name);
-    if (kinds.length + own.length === 0) return undefined;
-    const make = () => {
-      const { paths, schemas } = this.#make(name, [...own, ...kinds.flatMap(operationsOf)]);
-      const securitySchemes = {
-        BearerToken: { type: 'apiKey', name: 'authorization', in: 'header', description: securityText },
-      };
-      const isCustom = own.length === 0;
-      const info = isCustom
+  async v3(name: string): Promise<OpenApiDocument | undefined> {
+    const content = this.#content(name);
+    const [foreign] = content.foreign;
+    if (content.flavour !== 'v3') return undefined;
+    if (foreign !== undefined) return { body: async () => foreign.v3, etag: `"${await this.#hash(name, content)}"` };
+    if (content.kinds.length + content.discovery.length === 0) return undefined;
+    const isCustom = content.discovery.length === 0;
+    return this.#document(name, await this.#hash(name, content), content, jsonEncoding, {
+      openapi: '3.0.0',
+      info: isCustom
         ? { title: 'Kubernetes CRD Swagger', version: 'v0.1.0' }
-        : { title: 'Kubernetes', version: this.#version };
-      return Buffer.from(
-        JSON.stringify({
-          openapi: '3.0.0',
-          info,
-          paths,
-          components: isCustom ? { schemas } : { schemas, securitySchemes },
-        }),
-      );
-    };
-    return { body: this.#document(name, make), etag: `"${this.#hash(name)}"` };
+        : { title: 'Kubernetes', version: this.#version },
+      paths: slots.paths,
+      components: isCustom ? { schemas: slots.schemas } : { schemas: slots.schemas, securitySchemes },
+    });
   }
 }

@@ -135,18 +135,8 @@ export function definitionSchema(name: string, set: SchemaSet): Json {
   };
 }
 
-/** Every schema that those already wanted lead to, sorted by name; `custom` are schemas of custom resources, as given. */
-export function allSchemas(set: SchemaSet, custom: ReadonlyMap<string, Json>): Json {
-  const schemas = new Map<string, Json>();
-  for (const name of set.wanted) {
-    const given = custom.get(name);
-    // What a given schema refers to is wanted too.
-    if (given !== undefined) {
-      for (const [, referred] of JSON.stringify(given).matchAll(/"#\/(?:definitions|components\/schemas)\/([^"]+)"/g)) {
-        set.wanted.add(referred!);
-      }
-    }
-    schemas.set(name, given ?? definitionSchema(name, set));
-  }
-  return Object.fromEntries([...schemas].sort(([left], [right]) => (left < right ? -1 : 1)));
+/** Adds to `set.wanted` what the schema of a custom resource refers to. */
+export function wantReferred(schema: Json, set: SchemaSet): void {
+  for (const [, referred] of JSON.stringify(schema).matchAll(/"#\/(?:definitions|components\/schemas)\/([^"]+)"/g))
+    set.wanted.add(referred!);
 }

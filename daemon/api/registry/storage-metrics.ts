@@ -4,6 +4,7 @@ import { Buckets } from '../../lib/metrics/buckets.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { type Labels, removeEntries } from '../../lib/metrics/remove-series.ts';
+import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, TxnRequest } from '../../store/store.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
@@ -97,7 +98,7 @@ const durations = 'etcd_request_duration_seconds';
 const bounds = [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 const series = new Map<string, { readonly labels: Readonly<Record<string, string>>; readonly buckets: Buckets }>();
 publishHistogram(durations, 'Seconds that the store takes to answer, by operation and resource.', () =>
-  [...series.values()].flatMap(({ labels, buckets }) => buckets.samples(durations, labels)),
+  flatMapInTimeSlices(series.values(), ({ labels, buckets }) => buckets.samples(durations, labels)),
 );
 
 new Counter({

@@ -1,6 +1,7 @@
 import { Registry } from 'prom-client';
 import { errorMessage } from '../errors.ts';
 import { runningTimeout } from '../running-timeout.ts';
+import { expositionText } from './exposition.ts';
 
 /** The metrics of the API, the store, the scheduler and the controllers, served at the API's `/metrics`. Names are those Kubernetes and etcd dashboards already use. */
 export const metrics: Registry = new Registry();
@@ -39,7 +40,7 @@ export function beforeApiScrape(prepare: () => Promise<void>): () => void {
 
 export async function apiMetricsText(): Promise<string> {
   for (const prepare of preparations) await prepare();
-  return (await Promise.all([metrics.metrics(), ...[...included].map(collectIncluded)])).join('');
+  return (await Promise.all([expositionText(metrics), ...[...included].map(collectIncluded)])).join('');
 }
 
 const processMetricNames = [
