@@ -10,7 +10,7 @@ export const adviceFor = (advice: Advice, message: string): string | undefined =
   advice.find(([pattern]) => pattern.test(message))?.[1];
 
 const shareHost = 'give it another host or path, or remove that one from the other route';
-const annotation = 'remove the quoted annotation, or give it a value that docs/guide/ingress-annotations.md lists';
+const annotation = 'remove the quoted annotation, or give it a value that docs/reference/ingress-annotations.md lists';
 const caBundle = 'let caCertificateRefs name a ConfigMap with a PEM certificate in ca.crt';
 const address = "remove spec.addresses, or name a free address of the load balancer's pool";
 const failedPod = 'see in balsactl events what ended that pod; against evictions, request what it uses';
@@ -70,7 +70,7 @@ const byReason: Readonly<Record<string, string>> = {
   PathConflict: shareHost,
   DeniedByNetworkPolicy: "let a pod of this namespace connect there, in the destination's NetworkPolicy",
   InvalidPath:
-    'write the path without white space, and a regular expression in the syntax of docs/guide/ingress-annotations.md',
+    'write the path without white space, and a regular expression in the syntax of docs/reference/ingress-annotations.md',
   LiteralPath: 'write a plain prefix, or set the annotation nginx.ingress.kubernetes.io/use-regex to "true"',
   PlainHTTP: "set appProtocol on the Service's port: https if the backend expects TLS, and otherwise http",
   RouteClosed: `${annotation}; removing a guard opens the route to everybody`,

@@ -248,7 +248,7 @@ t.test('a host stays with the recorded namespace, and under the option so do the
 });
 
 t.test('the guide lists every annotation that is honoured', async (t) => {
-  const guide = readFileSync(new URL('../../docs/guide/ingress-annotations.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../../docs/reference/ingress-annotations.md', import.meta.url), 'utf8');
   t.same(
     honouredAnnotations.filter((name) => !guide.includes(`\`${name}\``)),
     [],

@@ -81,7 +81,7 @@ export const clusterRules: readonly Rule[] = [
     id: 'ingress-annotation',
     severity: 'attention',
     what: 'The built-in proxy ignores these annotations',
-    wayOut: 'see docs/guide/ingress-annotations.md',
+    wayOut: 'see docs/reference/ingress-annotations.md',
     find: (survey) => annotationWarnings(survey, false),
   },
   {
