@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 
-/** The names of causes. Scripts may rely on them; docs/guide/why.md explains each. */
+/** The names of causes. Scripts may rely on them; docs/reference/why.md lists them. */
 export const causeIds = [
   ...[
     'CrashLoop',

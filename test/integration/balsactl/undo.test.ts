@@ -93,7 +93,8 @@ const shop = { namespace: 'shop' };
 const inShop = (one) => ({ ...one, metadata: { ...one.metadata, ...shop } });
 
 t.test("the guide's example, the question and the exit codes", async (t) => {
-  const [manifest, session] = pages.find(({ path }) => path === 'docs/guide/undo.md').blocks;
+  const { blocks } = pages.find(({ path }) => path === 'docs/guide/history.md');
+  const [manifest, session] = blocks.filter(({ text }) => text.includes('limits.yaml'));
   writeFileSync(join(directory, 'limits.yaml'), manifest.text);
   const shape = (text: string) => text.replace(/\d+| as \S+/g, '').trim();
   for (const example of session.text.split(/^\$ balsactl /m).slice(1)) {

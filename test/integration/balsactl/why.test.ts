@@ -314,7 +314,8 @@ const timeless = (text: string): string =>
     .replace(/--to \d+/g, '');
 
 await t.test("the guide's examples, and its list of causes", async (t) => {
-  const { blocks, inlineCode } = pages.find(({ path }) => path === 'docs/guide/why.md');
+  const { blocks } = pages.find(({ path }) => path === 'docs/guide/why.md');
+  const { inlineCode } = pages.find(({ path }) => path === 'docs/reference/why.md');
   t.strictSame(
     causeIds.filter((id) => !inlineCode.some(({ text }) => text === id)),
     [],
