@@ -13,7 +13,7 @@ const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 /** envtest runs `--help` before each start, so the shell answers that. The variables are `lazyCas` of launch.ts, unless set. */
 const nodeScript = (name: string, args: readonly string[]): string => `${header}case $1 in -h | --help)
-  echo "Balsa in place of ${name}, for envtest only: see docs/guide/envtest.md"
+  echo "Balsa in place of ${name}, for envtest only: see docs/guide/test-clusters.md"
   exit
 esac
 unset NODE_EXTRA_CA_CERTS NODE_V8_COVERAGE
