@@ -52,7 +52,7 @@ const contents = [
   { from: 'README.md', to: 'usr/share/doc/balsa/README.md' },
   { from: 'LICENSE', to: 'usr/share/doc/balsa/copyright' },
   { from: 'dist/licences', to: licences },
-  { from: 'docs', to: 'usr/share/doc/balsa' },
+  { from: 'docs', to: 'usr/share/doc/balsa/docs' },
   ...['postinst', 'prerm', 'postrm'].map((name) => ({
     from: `deploy/debian/${name}`,
     to: `DEBIAN/${name}`,

@@ -22,7 +22,7 @@ const edited: readonly { from: string; to: string; replace: Record<string, strin
     to: 'share/balsad.service',
     replace: {
       '/usr/bin/balsad': `${installedAt}/bin/balsad`,
-      '/usr/share/doc/balsa/guide/installation.md': `${installedAt}/docs/guide/installation.md`,
+      '/usr/share/doc/balsa/docs/guide/installation.md': `${installedAt}/docs/guide/installation.md`,
     },
   },
   { from: 'deploy/debian/default', to: 'share/default', replace: {} },
