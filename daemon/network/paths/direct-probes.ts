@@ -1,11 +1,12 @@
 import { type Peer, probeAddress } from './peers.ts';
 import type { SendProbe } from './probe.ts';
+import { hasReached } from './routing-report.ts';
 
 const probesPerRound = 16;
 
 /** Changes with the peer's own result, so that one node's finding has the other probe at once. */
 const keyOf = ({ cidr, ownCidr, probeVia, report }: Peer): string =>
-  [cidr, ownCidr, probeVia, report?.reached.includes(ownCidr!)].join();
+  [cidr, ownCidr, probeVia, hasReached(report, ownCidr)].join();
 
 /** Finds the nodes on this link to which the network passes packets with pods' addresses. */
 export class DirectProbes {

@@ -12,7 +12,7 @@ import { findingsOn, type PathFindings, writeFindings } from './node-writer.ts';
 import { type CheckedPath, checkPath, describeBrokenPaths, pathsToCheck } from './path-checks.ts';
 import type { Peer } from './peers.ts';
 import { type SendProbe, sendProbe } from './probe.ts';
-import { type RoutingReport, routingReportOf } from './routing-report.ts';
+import { hasReached, type RoutingReport, reachedFields, routingReportOf } from './routing-report.ts';
 
 export interface PathMonitorOptions {
   /** May write this node's Node; undefined while the node runs from its checkpoint. */
@@ -86,7 +86,9 @@ export class PathMonitor {
     const previous: NetworkState | undefined = this.#state;
     this.#state = state;
     if (previous === undefined) {
-      this.#direct = new DirectProbes(this.#send, routingReportOf(state.own)?.reached ?? []);
+      const report = routingReportOf(state.own);
+      const reached = state.peers.map(({ cidr }) => cidr).filter((cidr) => hasReached(report, cidr));
+      this.#direct = new DirectProbes(this.#send, reached);
       this.#problem = findingsOn(state.own).problem;
     }
     this.#direct.setPeers(state.isEncrypted ? [] : state.peers);
@@ -102,8 +104,9 @@ export class PathMonitor {
   }
 
   #findings(): PathFindings {
-    const subnets = this.#state.peers.length === 0 ? [] : this.#state.subnets;
-    const report: RoutingReport = { mode: this.#options.mode, subnets, reached: this.#direct.reached };
+    const { peers } = this.#state;
+    const subnets = peers.length === 0 ? [] : this.#state.subnets;
+    const report: RoutingReport = { mode: this.#options.mode, subnets, ...reachedFields(this.#direct.reached, peers) };
     return { routing: JSON.stringify(report), problem: this.#problem };
   }
 
@@ -157,6 +160,6 @@ const outlineOf = ({ peers, isEncrypted, mtu, blocked }: NetworkState): string =
     blocked,
     peers.map(({ cidr, ownCidr, ip, route, probeVia, report }) => [
       [cidr, ip, route, probeVia],
-      report?.reached.includes(ownCidr ?? ''),
+      hasReached(report, ownCidr),
     ]),
   ]);

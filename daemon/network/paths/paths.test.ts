@@ -11,7 +11,7 @@ import { findingsOn } from './node-writer.ts';
 import { checkPath, pathsToCheck } from './path-checks.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { peersOf } from './peers.ts';
-import { firstRoutingReport } from './routing-report.ts';
+import { firstRoutingReport, hasReached, reachedFields } from './routing-report.ts';
 
 const subnets = ['192.0.2.0/24'];
 const uplinkOn = (cidrs = subnets) => ({ index: 2, name: 'eth0', mtu: 1500, onLink: cidrs.map(parsePrefix) });
@@ -52,6 +52,21 @@ t.test('both nodes of a pair choose the same route', async (t) => {
     const routes = [a, b].map((report, i) => peersOf(pair[i], pair, uplinkOn(report?.subnets))[0].route);
     t.same(routes, [route, route], what);
   }
+});
+
+t.test('a report stays short among 2,000 nodes, and names the nodes of earlier releases singly', async (t) => {
+  const cidrs = Array.from({ length: 2000 }, (_, n) => `10.${n >> 8}.${n & 255}.0/24`).concat('fd00:0:0:1::/64');
+  const [old, unreached] = [cidrs[7], cidrs[1000]];
+  const peers = cidrs.map((cidr) => ({ cidr, report: cidr === old ? failed : { ...failed, reachedRuns: [] } }));
+  const reached = cidrs.filter((cidr) => cidr !== unreached).sort();
+  const report = reachedFields(reached, peers);
+  t.same([report.reached, report.reachedRuns.length], [[old], 4]);
+  const others = ['10.8.0.0/24', '::a00:100/120', 'fd00:0:0:2::/64'];
+  t.same(
+    [...cidrs, ...others].filter((cidr) => !hasReached(report, cidr)),
+    [unreached, ...others],
+  );
+  t.same(reachedFields([cidrs[0]], peers.slice(0, 64)), { reached: [cidrs[0]] });
 });
 
 t.test('a round probes a bounded number of direct routes, and each gets its turn', async (t) => {

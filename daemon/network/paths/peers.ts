@@ -3,7 +3,7 @@ import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts'
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { formatIp, IpRange, nthAddress, parseCidr, parsePrefix, prefixContains } from '../../lib/ip.ts';
 import { isOnLink, type Uplink } from '../../netlink/uplink.ts';
-import { type RoutingReport, routingReportOf } from './routing-report.ts';
+import { hasReached, type RoutingReport, routingReportOf } from './routing-report.ts';
 
 /** Another node's pod CIDR, and the route to it. */
 export interface Peer {
@@ -58,7 +58,7 @@ export function peersOf(own: Node, all: readonly Node[], uplink: Uplink): Peer[]
     if (!isNear || !hasOnLink(report, nodeIpOf(own, family)) || modes.includes('vxlan')) return by('vxlan');
     if (modes.includes('direct')) return by('direct');
     // A probe is a round trip, so either node's success proves both directions. A node that is down changes no route.
-    return by(ownReport.reached.includes(cidr) || report.reached.includes(ownCidr) ? 'direct' : 'vxlan', gateway);
+    return by(hasReached(ownReport, cidr) || hasReached(report, ownCidr) ? 'direct' : 'vxlan', gateway);
   };
   return all
     .filter((node) => node.metadata.name !== own.metadata.name)
