@@ -47,9 +47,9 @@ function agent(t) {
     lists: [],
     gate: undefined,
     cut() {
-for (const stream of open) stream.close();
-open.clear();
-},
+      for (const stream of open) stream.close();
+      open.clear();
+    },
   };
   const openCollection = async (resource, verb, options, accept) => {
     await node.gate;
