@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { addressBytes, parsePrefix, prefixContains } from '../lib/ip.ts';
-import { intervalElements, subtractRanges } from './intervals.ts';
+import { intervalElements, mergeRanges, rangesOfAddresses, subtractRanges } from './intervals.ts';
 
 /** Few different addresses, so that prefixes meet. */
 const octet = fc.constantFrom(0, 1, 127, 128, 255);
@@ -38,5 +38,15 @@ t.test('a block without its exceptions holds what it should', async () => {
       return inside === wanted;
     }),
     { numRuns: 1000 },
+  );
+});
+
+t.test('addresses as ranges are the addresses, merged', async () => {
+  fc.assert(
+    fc.property(fc.array(ip, { maxLength: 40 }), (ips) => {
+      const singly = ips.map(addressBytes).map((bytes) => ({ first: bytes, last: bytes }));
+      return JSON.stringify(rangesOfAddresses(ips)) === JSON.stringify(mergeRanges(singly));
+    }),
+    { seed: 1, numRuns: 300 },
   );
 });

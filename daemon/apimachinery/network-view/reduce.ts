@@ -2,6 +2,7 @@
 // A change to the kept fields needs a new version in `networkViewType`, because agents and servers of two releases meet.
 import { isPodTerminal } from '../conditions.ts';
 import type { KubernetesObject, Resource } from '../resource.ts';
+import { servedPortsOf } from '../served-ports.ts';
 import type { Namespace, Node, Pod, Service } from '../types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../types/discovery-v1.ts';
 import type { ObjectMeta } from '../types/meta-v1.ts';
@@ -26,10 +27,9 @@ const isNotLastApplied = (name: string): boolean => name !== lastAppliedAnnotati
 function reducePod(pod: Pod): Pod | undefined {
   const { metadata, spec, status } = pod;
   if (!spec?.nodeName || spec.hostNetwork === true) return undefined;
-  const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
-  const ports = [...(spec.containers ?? []), ...sidecars]
-    .flatMap((container) => container.ports ?? [])
-    .flatMap(({ name, protocol, containerPort }) => (name === undefined ? [] : { name, protocol, containerPort }));
+  const ports = servedPortsOf(pod).flatMap(({ name, protocol, containerPort }) =>
+    name === undefined ? [] : { name, protocol, containerPort },
+  );
   const podIPs = status?.podIPs ?? [];
   return {
     metadata: identityOf(metadata),

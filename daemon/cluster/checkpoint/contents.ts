@@ -5,6 +5,7 @@ import { splitKey } from '../../apimachinery/object-key.ts';
 import { routingAnnotation } from '../../apimachinery/pod-network.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import { servedPortsOf } from '../../apimachinery/served-ports.ts';
 import { externalAddressesAnnotation } from '../../apimachinery/server-addresses.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { TokenRequest } from '../../apimachinery/types/authentication-v1.ts';
@@ -76,14 +77,14 @@ const trimSlice = (slice: EndpointSlice): object => ({
 });
 
 /** What a NetworkPolicy can select. The environment of other nodes' pods stays off this disk. */
-const trimPeerPod = ({ apiVersion, kind, spec, status, ...pod }: Pod): object => ({
+const trimPeerPod = ({ apiVersion, kind, metadata, spec, status }: Pod): object => ({
   apiVersion,
   kind,
-  metadata: identityOf(pod),
+  metadata: identityOf({ metadata }),
   spec: {
     nodeName: spec.nodeName,
     hostNetwork: spec.hostNetwork,
-    containers: spec.containers.map(({ name, ports }) => ({ name, ports })),
+    containers: [{ name: '', ports: servedPortsOf({ metadata, spec }) }],
   },
   status: { phase: status?.phase, podIP: status?.podIP, podIPs: status?.podIPs },
 });

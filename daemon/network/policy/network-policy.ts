@@ -1,7 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import type { NetworkPolicy } from '../../apimachinery/types/networking-v1.ts';
 import { namespaces, networkpolicies } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
@@ -14,7 +12,7 @@ import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../../netlink/netlink.ts';
 import { PeerNodes } from './peer-nodes.ts';
 import { PeerPods } from './peer-pods.ts';
-import { policyRules } from './policy-rules.ts';
+import { policyRules, selects } from './policy-rules.ts';
 import { PolicyTable, tableName } from './policy-table.ts';
 import { StartingPods } from './starting-pods.ts';
 
@@ -160,6 +158,3 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
 export async function removeNetworkPolicy(netlink: Netlink): Promise<void> {
   for (const family of ipFamilies()) await new PolicyTable(netlink, family).cleanup();
 }
-
-const selects = ({ metadata, spec }: NetworkPolicy, { metadata: { namespace, labels = {} } }: Pod): boolean =>
-  metadata.namespace === namespace && labelSelectorMatcher(spec.podSelector ?? {}).matches(labels);

@@ -1,3 +1,4 @@
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -6,31 +7,42 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /** What of a pod a policy can depend on. */
-const selectable = ({ metadata, spec, status }: Pod): string =>
-  JSON.stringify([metadata?.labels, status?.podIPs, status?.podIP, status?.phase, spec?.nodeName]);
+const selectable = (pod: Pod): string =>
+  JSON.stringify([pod.metadata?.labels, pod.status?.podIPs, pod.status?.podIP, isPodTerminal(pod), pod.spec?.nodeName]);
 
-/** A watch of all pods of the cluster, which sends every pod's changes to this node. It runs only while there is a policy. */
+/** A sync passes over all pods, so a large cluster gathers their changes for longer: 0.5 s with 60,000 pods. */
+const podsPerGatheringMs = 120;
+
+/** A watch of all pods of the cluster; on an agent, of their network view. It runs only while there is a policy. */
 export class PeerPods {
   readonly startedAt: number = performance.now();
   /** Resolves once the pods are listed, or at `stop`. */
   readonly listed: Promise<void>;
   readonly informer: Informer<Pod>;
   readonly #informers: SharedInformers;
+  #gathering: NodeJS.Timeout | undefined;
 
   constructor(client: ApiClient, logger: Logger, onChange: () => void) {
     this.#informers = createSharedInformers(client, logger);
     this.informer = this.#informers.informer(pods);
+    const gather = (): void => {
+      this.#gathering ??= setTimeout(() => {
+        this.#gathering = undefined;
+        onChange();
+      }, this.informer.lister.size / podsPerGatheringMs).unref();
+    };
     this.informer.addHandler({
-      onAdd: onChange,
-      onDelete: onChange,
+      onAdd: gather,
+      onDelete: gather,
       onUpdate: (pod, old) => {
-        if (selectable(pod) !== selectable(old)) onChange();
+        if (selectable(pod) !== selectable(old)) gather();
       },
     });
     this.listed = this.#informers.start().then(onChange);
   }
 
   stop(): Promise<void> {
+    clearTimeout(this.#gathering);
     return this.#informers.stop();
   }
 }

@@ -1,5 +1,7 @@
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { type Labels, labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
+import { servedPortsOf } from '../../apimachinery/served-ports.ts';
 import { traefikKey } from '../../apimachinery/traefik.ts';
 import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
@@ -47,13 +49,8 @@ export interface PolicyRules {
   readonly isolated: readonly string[];
 }
 
-interface KnownPod {
-  readonly namespace: string;
-  readonly labels: Labels;
-  readonly ips: readonly string[];
-  readonly local: boolean;
-  readonly ports: readonly { readonly name: string; readonly protocol: string; readonly port: number }[];
-}
+/** The pods that have addresses of their own, by namespace. */
+type PodsByNamespace = ReadonlyMap<string, readonly Pod[]>;
 
 export interface PolicyInput {
   readonly nodeName: string;
@@ -69,13 +66,18 @@ const allPorts = { first: 0, last: 65_535 };
 
 /** What the policies of the cluster mean for the pods of one node. Pure. */
 export function policyRules(input: PolicyInput): PolicyRules {
-  const pods = input.pods.flatMap((pod) => knownPod(pod, input.nodeName));
+  const local = input.pods.filter((pod) => pod.spec?.nodeName === input.nodeName && hasOwnAddress(pod));
+  const isIsolated = (pod: Pod): boolean => input.policies.some((policy) => selects(policy, pod));
+  const pods = { local, all: byNamespace(local.some(isIsolated) ? input.pods : []) };
   const namespaces = new Map(input.namespaces.map((one) => [one.metadata?.name ?? '', one.metadata?.labels ?? {}]));
   const policies = input.proxyIsTraefik ? input.policies.map((one) => withProxy(one, input)) : input.policies;
   const ingress = directionRules('ingress', policies, pods, namespaces, input.nodes);
   const egress = directionRules('egress', input.policies, pods, namespaces);
   return { ingress, egress, isolated: [...new Set([...ingress.pods.keys(), ...egress.pods.keys()])].sort() };
 }
+
+export const selects = ({ metadata, spec }: NetworkPolicy, { metadata: { namespace, labels } }: Pod): boolean =>
+  metadata.namespace === namespace && labelSelectorMatcher(spec.podSelector ?? {}).matches(labels ?? {});
 
 /** Traefik's pod as k3s runs it. */
 const traefikPod = {
@@ -92,7 +94,7 @@ export function namesTraefik(peer: NetworkPolicyPeer, policy: NetworkPolicy, all
   const { namespace } = traefikPod;
   if (!namesLabel(peer.namespaceSelector) && !namesLabel(peer.podSelector)) return false;
   const labels = all.find(({ metadata }) => metadata.name === namespace)?.metadata.labels ?? {};
-  return isPeer(peer, traefikPod, policy, new Map([[namespace, labels]]));
+  return coversNamespace(peer, namespace, policy, new Map([[namespace, labels]])) && coversPod(peer, traefikPod.labels);
 }
 
 /** Adds the addresses that the nodes' proxies connect from to the rules that admit Traefik. */
@@ -112,34 +114,27 @@ function withProxy(policy: NetworkPolicy, { namespaces, nodes = [] }: PolicyInpu
 function directionRules(
   direction: Direction,
   policies: readonly NetworkPolicy[],
-  pods: readonly KnownPod[],
+  pods: { readonly local: readonly Pod[]; readonly all: PodsByNamespace },
   namespaces: ReadonlyMap<string, Labels>,
   nodes: readonly Node[] = [],
 ): DirectionRules {
-  const selecting = new Map<KnownPod, NetworkPolicy[]>();
   const applicable = policies.filter((policy) => appliesTo(policy, direction));
-  for (const policy of applicable) {
-    const selector = labelSelectorMatcher(policy.spec.podSelector ?? {});
-    for (const pod of pods) {
-      if (!pod.local || pod.namespace !== policy.metadata.namespace || !selector.matches(pod.labels)) continue;
-      selecting.set(pod, [...(selecting.get(pod) ?? []), policy]);
-    }
-  }
   const resolved = new Map<NetworkPolicy, PolicyRule[]>();
   const rulesOf = (policy: NetworkPolicy): PolicyRule[] => {
     const known = resolved.get(policy);
     if (known !== undefined) return known;
-    const rules = resolve(direction, policy, pods, namespaces).map((rule) => withNodes(rule, nodes));
+    const rules = resolve(direction, policy, pods.all, namespaces).map((rule) => withNodes(rule, nodes));
     resolved.set(policy, rules);
     return rules;
   };
   const byIp = new Map<string, string>();
   const groups = new Map<string, readonly PolicyRule[]>();
-  for (const [pod, selectedBy] of selecting) {
-    const sorted = [...selectedBy].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  for (const pod of pods.local) {
+    const sorted = applicable.filter((policy) => selects(policy, pod)).sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+    if (sorted.length === 0) continue;
     const group = sorted.map(nameOf).join(' ');
     if (!groups.has(group)) groups.set(group, sorted.flatMap(rulesOf));
-    for (const ip of pod.ips) byIp.set(ip, group);
+    for (const ip of ipsOf(pod)) byIp.set(ip, group);
   }
   return { pods: byIp, groups };
 }
@@ -159,7 +154,7 @@ function withNodes(rule: PolicyRule, nodes: readonly Node[]): PolicyRule {
       .filter((cidr) => internalIpsOf(node).some((ip) => ip.includes(':') === cidr.includes(':') && isAdmitted(ip)))
       .map((cidr) => nthAddress(cidr, 0)),
   );
-  return { ...rule, peers: { ...peers, ips: [...new Set([...peers.ips, ...admitted])].sort() } };
+  return { ...rule, peers: { ...peers, ips: [...peers.ips, ...admitted] } };
 }
 
 function appliesTo(policy: NetworkPolicy, direction: Direction): boolean {
@@ -171,56 +166,70 @@ function appliesTo(policy: NetworkPolicy, direction: Direction): boolean {
 function resolve(
   direction: Direction,
   policy: NetworkPolicy,
-  pods: readonly KnownPod[],
+  pods: PodsByNamespace,
   namespaces: ReadonlyMap<string, Labels>,
 ): PolicyRule[] {
   const rules =
     direction === 'ingress'
       ? (policy.spec.ingress ?? []).map((rule) => ({ peers: rule.from, ports: rule.ports }))
       : (policy.spec.egress ?? []).map((rule) => ({ peers: rule.to, ports: rule.ports }));
-  const selector = labelSelectorMatcher(policy.spec.podSelector ?? {});
-  const selected = pods.filter((pod) => pod.namespace === policy.metadata.namespace && selector.matches(pod.labels));
   return rules.map(({ peers, ports }, index) => {
     const everybody = peers === undefined || peers.length === 0;
-    const matching = everybody
-      ? pods
-      : pods.filter((pod) => peers.some((peer) => isPeer(peer, pod, policy, namespaces)));
-    // A block of addresses may hold any pod. The rule's peers still limit which are reached.
-    const destinations = peers?.some(({ ipBlock }) => ipBlock !== undefined) ? pods : matching;
+    const matching = everybody ? [] : podsAmong(peers, policy, pods, namespaces);
+    const destinations = (): readonly Pod[] => {
+      if (direction === 'ingress')
+        return (pods.get(policy.metadata.namespace ?? '') ?? []).filter((pod) => selects(policy, pod));
+      // A block of addresses may hold any pod. The rule's peers still limit which are reached.
+      return everybody || peers.some(({ ipBlock }) => ipBlock !== undefined) ? [...pods.values()].flat() : matching;
+    };
     return {
       key: `${direction}/${nameOf(policy)}/${index}`,
       peers: everybody
         ? undefined
         : {
-            ips: matching.flatMap((pod) => pod.ips).sort(),
+            ips: addressesOf(matching),
             blocks: peers.flatMap(({ ipBlock }) =>
               ipBlock === undefined ? [] : [{ cidr: ipBlock.cidr, except: ipBlock.except ?? [] }],
             ),
           },
-      ports: resolvePorts(ports, direction === 'ingress' ? selected : destinations),
+      ports: resolvePorts(ports, destinations),
     };
   });
 }
 
-function isPeer(
+function podsAmong(
+  peers: readonly NetworkPolicyPeer[],
+  policy: NetworkPolicy,
+  pods: PodsByNamespace,
+  namespaces: ReadonlyMap<string, Labels>,
+): Pod[] {
+  const matching: Pod[] = [];
+  for (const [namespace, members] of pods) {
+    const covering = peers.filter((peer) => coversNamespace(peer, namespace, policy, namespaces));
+    for (const pod of covering.length === 0 ? [] : members)
+      if (covering.some((peer) => coversPod(peer, pod.metadata.labels))) matching.push(pod);
+  }
+  return matching;
+}
+
+function coversNamespace(
   peer: NetworkPolicyPeer,
-  pod: Pick<KnownPod, 'namespace' | 'labels'>,
+  namespace: string,
   policy: NetworkPolicy,
   namespaces: ReadonlyMap<string, Labels>,
 ): boolean {
   if (peer.ipBlock !== undefined) return false;
-  if (peer.namespaceSelector === undefined) {
-    if (pod.namespace !== policy.metadata.namespace) return false;
-  } else {
-    const labels = namespaces.get(pod.namespace);
-    if (labels === undefined || !labelSelectorMatcher(peer.namespaceSelector).matches(labels)) return false;
-  }
-  return peer.podSelector === undefined || labelSelectorMatcher(peer.podSelector).matches(pod.labels);
+  if (peer.namespaceSelector === undefined) return namespace === policy.metadata.namespace;
+  const labels = namespaces.get(namespace);
+  return labels !== undefined && labelSelectorMatcher(peer.namespaceSelector).matches(labels);
 }
+
+const coversPod = ({ podSelector }: NetworkPolicyPeer, labels: Labels = {}): boolean =>
+  podSelector === undefined || labelSelectorMatcher(podSelector).matches(labels);
 
 function resolvePorts(
   ports: readonly NetworkPolicyPort[] | undefined,
-  destinations: readonly KnownPod[],
+  destinations: () => readonly Pod[],
 ): PolicyRule['ports'] {
   if (ports === undefined || ports.length === 0) return undefined;
   const ranges: PortRange[] = [];
@@ -229,10 +238,10 @@ function resolvePorts(
     if (port === undefined) ranges.push({ protocol, ...allPorts });
     else if (typeof port === 'number') ranges.push({ protocol, first: port, last: endPort ?? port });
     else {
-      for (const pod of destinations) {
-        for (const candidate of pod.ports) {
-          if (candidate.name !== port || candidate.protocol !== protocol) continue;
-          for (const ip of pod.ips) named.push({ ip, protocol, port: candidate.port });
+      for (const pod of destinations()) {
+        for (const candidate of servedPortsOf(pod)) {
+          if (candidate.name !== port || (candidate.protocol ?? 'TCP') !== protocol) continue;
+          for (const ip of ipsOf(pod)) named.push({ ip, protocol, port: candidate.containerPort });
         }
       }
     }
@@ -244,26 +253,30 @@ function nameOf(policy: NetworkPolicy): string {
   return `${policy.metadata.namespace ?? ''}/${policy.metadata.name ?? ''}`;
 }
 
-/** Pods with addresses of their own: those on the host's network are the host to a policy, and ended ones are nobody. */
-function knownPod(pod: Pod, nodeName: string): KnownPod[] {
-  const phase = pod.status?.phase;
-  if (pod.spec?.hostNetwork === true || phase === 'Succeeded' || phase === 'Failed') return [];
-  const podIps = (pod.status?.podIPs ?? []).map(({ ip }) => ip);
-  const ips = podIps.length > 0 ? podIps : pod.status?.podIP === undefined ? [] : [pod.status.podIP];
-  if (ips.length === 0) return [];
-  const sidecars = (pod.spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
-  const ports = [...(pod.spec?.containers ?? []), ...sidecars].flatMap((container) =>
-    (container.ports ?? []).flatMap(({ name, protocol = 'TCP', containerPort }) =>
-      name === undefined ? [] : [{ name, protocol, port: containerPort }],
-    ),
-  );
-  return [
-    {
-      namespace: pod.metadata?.namespace ?? '',
-      labels: pod.metadata?.labels ?? {},
-      ips,
-      local: pod.spec?.nodeName === nodeName,
-      ports,
-    },
-  ];
+function ipsOf({ status }: Pod): string[] {
+  if (status?.podIPs?.length) return status.podIPs.map(({ ip }) => ip);
+  return status?.podIP === undefined ? [] : [status.podIP];
+}
+
+/** `flatMap` takes several times as long, and a peer can be every pod of the cluster. */
+function addressesOf(pods: readonly Pod[]): string[] {
+  const ips: string[] = [];
+  for (const pod of pods) for (const ip of ipsOf(pod)) ips.push(ip);
+  return ips;
+}
+
+/** To a policy, a pod on the host's network is the host, and a pod that has ended is nobody. */
+const hasOwnAddress = (pod: Pod): boolean =>
+  pod.spec?.hostNetwork !== true && !isPodTerminal(pod) && (pod.status?.podIPs?.[0] ?? pod.status?.podIP) !== undefined;
+
+function byNamespace(pods: readonly Pod[]): PodsByNamespace {
+  const groups = new Map<string, Pod[]>();
+  for (const pod of pods) {
+    if (!hasOwnAddress(pod)) continue;
+    const namespace = pod.metadata.namespace ?? '';
+    const group = groups.get(namespace);
+    if (group === undefined) groups.set(namespace, [pod]);
+    else group.push(pod);
+  }
+  return groups;
 }

@@ -29,7 +29,7 @@ import { PacketFields } from '../../netlink/nftables/packet-fields.ts';
 import { withSecondPass } from '../../netlink/nftables/second-pass.ts';
 import type { Protocol } from '../../netlink/protocols.ts';
 import { protocolNumbers } from '../../netlink/protocols.ts';
-import { type AddressRange, intervalElements, subtractRanges } from '../intervals.ts';
+import { type AddressRange, intervalElements, rangesOfAddresses, subtractRanges } from '../intervals.ts';
 import type { Direction, DirectionRules, IpBlock, PolicyRule, PolicyRules, PortRange } from './policy-rules.ts';
 
 export const tableName = 'balsa-policy';
@@ -250,12 +250,7 @@ export class PolicyTable {
   }
 
   #ranges(ips: readonly string[], blocks: readonly IpBlock[]): AddressRange[] {
-    const ranges: AddressRange[] = ips
-      .filter((ip) => this.#isOurs(ip))
-      .map((ip) => {
-        const bytes = addressBytes(ip);
-        return { first: bytes, last: bytes };
-      });
+    const ranges = rangesOfAddresses(ips.filter((ip) => this.#isOurs(ip)));
     for (const { cidr, except } of blocks) {
       const prefix = parsePrefix(cidr);
       if (prefix === undefined || !this.#isOurs(cidr)) continue;
@@ -321,9 +316,9 @@ function digest(name: string): string {
 }
 
 function textOf(value: unknown): string {
-  return JSON.stringify(value, (_key, part: unknown) => {
-    // A Buffer comes as the object that its toJSON made.
-    if (part instanceof Uint8Array) return Buffer.from(part).toString('latin1');
-    return part;
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
+    // `part` is what a Buffer's toJSON has made of it.
+    const original = this[key];
+    return original instanceof Uint8Array ? Buffer.from(original).toString('latin1') : part;
   });
 }
