@@ -18,7 +18,7 @@ import { withNetworkView } from '../../client/network-view-reader.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { withOverrides } from '../../client/with-overrides.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { until } from '../../lib/testing/eventually.ts';
+import { eventually, until } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { newCa } from '../testing/certificates.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -159,7 +159,7 @@ t.test("each node's state equals that of plain lists, across cuts and moves betw
     const late = agent(t);
     await late.informers.start();
     for (const node of [...agents, late]) {
-      await until(() => node.state().join() === wanted.join()).catch((error) => {
+      await eventually('the same state', () => node.state().join() === wanted.join(), 15_000, 5).catch((error) => {
         t.same(node.state(), wanted);
         throw error;
       });
