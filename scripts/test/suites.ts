@@ -46,7 +46,7 @@ const suites: readonly Suite[] = [
     precompiled: true,
   },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
-  { name: 'docs', match: /^test\/(docs|fields)\//, groups: ['quick'] },
+  { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'] },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   { name: 'tour', match: /^test\/integration\/installation\/tour\./, groups: ['quick', 'integration'] },
   { name: 'lint', match: /^test\/lint\//, groups: ['slow'] },

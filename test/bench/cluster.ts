@@ -1,25 +1,12 @@
-// A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes, then Balsa alone with ten times the pods.
+// A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes, then Balsa alone at larger sizes.
 import { execFileSync } from 'node:child_process';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
-import { buildLoadProgram, type Load, type Phase, type Run, runLoad } from './cluster/run-load.ts';
+import { clusterOptions } from './cluster/options.ts';
+import { buildLoadProgram, type Load, longestStall, type Phase, type Run, runLoad } from './cluster/run-load.ts';
 import { kubernetesVersions, nodeAddress } from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
-import { Options } from './common/options.ts';
-import { sized } from './common/size.ts';
 
-const options = new Options(['only', 'nodes', 'deployments', 'replicas', 'runs', 'limit']);
-const parts = options.choices('only', ['balsa', 'kubernetes', 'tenfold']);
-const runCount = options.count('runs', 1);
-const pods = sized(3000, 6);
-const shapes = options.counts('replicas', sized([3, 20, 50], [3])).map(
-  (replicas): Load => ({
-    nodes: options.count('nodes', sized(300, 5)),
-    deployments: options.count('deployments', Math.ceil(pods / replicas)),
-    replicas,
-    lastPhase: 'down',
-    limitSeconds: options.count('limit', 1800),
-  }),
-);
+const { parts, runCount, shapes, large } = clusterOptions();
 
 // Downloads come first: the private network has no way out.
 const program = buildLoadProgram();
@@ -74,6 +61,8 @@ function printComparison(load: Load, balsa: readonly Run[], kubernetes: readonly
   for (const name of timedPhases) row(`${name}, CPU s`, (run) => phaseOf(run, name)?.cpuSeconds);
   for (const name of timedPhases) row(`bystander's get during ${name}, p50 ms`, (run) => phaseOf(run, name)?.p50Ms);
   for (const name of timedPhases) row(`bystander's get during ${name}, p99 ms`, (run) => phaseOf(run, name)?.p99Ms);
+  for (const name of timedPhases)
+    printRow([`longest stall during ${name}`, longestStall(balsa.map((run) => phaseOf(run, name))), '', '']);
   row('peak resident memory, MiB', peakMiB);
   const failed = (runs: readonly Run[]): string => runs.map(failures).join(', ');
   printRow(['failed requests', failed(balsa), failed(kubernetes), '']);
@@ -86,6 +75,7 @@ function printAlone(load: Load, run: Run, furtherRow: readonly [string, string])
   printRow(furtherRow);
   printRow(["bystander's get during up, p50 ms", cell(phaseOf(run, 'up')?.p50Ms)]);
   printRow(["bystander's get during up, p99 ms", cell(phaseOf(run, 'up')?.p99Ms)]);
+  printRow(['longest stall during up', longestStall([phaseOf(run, 'up')])]);
   printRow(['peak resident memory, MiB', figure(peakMiB(run))]);
   printRow(['events dropped', dropped.join(', ') || '0']);
   printRow(['failed requests', figure(failures(run))]);
@@ -110,4 +100,8 @@ if (parts.has('tenfold')) {
     `up, against ${figure(load.deployments)} Deployments`,
     secondsRatio([result], baseline, 'up'),
   ]);
+}
+if (parts.has('large')) {
+  const result = await run('Balsa', large);
+  printAlone(large, result, ['nodes ever NotReady, Unknown or tainted', cell(phaseOf(result, 'up')?.unhealthyNodes)]);
 }

@@ -126,7 +126,13 @@ const { values } = parseArgs({
   strict: false,
   options: { 'cluster-size': { type: 'string' }, pods: { type: 'string' }, kind: { type: 'string' } },
 });
-const { 'cluster-size': nodeCount = sized(1000, 10), pods: podCount = sized(10_000, 50), kind: only } = values;
+/** The same three, without their names. */
+const positionals = process.argv[2]?.startsWith('-') ? [] : process.argv.slice(2);
+const {
+  'cluster-size': nodeCount = positionals[0] ?? sized(1000, 10),
+  pods: podCount = positionals[1] ?? sized(10_000, 50),
+  kind: only = positionals[2],
+} = values;
 setTimeout(() => {
   throw new Error('not all pods were bound within five minutes');
 }, 300_000).unref();

@@ -21,7 +21,7 @@ import { GrpcLoad } from './store/load.ts';
 import { createOf, putOf, putPath, putsOf, rangeOf, rangePath, txnPath } from './store/requests.ts';
 
 const connections = 8;
-const duration = sized(1500, 100);
+const duration = Number(process.env['BENCH_MS'] ?? sized(1500, 100));
 /** Untimed puts after a start, while Node compiles the hot code. */
 const startWarmUp = sized(8000, 100);
 /** Timed rounds of each call, after one untimed round. */

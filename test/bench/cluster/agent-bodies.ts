@@ -136,3 +136,27 @@ export function podStatus(stage: 'admitted' | 'sandbox' | 'running'): object {
     },
   };
 }
+
+export const podEnded = (phase: 'Running' | 'Succeeded'): object => ({
+  metadata: { uid: '{uid}' },
+  status: {
+    phase,
+    conditions: ['PodReadyToStartContainers', 'Ready', 'ContainersReady'].map((type) => ({
+      type,
+      status: 'False',
+      reason: 'PodCompleted',
+      lastTransitionTime: '{now}',
+    })),
+    containerStatuses: [
+      {
+        name: 'c',
+        image: 'app:1',
+        imageID: `sha256:${'c'.repeat(64)}`,
+        ready: false,
+        started: false,
+        restartCount: 0,
+        state: { terminated: { exitCode: 0, reason: 'Completed', startedAt: '{now}', finishedAt: '{now}' } },
+      },
+    ],
+  },
+});

@@ -55,10 +55,10 @@ func (a *agent) followServers() {
 	for _, server := range cluster.Servers {
 		go keepTunnel(server, certificates)
 		if len(cluster.Servers) > 1 {
-			every(traffic.ReadinessMs, readinessCheck(server, certificates))
+			every(traffic.ReadinessMs, nil, readinessCheck(server, certificates))
 		}
 	}
-	every(traffic.MembershipMs, membershipCheck(belongRequest(certificates[0])))
+	every(traffic.MembershipMs, nil, membershipCheck(belongRequest(certificates[0])))
 }
 
 func keepTunnel(server serverProcess, certificates []tls.Certificate) {
@@ -115,11 +115,11 @@ func membershipCheck(message string) func() {
 			}
 			// An error has no message.
 			received := 0
-			connections[i].request("POST", "/balsa.join.v1.Join/Belong", "application/grpc", message, func(data []byte) { received += len(data) })
+			connections[i].request(exchange{method: "POST", path: "/balsa.join.v1.Join/Belong", accept: "*/*", contentType: "application/grpc", body: message, onData: func(data []byte) { received += len(data) }})
 			if received > 0 {
 				return
 			}
 		}
-		failures.Add(1)
+		fail("no server answers the membership check")
 	}
 }

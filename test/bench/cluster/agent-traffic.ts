@@ -1,4 +1,5 @@
 // What one agent asks of the servers. agent.go plays this table, and check-agent.ts compares it with a real agent.
+import { networkViewType } from '../../../daemon/apimachinery/network-view/frames.ts';
 import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
 import * as bodies from './agent-bodies.ts';
 
@@ -6,11 +7,17 @@ export interface AgentRequest {
   readonly as: AgentLeafName;
   readonly method: string;
   readonly path: string;
+  /** Default: JSON. */
+  readonly accept?: string;
   readonly body?: object;
   readonly everyMs?: number;
 }
 
 const get = (as: AgentLeafName, path: string): AgentRequest => ({ as, method: 'GET', path });
+const view = (as: AgentLeafName, path: string): AgentRequest => ({
+  ...get(as, path),
+  accept: `${networkViewType}, application/json`,
+});
 const write = (method: string, path: string, body: object = {}): AgentRequest => ({
   as: 'kubelet',
   method,
@@ -38,22 +45,21 @@ export const identities = agentLeafRows.map(({ name, commonName, organizations }
 
 export const watches: readonly AgentRequest[] = [
   get('kubelet', '/api/v1/pods?fieldSelector=spec.nodeName={node}'),
-  get('kube-proxy', nodes),
+  view('kube-proxy', nodes),
   get('kube-proxy', named(nodes, '{node}')),
-  get('kube-proxy', services),
-  get('kube-proxy', `${discovery}/endpointslices`),
+  view('kube-proxy', services),
+  view('kube-proxy', `${discovery}/endpointslices`),
   get('coredns', named(`${namespaces}/kube-system/configmaps`, 'coredns-custom')),
-  get('coredns', namespaces),
   get('balsa-network', named(`${namespaces}/kube-system/configmaps`, 'balsa-network-encryption')),
   get('balsa-network', `${networking}/networkpolicies`),
-  get('balsa-network', namespaces),
+  view('balsa-network', namespaces),
   get('balsa-ingress', `${networking}/ingresses`),
   get('balsa-ingress', `${networking}/ingressclasses`),
   get('balsa-ingress', named(crds, 'gateways.gateway.networking.k8s.io')),
 ];
 
 /** Further ones, in a cluster that has a NetworkPolicy. */
-export const policyWatches: readonly AgentRequest[] = [get('balsa-network', '/api/v1/pods')];
+export const policyWatches: readonly AgentRequest[] = [view('balsa-network', '/api/v1/pods')];
 
 /** Without a starting node's Events, and its reads of its own objects. */
 export const registration: readonly AgentRequest[] = [
@@ -85,6 +91,13 @@ export const podStart: readonly AgentRequest[] = [
   write('PATCH', podStatus, bodies.podStatus('sandbox')),
   ...['Pulled', 'Created', 'Started'].map((reason) => write('POST', `${podNamespace}/events`, bodies.podEvent(reason))),
   write('PATCH', podStatus, bodies.podStatus('running')),
+];
+
+export const podStop: readonly AgentRequest[] = [
+  write('POST', `${podNamespace}/events`, bodies.podEvent('Killing')),
+  write('PATCH', podStatus, bodies.podEnded('Running')),
+  write('PATCH', podStatus, bodies.podEnded('Succeeded')),
+  write('DELETE', `${podNamespace}/pods/{pod}`, { gracePeriodSeconds: 0 }),
 ];
 
 export const podPeriodic: readonly AgentRequest[] = [every(60, getRootCa)];

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand"
@@ -17,75 +17,106 @@ func (ms milliseconds) duration() time.Duration { return time.Duration(ms) * tim
 
 type request struct {
 	As, Method, Path string
-	Body             json.RawMessage
-	EveryMs          milliseconds
+	// Of a watch. Default: that of all requests.
+	Accept string
+	Body   json.RawMessage
+	// In place of Body: see encodeProtobuf.
+	Protobuf map[string]any
+	EveryMs  milliseconds
 }
 
-// traffic is the table of agent-traffic.ts.
-var traffic struct {
-	Identities                                                        []identity
-	Watches, Registration, Periodic, PodStart, PodPeriodic            []request
+// trafficTable is agent-traffic.ts or kubernetes-traffic.ts.
+type trafficTable struct {
+	Identities                      []identity
+	Watches, Registration, Periodic []request
+	PodStart, PodPeriodic, PodStop  []request
+	// These are open while the node has a pod in the namespace.
+	NamespaceWatches                                                  []request
 	PingMs, TunnelPingMs, ConnectTimeoutMs, MembershipMs, ReadinessMs milliseconds
+	// Default: that of HTTP/2.
+	WindowBytes uint32
+	// Default: JSON.
+	Accept string
 }
 
-// podNodes maps the UID of each pod that an agent has started to that agent's name.
-var podNodes sync.Map
-var startedPods, podsOnTwoNodes, lastID atomic.Int64
-var podStarts gaps
+var traffic trafficTable
+
+func (table *trafficTable) accept() string { return cmp.Or(table.Accept, "application/json") }
+
+var lastID atomic.Int64
 
 // agent plays one node by the table.
 type agent struct {
 	name, ip string
 	clients  map[string]*agentClient
 	lease    []byte
+	pods     agentPods
 }
 
-func registerAgent(i int) *agent {
+// joinAgent returns when the node has registered, and has listed all that it watches.
+func joinAgent(i int) {
 	a := &agent{name: fmt.Sprint("n", i), ip: fmt.Sprintf("10.78.%d.%d", i/250, 1+i%250), clients: map[string]*agentClient{}}
 	server := rand.Intn(len(cluster.Servers))
 	for _, identity := range traffic.Identities {
 		a.clients[identity.Name] = &agentClient{certificates: issueCertificate(identity, a), server: server}
 	}
-	a.followServers()
+	agentClients.Store(a.clients["kubelet"], true)
+	if *isBalsa {
+		a.followServers()
+	}
 	for _, row := range traffic.Registration {
 		a.send(row)
 	}
 	for _, row := range traffic.Periodic {
-		every(row.EveryMs, func() { a.send(row) })
+		every(row.EveryMs, nil, func() { a.send(row) })
 	}
-	return a
-}
-
-// startWatches returns when the agent has listed all that it watches.
-func (a *agent) startWatches() {
 	var synced sync.WaitGroup
 	for _, row := range traffic.Watches {
-		informer := &informer{client: a.clients[row.As], path: a.fill(row.Path)}
+		informer := a.informer(row)
 		if strings.Contains(row.Path, "/pods?fieldSelector=spec.nodeName") {
-			informer.onList, informer.onEvent = a.onPodList, a.onPodEvent
+			informer.onObject = a.onPod
 		}
+		informer.isChecked = i == 0
+		followProbes(informer)
 		synced.Add(1)
 		go informer.run(sync.OnceFunc(synced.Done))
 	}
 	synced.Wait()
 }
 
-// every calls f at an interval, from a random point of the first one.
-func every(interval milliseconds, f func()) {
-	repeat(time.Duration(rand.Int63n(int64(interval.duration()))), interval.duration(), f)
+func (a *agent) informer(row request, more ...string) *informer {
+	return &informer{client: a.clients[row.As], path: a.fill(row.Path, more...), accept: cmp.Or(row.Accept, traffic.accept())}
+}
+
+// every calls f at an interval, from a random point of the first one, until stop is closed.
+func every(interval milliseconds, stop <-chan struct{}, f func()) {
+	repeat(time.Duration(rand.Int63n(int64(interval.duration()))), interval.duration(), stop, f)
 }
 
 // repeat holds no goroutine between the calls of f.
-func repeat(first, interval time.Duration, f func()) {
+func repeat(first, interval time.Duration, stop <-chan struct{}, f func()) {
 	time.AfterFunc(first, func() {
-		began := time.Now()
-		f()
-		repeat(interval-time.Since(began), interval, f)
+		if began := time.Now(); !isClosed(stop) {
+			f()
+			repeat(interval-time.Since(began), interval, stop, f)
+		}
 	})
+}
+
+func isClosed(channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
+	}
 }
 
 // fill replaces the table's placeholders. more has further ones, each followed by its value.
 func (a *agent) fill(text string, more ...string) string {
+	if !strings.Contains(text, "{") {
+		return text
+	}
 	pairs := append([]string{"{node}", a.name, "{nodeIP}", a.ip, "{now}", time.Now().UTC().Format(time.RFC3339), "{microNow}", microTime(), "{id}", fmt.Sprintf("%016x", lastID.Add(1))}, more...)
 	for i := 0; i < len(pairs); i += 2 {
 		text = strings.ReplaceAll(text, pairs[i], pairs[i+1])
@@ -95,15 +126,25 @@ func (a *agent) fill(text string, more ...string) string {
 
 func (a *agent) send(row request, more ...string) {
 	client, path := a.clients[row.As], a.fill(row.Path, more...)
-	if row.Method != "PUT" {
-		client.call(row.Method, path, a.fill(string(row.Body), more...))
-		return
-	}
 	// The only PUT renews the Lease.
-	if a.lease == nil {
+	if row.Method == "PUT" && a.lease == nil {
 		a.lease = client.call("GET", path, "")
 	}
-	a.lease = client.call("PUT", path, strings.Replace(string(a.lease), firstValue(a.lease, "renewTime"), microTime(), 1))
+	var body string
+	switch {
+	case row.Protobuf != nil:
+		if row.Method == "PUT" {
+			more = []string{"{version}", versionOf(a.lease)}
+		}
+		body = protobufMagic + string(encodeProtobuf(row.Protobuf, func(text string) string { return a.fill(text, more...) }))
+	case row.Method == "PUT":
+		body = strings.Replace(string(a.lease), firstValue(a.lease, "renewTime"), microTime(), 1)
+	default:
+		body = a.fill(string(row.Body), more...)
+	}
+	if response := client.call(row.Method, path, body); row.Method == "PUT" {
+		a.lease = response
+	}
 }
 
 type object struct{ Metadata metadata }
@@ -113,38 +154,4 @@ func decode[T any](text []byte) (value T) {
 		panic(err)
 	}
 	return value
-}
-
-func (a *agent) onPodList(text []byte) {
-	for _, pod := range decode[struct{ Items []object }](text).Items {
-		a.onPod(pod.Metadata)
-	}
-}
-
-func (a *agent) onPodEvent(text []byte) {
-	kind := firstValue(text, "type")
-	if kind == "ADDED" || kind == "MODIFIED" && bytes.Contains(text, []byte(`"deletionTimestamp"`)) {
-		a.onPod(decode[struct{ Object object }](text).Object.Metadata)
-	}
-}
-
-func (a *agent) onPod(pod metadata) {
-	if pod.DeletionTimestamp != "" {
-		go a.clients["kubelet"].call("DELETE", "/api/v1/namespaces/"+pod.Namespace+"/pods/"+pod.Name, deleteAtOnce)
-	} else if node, isKnown := podNodes.LoadOrStore(pod.UID, a.name); !isKnown {
-		go a.runPod(pod)
-	} else if node != a.name {
-		podsOnTwoNodes.Add(1)
-	}
-}
-
-func (a *agent) runPod(pod metadata) {
-	podStarts.note()
-	values := []string{"{namespace}", pod.Namespace, "{pod}", pod.Name, "{uid}", pod.UID, "{podIP}", podIP(int(startedPods.Add(1)))}
-	for _, row := range traffic.PodStart {
-		a.send(row, values...)
-	}
-	for _, row := range traffic.PodPeriodic {
-		every(row.EveryMs, func() { a.send(row, values...) })
-	}
 }

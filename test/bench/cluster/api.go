@@ -26,8 +26,15 @@ var failures atomic.Int64
 var sharedClient = newClient()
 
 // newClient returns a client with a connection of its own.
-func newClient() *http.Client {
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true, Dial: dialAny}}
+func newClient() *http.Client { return clientWith(dialAny) }
+
+// newClientOf returns a client that talks to that server only.
+func newClientOf(server serverProcess) *http.Client {
+	return clientWith(func(network, _ string) (net.Conn, error) { return net.Dial(network, server.api()) })
+}
+
+func clientWith(dial func(network, address string) (net.Conn, error)) *http.Client {
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true, Dial: dial}}
 }
 
 // dialAny falls back to the other servers, as a load balancer would.
@@ -56,28 +63,54 @@ func send(client *http.Client, method, path, body string) (*http.Response, error
 	return client.Do(request)
 }
 
-// call returns the status code of a request, or 0 if it ran out of attempts.
-func call(method, path, body string) int {
-	for attempt := 0; attempt < attempts; attempt++ {
-		response, err := send(sharedClient, method, path, body)
-		if err != nil {
-			time.Sleep(retryDelay)
-			continue
-		}
-		text, _ := io.ReadAll(response.Body)
-		response.Body.Close()
-		code := response.StatusCode
-		if code == 429 || code >= 500 {
-			time.Sleep(retryDelay)
-			continue
-		}
-		if code >= 400 && code != 404 && code != 409 && failures.Add(1) < 3 {
-			fmt.Fprintln(os.Stderr, method, path, string(text))
-		}
-		return code
+// fail counts a failure, and shows the first few.
+func fail(description ...any) {
+	if failures.Add(1) <= 5 {
+		fmt.Fprintln(os.Stderr, description...)
 	}
-	failures.Add(1)
-	return 0
+}
+
+// once returns the status code and the body of a response, or 0 and the error.
+func once(client *http.Client, method, path, body string) (int, []byte) {
+	response, err := send(client, method, path, body)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	return response.StatusCode, text
+}
+
+// call returns the status code and the body of a response, or 0 if the request ran out of attempts.
+func call(method, path, body string) (code int, text []byte) {
+	for attempt := 0; attempt < attempts; attempt++ {
+		if code, text = once(sharedClient, method, path, body); code == 0 || code == 429 || code >= 500 {
+			time.Sleep(retryDelay)
+			continue
+		}
+		if code >= 400 && code != 404 && code != 409 {
+			fail(method, path, string(text))
+		}
+		return code, text
+	}
+	fail(method, path, string(text))
+	return 0, nil
+}
+
+func exists(path string) bool {
+	code, _ := call("GET", path, "")
+	return code != 404
+}
+
+func read(path string) []byte {
+	code, text := call("GET", path, "")
+	if code != 200 {
+		panic(fmt.Sprint(path, ": ", code))
+	}
+	return text
 }
 
 // each calls f with 0 to n-1, several at a time, and returns when all have returned.
@@ -97,8 +130,8 @@ func each(n int, f func(int)) {
 }
 
 type metadata struct {
-	Name, Namespace, UID, ResourceVersion, DeletionTimestamp string
-	Generation                                               int
+	Name, GenerateName, Namespace, UID, ResourceVersion, DeletionTimestamp string
+	Generation                                                             int
 }
 
 // watch passes each event of a collection to handle, and starts again whenever the watch ends.

@@ -12,6 +12,7 @@ import {
   periodic,
   podPeriodic,
   podStart,
+  podStop,
   policyWatches,
   watches,
 } from './agent-traffic.ts';
@@ -30,11 +31,15 @@ const fill = (text: string): string => text.replace(/\{(\w+)\}/g, (_, name: stri
 const keyOfRow = ({ as, method, path }: AgentRequest): string =>
   fill(`${identities.find(({ name }) => name === as)?.user} ${method} ${path}`);
 
-function keyOfEvent({ user, verb, requestURI }: AuditEvent): string {
-  const { pathname, searchParams } = new URL(requestURI, 'https://server');
+/** Returns a request's path with its selectors, as the table has it. */
+function pathOf(uri: string): string {
+  const { pathname, searchParams } = new URL(uri, 'https://server');
   const selectors = [...searchParams].filter(([name]) => name.endsWith('Selector')).map((pair) => pair.join('='));
-  return `${user.username} ${methods[verb] ?? verb.toUpperCase()} ${pathname}${selectors.length > 0 ? '?' : ''}${selectors.join('&')}`;
+  return `${pathname}${selectors.length > 0 ? '?' : ''}${selectors.join('&')}`;
 }
+
+const keyOfEvent = ({ user, verb, requestURI }: AuditEvent): string =>
+  `${user.username} ${methods[verb] ?? verb.toUpperCase()} ${pathOf(requestURI)}`;
 
 /** Within `ms`, a periodic request can come once more or less. A pod's status updates can merge. */
 function differences(events: readonly AuditEvent[], rows: readonly AgentRequest[], ms = 0): string[] {
@@ -54,12 +59,29 @@ const watchDifferences = (events: readonly AuditEvent[], rows: readonly AgentReq
     rows.map((row) => ({ ...row, method: 'WATCH' })),
   );
 
+const isListOf = (rows: readonly AgentRequest[], uri: string): boolean =>
+  rows.some(({ path }) => fill(path) === pathOf(uri));
+
+const watchLogOf = (agent: TestNode): string => join(agent.directory, 'watches.log');
+
+function acceptDifferences(agent: TestNode, rows: readonly AgentRequest[]): string[] {
+  const lines = readFileSync(watchLogOf(agent), 'utf8').trimEnd().split('\n');
+  const sent = lines.map((line) => JSON.parse(line) as { path: string; accept: string });
+  return rows.flatMap(({ path, accept = 'application/json' }) => {
+    const seen = new Set(sent.filter((watch) => pathOf(watch.path) === fill(path)).map((watch) => watch.accept));
+    return seen.size === 1 && seen.has(accept) ? [] : `${path} accepts "${[...seen]}", and "${accept}" in the table`;
+  });
+}
+
 /** Returns a function that returns the agent's requests since its last call. */
 async function startAudited(server: TestNode, agent: TestNode): Promise<() => AuditEvent[]> {
   const policy = join(server.directory, 'audit-policy.json');
   const rules = [{ level: 'Metadata', omitStages: ['ResponseStarted', 'ResponseComplete'] }];
   writeFileSync(policy, JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }));
   await server.start(undefined, ['--role=server', `--audit-policy-file=${policy}`]);
+  const [node = '', ...args] = agent.programs.balsad;
+  const preload = `--import=${new URL(`log-watches.mjs?file=${watchLogOf(agent)}`, import.meta.url)}`;
+  agent.programs = { ...agent.programs, balsad: [node, preload, ...args] };
   await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
   let linesRead = 0;
   return () => {
@@ -97,6 +119,15 @@ export async function checkAgent(scope: Scope): Promise<string[]> {
     metadata: { name: 'deny' },
     spec: {},
   });
+  const stopBegan = performance.now();
   await server.kubectl(['delete', 'pod/web', '--grace-period=1']);
-  return [...found, ...watchDifferences(newRequests(), policyWatches)];
+  await delay(500);
+  const last = newRequests();
+  const others = last.filter(({ verb, requestURI }) => verb !== 'watch' && !isListOf(policyWatches, requestURI));
+  return [
+    ...found,
+    ...watchDifferences(last, policyWatches),
+    ...differences(others, [...periodic, ...podStop], performance.now() - stopBegan),
+    ...acceptDifferences(agent, [...watches, ...policyWatches]),
+  ];
 }

@@ -15,9 +15,8 @@ import (
 )
 
 const (
-	// As in an agent: the default windows, which are refilled when half is used.
-	refillBytes = 32 * 1024
-	tunnelAlpn  = "balsa-tunnel/1"
+	defaultWindowBytes = 65535
+	tunnelAlpn         = "balsa-tunnel/1"
 )
 
 // connection is a minimal HTTP/2 client. Unlike net/http, it hands response data over without a copy or another goroutine,
@@ -36,8 +35,18 @@ type connection struct {
 	nextID  uint32
 }
 
+// exchange is a request, and the receivers of its response.
+type exchange struct {
+	method, path, accept, contentType, body string
+	// If set, it is called when a response with status 200 begins.
+	onBegin func(contentType string)
+	onData  func([]byte)
+	// If set, closing it ends the request.
+	cancel <-chan struct{}
+}
+
 type stream struct {
-	onData     func([]byte)
+	exchange
 	status     int
 	unrefilled uint32
 	ended      chan struct{}
@@ -64,19 +73,19 @@ func connect(address, alpn string, certificates []tls.Certificate, timeout time.
 	} else {
 		c.output.WriteString(http2.ClientPreface)
 	}
-	c.write(func() { c.framer.WriteSettings() })
+	c.write(func() {
+		if traffic.WindowBytes == 0 {
+			c.framer.WriteSettings()
+			return
+		}
+		c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: traffic.WindowBytes})
+		c.framer.WriteWindowUpdate(0, traffic.WindowBytes-defaultWindowBytes)
+	})
 	go c.read()
 	return c, nil
 }
 
-func (c *connection) isOpen() bool {
-	select {
-	case <-c.closed:
-		return false
-	default:
-		return true
-	}
-}
+func (c *connection) isOpen() bool { return !isClosed(c.closed) }
 
 // write sends the frames that f writes in one piece.
 func (c *connection) write(f func()) {
@@ -99,24 +108,31 @@ func (c *connection) pingEvery(interval time.Duration) {
 	}
 }
 
-// request returns the status once the response has ended, or 0 if it was cut off. onData gets nil when a good response begins.
-func (c *connection) request(method, path, contentType, body string, onData func([]byte)) int {
-	s := &stream{onData: onData, ended: make(chan struct{})}
+// request returns the status once the response has ended, or 0 if it was cut off.
+func (c *connection) request(e exchange) int {
+	s := &stream{exchange: e, ended: make(chan struct{})}
+	var id uint32
 	c.write(func() {
-		id := c.nextID
+		id = c.nextID
 		c.streams[id], c.nextID = s, id+2
 		c.block.Reset()
-		for _, field := range [][2]string{{":method", method}, {":scheme", "https"}, {":authority", "balsa"}, {":path", path}, {"accept", "application/json"}, {"user-agent", "balsad"}, {"content-type", contentType}} {
+		for _, field := range [][2]string{{":method", e.method}, {":scheme", "https"}, {":authority", "balsa"}, {":path", e.path}, {"accept", e.accept}, {"user-agent", "balsad"}, {"content-type", e.contentType}} {
 			c.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
 		}
-		c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: body == ""})
-		if body != "" {
-			c.framer.WriteData(id, true, []byte(body))
+		c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: e.body == ""})
+		if e.body != "" {
+			c.framer.WriteData(id, true, []byte(e.body))
 		}
 	})
 	select {
 	case <-s.ended:
 		return s.status
+	case <-e.cancel:
+		c.write(func() {
+			delete(c.streams, id)
+			c.framer.WriteRSTStream(id, http2.ErrCodeCancel)
+		})
+		return 0
 	case <-c.closed:
 		return 0
 	}
@@ -149,14 +165,17 @@ func (c *connection) onStreamFrame(frame http2.Frame) {
 		delete(c.streams, header.StreamID)
 	}
 	c.lock.Unlock()
+	if header.Type == http2.FrameData {
+		c.refill(0, &c.unrefilled, header.Length)
+	}
 	if s == nil {
 		return
 	}
 	switch frame := frame.(type) {
 	case *http2.MetaHeadersFrame:
 		if s.status == 0 {
-			if s.status, _ = strconv.Atoi(frame.PseudoValue("status")); s.status == 200 {
-				s.onData(nil)
+			if s.status, _ = strconv.Atoi(frame.PseudoValue("status")); s.status == 200 && s.onBegin != nil {
+				s.onBegin(contentTypeIn(frame))
 			}
 		}
 	case *http2.RSTStreamFrame:
@@ -165,19 +184,26 @@ func (c *connection) onStreamFrame(frame http2.Frame) {
 		if header.Length > 0 {
 			s.onData(frame.Data())
 		}
-		c.write(func() {
-			c.refill(0, &c.unrefilled, header.Length)
-			c.refill(header.StreamID, &s.unrefilled, header.Length)
-		})
+		c.refill(header.StreamID, &s.unrefilled, header.Length)
 	}
 	if ends {
 		close(s.ended)
 	}
 }
 
+func contentTypeIn(frame *http2.MetaHeadersFrame) string {
+	for _, field := range frame.Fields {
+		if field.Name == "content-type" {
+			return field.Value
+		}
+	}
+	return ""
+}
+
+// refill widens a window again when half of it is used.
 func (c *connection) refill(id uint32, unrefilled *uint32, received uint32) {
-	if *unrefilled += received; *unrefilled >= refillBytes {
-		c.framer.WriteWindowUpdate(id, *unrefilled)
+	if *unrefilled += received; *unrefilled > max(traffic.WindowBytes, defaultWindowBytes)/2 {
+		c.write(func() { c.framer.WriteWindowUpdate(id, *unrefilled) })
 		*unrefilled = 0
 	}
 }

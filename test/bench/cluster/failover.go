@@ -2,8 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -38,22 +38,15 @@ func (g *gaps) longestMs() int64 {
 	return g.longest.Milliseconds()
 }
 
-func read(path string) []byte {
-	response := must(send(sharedClient, "GET", path, ""))
-	defer response.Body.Close()
-	if response.StatusCode != 200 {
-		panic(path + ": " + response.Status)
+// findLeader returns the index of the server that runs the scheduler and the controllers.
+func findLeader() int {
+	if len(cluster.Servers) == 1 {
+		return 0
 	}
-	return must(io.ReadAll(response.Body))
-}
-
-func killLeader() {
 	holder := firstValue(read("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager"), "holderIdentity")
-	for _, server := range cluster.Servers {
+	for i, server := range cluster.Servers {
 		if strings.HasPrefix(holder, server.Name+"_") {
-			killedPid.Store(int64(server.Pid))
-			must(0, syscall.Kill(server.Pid, syscall.SIGKILL))
-			return
+			return i
 		}
 	}
 	panic("no server is the leader " + holder)
@@ -62,40 +55,64 @@ func killLeader() {
 // writer creates ConfigMaps at a fixed rate, whether or not the previous one is done, and retries none.
 type writer struct {
 	gaps
-	slowest time.Duration
-	// The UIDs.
+	slowest  time.Duration
+	failed   atomic.Int64
+	stopped  atomic.Bool
+	inFlight sync.WaitGroup
+	// The resource versions, by UID.
 	acknowledged sync.Map
 }
 
-func (w *writer) run() {
-	for client := newClient(); ; time.Sleep(writeInterval) {
-		go w.create(client)
+// start writes through each of the servers in turn.
+func (w *writer) start(servers []serverProcess) {
+	var clients []*http.Client
+	for _, server := range servers {
+		clients = append(clients, newClientOf(server))
 	}
+	w.inFlight.Add(1)
+	go func() {
+		defer w.inFlight.Done()
+		for i := 0; !w.stopped.Load(); i++ {
+			w.inFlight.Add(1)
+			go w.create(clients[i%len(clients)], i)
+			time.Sleep(writeInterval)
+		}
+	}()
 }
 
-func (w *writer) create(client *http.Client) {
+func (w *writer) stop() {
+	w.stopped.Store(true)
+	w.inFlight.Wait()
+}
+
+// create leaves the name to the server, so that a write that is done twice can leave two objects.
+func (w *writer) create(client *http.Client, serial int) {
+	defer w.inFlight.Done()
 	began := time.Now()
-	response, err := send(client, "POST", writtenPath, fmt.Sprintf(`{"metadata":{"name":"w%d"}}`, lastID.Add(1)))
-	var text []byte
-	if err == nil {
-		text, err = io.ReadAll(response.Body)
-		response.Body.Close()
-	}
-	if err != nil || response.StatusCode != 201 {
-		failures.Add(1)
+	if code, text := once(client, "POST", writtenPath, fmt.Sprintf(`{"metadata":{"generateName":"w%d-"}}`, serial)); code != 201 {
+		w.failed.Add(1)
+		fail("the writer's create:", code, string(text))
 	} else {
 		w.note()
-		w.acknowledged.Store(firstValue(text, "uid"), true)
+		w.acknowledged.Store(firstValue(text, "uid"), firstValue(text, "resourceVersion"))
 	}
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	w.slowest = max(w.slowest, time.Since(began))
 }
 
-func (w *writer) slowestMs() int64 {
-	w.lock.Lock()
-	defer w.lock.Unlock()
-	return w.slowest.Milliseconds()
+// duplicates counts the writes that left a second object, or whose object was written again after the answer.
+func (w *writer) duplicates() (count int) {
+	seen := map[string]bool{}
+	for _, item := range decode[struct{ Items []object }](read(writtenPath)).Items {
+		meta := item.Metadata
+		version, isAcknowledged := w.acknowledged.Load(meta.UID)
+		if meta.GenerateName != "" && seen[meta.GenerateName] || isAcknowledged && version != meta.ResourceVersion {
+			count++
+		}
+		seen[meta.GenerateName] = true
+	}
+	return count
 }
 
 // missing returns how many of the UIDs are not in a collection.
@@ -116,10 +133,16 @@ func withFailover(up phase) (phase, phase) {
 	var cutWatches int64
 	wanted := int64(*deployments * *replicas)
 	start := func() {
-		go writes.run()
+		followers := slices.Delete(slices.Clone(cluster.Servers), leader, leader+1)
+		bystanderClient.Store(newClientOf(followers[0]))
+		writes.start(followers)
 		go up.start()
 		waitUntil(func() bool { return startedPods.Load() >= wanted/3 })
-		killLeader()
+		if findLeader() != leader {
+			panic("the leader changed before it was killed")
+		}
+		killedPid.Store(int64(cluster.Servers[leader].Pid))
+		must(0, syscall.Kill(cluster.Servers[leader].Pid, syscall.SIGKILL))
 		killedAt = time.Now()
 		waitUntil(func() bool {
 			closed := closedWatches.Load()
@@ -130,8 +153,10 @@ func withFailover(up phase) (phase, phase) {
 		})
 	}
 	outcome := func() any {
+		writes.stop()
 		return map[string]any{
-			"writeGapMs": writes.longestMs(), "slowestWriteMs": writes.slowestMs(), "bindingGapMs": podStarts.longestMs(), "cutWatches": cutWatches, "watchesBackMs": watchesBack.Milliseconds(),
+			"failedWrites": writes.failed.Load(), "duplicateWrites": writes.duplicates(),
+			"writeGapMs": writes.longestMs(), "slowestWriteMs": writes.slowest.Milliseconds(), "bindingGapMs": podStarts.longestMs(), "cutWatches": cutWatches, "watchesBackMs": watchesBack.Milliseconds(),
 			"lostWrites": missing(&writes.acknowledged, writtenPath), "lostPods": missing(&podNodes, "/api/v1/pods"), "duplicatePods": startedPods.Load() - wanted + podsOnTwoNodes.Load(),
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 )
@@ -62,18 +63,28 @@ type nodeHealth struct {
 	lock sync.Mutex
 	// A new node is NotReady and has that taint, which counts only if it stays or comes back.
 	wasUntainted, marked map[string]bool
+	podCIDRs             map[string]string
 }
 
-type nodeSpec struct{ Taints []struct{ Key string } }
+type nodeSpec struct {
+	PodCIDR string
+	Taints  []struct{ Key string }
+}
 type nodeStatus struct {
 	Conditions []struct{ Type, Status string }
 }
 
 func watchNodeHealth() *nodeHealth {
-	health := &nodeHealth{wasUntainted: map[string]bool{}, marked: map[string]bool{}}
+	health := &nodeHealth{wasUntainted: map[string]bool{}, marked: map[string]bool{}, podCIDRs: map[string]string{}}
 	go watch("/api/v1/nodes", func(_ string, meta metadata, spec nodeSpec, status nodeStatus) {
+		if meta.Name == cluster.RealAgent.Name {
+			return
+		}
 		health.lock.Lock()
 		defer health.lock.Unlock()
+		if spec.PodCIDR != "" {
+			health.podCIDRs[meta.Name] = spec.PodCIDR
+		}
 		for _, condition := range status.Conditions {
 			if condition.Type == "Ready" && condition.Status != "True" && health.wasUntainted[meta.Name] {
 				health.marked[meta.Name] = true
@@ -94,7 +105,14 @@ func watchNodeHealth() *nodeHealth {
 func (health *nodeHealth) haveAllJoined() bool {
 	health.lock.Lock()
 	defer health.lock.Unlock()
-	return len(health.wasUntainted) == *nodes
+	return len(health.wasUntainted) == *nodes && len(health.podCIDRs) == *nodes
+}
+
+// podIP returns the address of the nth pod that a node starts, in the node's /24.
+func (health *nodeHealth) podIP(node string, n int) string {
+	health.lock.Lock()
+	defer health.lock.Unlock()
+	return fmt.Sprint(strings.TrimSuffix(health.podCIDRs[node], "0/24"), 2+n%250)
 }
 
 func (health *nodeHealth) unhealthy() int {

@@ -19,7 +19,10 @@ var (
 	idle        = flag.Duration("idle", 15*time.Second, "pause between the last node and the first Deployment")
 	limit       = flag.Duration("limit", 5*time.Minute, "longest phase")
 	lastPhase   = flag.String("last-phase", "down", "up, roll or down")
-	agents      = flag.String("agents", "", "the plan of run-agents.ts: plays whole Balsa agents instead")
+	watchNodes  = flag.Bool("watch-nodes", false, "count the nodes that are marked NotReady or tainted")
+	isBalsa     = flag.Bool("balsa", false, "read the stalls of the main thread from /metrics")
+	profile     = flag.String("profile", "", "how the paths of Balsa's CPU profiles begin")
+	agents      = flag.String("agents", "", "the plan of run-agents.ts: plays whole nodes instead")
 )
 
 const deploymentsPerNamespace = 20
@@ -74,7 +77,7 @@ func allAvailableAt(generation int) func() bool {
 func allNamespacesGone() func() bool {
 	gone := 0
 	return func() bool {
-		for gone < namespaces() && call("GET", fmt.Sprint("/api/v1/namespaces/load", gone), "") == 404 {
+		for gone < namespaces() && !exists(fmt.Sprint("/api/v1/namespaces/load", gone)) {
 			gone++
 		}
 		return gone == namespaces()
@@ -87,8 +90,11 @@ func main() {
 		runAgents(*agents)
 		return
 	}
-	go runBystander()
-	go runSampler()
+	startObservers()
+	var health *nodeHealth
+	if *watchNodes {
+		health = watchNodeHealth()
+	}
 	settle := func() {
 		go runPods()
 		go watchDeployments()
@@ -103,7 +109,11 @@ func main() {
 		{name: "down", start: func() { each(namespaces(), deleteNamespace) }, done: allNamespacesGone()},
 	}
 	for _, phase := range phases {
-		if !report(measure(phase)) || phase.name == *lastPhase {
+		result := measure(phase)
+		if health != nil {
+			result["unhealthyNodes"] = health.unhealthy()
+		}
+		if !report(result) || phase.name == *lastPhase {
 			return
 		}
 	}

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
+	"math"
+	"net/http"
 	"os"
 	"sort"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,22 +28,37 @@ var samples struct {
 	peakMiB float64
 }
 
+// isResting pauses the bystander, the prober and the reading of metrics.
+var isResting atomic.Bool
+
+var bystanderClient atomic.Pointer[http.Client]
+
 // runBystander reads one object at a fixed rate, whether or not the previous read has returned.
 func runBystander() {
-	for client := newClient(); ; time.Sleep(bystanderInterval) {
+	for bystanderClient.Store(newClient()); ; time.Sleep(bystanderInterval) {
+		if isResting.Load() {
+			continue
+		}
 		go func(began time.Time) {
-			response, err := send(client, "GET", "/api/v1/namespaces/default", "")
-			if err == nil {
-				_, err = io.Copy(io.Discard, response.Body)
-				response.Body.Close()
-			}
-			if err != nil || response.StatusCode != 200 {
-				failures.Add(1)
+			if code, text := once(bystanderClient.Load(), "GET", "/api/v1/namespaces/default", ""); code != 200 {
+				fail("the bystander's get:", code, string(text))
 			}
 			samples.Lock()
 			samples.getsMs = append(samples.getsMs, float64(time.Since(began).Microseconds())/1000)
 			samples.Unlock()
 		}(time.Now())
+	}
+}
+
+func startObservers() {
+	go runBystander()
+	go runSampler()
+	if *isBalsa {
+		stalls.read()
+		go stalls.run()
+	}
+	if *isBalsa && *profile != "" {
+		go runProfiler()
 	}
 }
 
@@ -87,12 +104,17 @@ func runSampler() {
 }
 
 type phase struct {
-	name  string
-	start func()
-	done  func() bool
+	name string
+	// If set, it is called before the measurement.
+	prepare func()
+	start   func()
+	done    func() bool
 	// If set, it is called after the measurement, and adds to the result.
 	outcome func() any
 }
+
+// currentPhase has the number of nodes and the phase's name.
+var currentPhase atomic.Value
 
 func immediately() bool { return true }
 
@@ -108,29 +130,58 @@ func waitUntil(done func() bool) bool {
 	return true
 }
 
-func measure(phase phase) map[string]any {
-	samples.Lock()
-	samples.getsMs, samples.peakMiB = nil, 0
-	samples.Unlock()
-	began, cpuBefore, failuresBefore := time.Now(), sampleUsage(), failures.Load()
-	phaseDeadline = began.Add(*limit)
-	phase.start()
-	finished := waitUntil(phase.done)
-	seconds, cpuSeconds := time.Since(began).Seconds(), sampleUsage()-cpuBefore
-
+// percentiles returns the median and the p99 of the bystander's gets in this phase.
+func percentiles() (p50Ms, p99Ms float64) {
 	samples.Lock()
 	defer samples.Unlock()
 	gets := samples.getsMs
 	if len(gets) == 0 {
-		gets = []float64{0}
+		return 0, 0
 	}
 	sort.Float64s(gets)
-	result := map[string]any{
-		"phase": phase.name, "finished": finished, "seconds": seconds, "cpuSeconds": cpuSeconds, "peakMiB": samples.peakMiB,
-		"p50Ms": gets[len(gets)/2], "p99Ms": gets[len(gets)*99/100], "failures": failures.Load() - failuresBefore,
+	return gets[len(gets)/2], gets[len(gets)*99/100]
+}
+
+// run returns whether the phase ended within its limit.
+func (phase phase) run() bool {
+	started := make(chan struct{})
+	go func() {
+		phase.start()
+		close(started)
+	}()
+	select {
+	case <-started:
+		return waitUntil(phase.done)
+	case <-time.After(time.Until(phaseDeadline)):
+		return false
 	}
+}
+
+func measure(phase phase) map[string]any {
+	currentPhase.Store(fmt.Sprint(*nodes, "-", phase.name))
+	if phase.prepare != nil {
+		phaseDeadline = time.Now().Add(*limit)
+		phase.prepare()
+	}
+	samples.Lock()
+	samples.getsMs, samples.peakMiB = nil, 0
+	samples.Unlock()
+	began, cpuBefore, failuresBefore, before := time.Now(), sampleUsage(), failures.Load(), counters()
+	phaseDeadline = began.Add(*limit)
+	result := map[string]any{"phase": phase.name, "finished": phase.run()}
+	result["seconds"], result["cpuSeconds"], result["failures"] = time.Since(began).Seconds(), sampleUsage()-cpuBefore, failures.Load()-failuresBefore
+	for name, value := range counters() {
+		result[name] = math.Round(1000*(value-before[name])) / 1000
+	}
+	result["p50Ms"], result["p99Ms"] = percentiles()
+	samples.Lock()
+	result["peakMiB"] = samples.peakMiB
+	samples.Unlock()
 	if phase.outcome != nil {
 		result["outcome"] = phase.outcome()
+	}
+	if *isBalsa {
+		result["stalls"] = stalls.take()
 	}
 	return result
 }

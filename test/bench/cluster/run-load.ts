@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { type Scope, withCleanUp } from '../common/clean-up.ts';
-import { apiUrl, ControlPlane, startBalsa, startKubernetes } from '../common/control-planes.ts';
+import { apiUrl, ControlPlane, programsOf, startBalsa, startKubernetes } from '../common/control-planes.ts';
 import { buildGoProgram, goFlags } from '../common/go.ts';
+import { figure } from '../common/markdown.ts';
 import { sized } from '../common/size.ts';
 
 /** One line of the Go program's output. */
 export interface Phase {
-  readonly phase: 'nodes' | 'idle' | 'up' | 'roll' | 'down';
+  readonly phase: 'nodes' | 'idle' | 'up' | 'roll' | 'down' | 'empty' | 'rest';
   /** False if the time limit ended it. */
   readonly finished: boolean;
   readonly seconds: number;
@@ -20,14 +21,45 @@ export interface Phase {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly failures: number;
+  readonly unhealthyNodes?: number;
+  /** The longest first. Absent or null where the server has no such metrics. */
+  readonly stalls?: readonly Stall[] | null;
 }
 
-export interface Load {
+/** The stalls of Balsa's main thread that one source caused. */
+interface Stall {
+  readonly source: string;
+  readonly count: number;
+  /** Of the longest. */
+  readonly seconds: number;
+  /** The longest may be one of the phase before. */
+  readonly isBound: boolean;
+}
+
+/** Describes the longest stall of these phases, and how many there were. */
+export function longestStall(phases: readonly (Phase | undefined)[]): string {
+  if (!phases.some((phase) => phase?.stalls)) return '';
+  const stalls = phases.flatMap((phase) => phase?.stalls ?? []).sort((a, b) => b.seconds - a.seconds);
+  if (stalls[0] === undefined) return 'none over 50 ms';
+  const { source, seconds, isBound } = stalls[0];
+  const count = stalls.reduce((sum, stall) => sum + stall.count, 0);
+  return `${isBound ? 'up to ' : ''}${figure(1000 * seconds)} ms, ${source}; ${figure(count)} over 50 ms`;
+}
+
+export interface SetUp {
+  readonly limitSeconds: number;
+  /** Another built checkout, whose Balsa is measured. */
+  readonly tree: string | undefined;
+  readonly profileDirectory: string | undefined;
+}
+
+export interface Load extends SetUp {
   readonly nodes: number;
   readonly deployments: number;
   readonly replicas: number;
   readonly lastPhase: Phase['phase'];
-  readonly limitSeconds: number;
+  /** Raises Balsa's limit of stored bytes, and counts unhealthy nodes. */
+  readonly isLarge?: boolean;
 }
 
 export interface Run {
@@ -41,15 +73,21 @@ export const token = 'bench';
 export const podCidr = '100.64.0.0/10';
 const noRateLimit = ['--kube-api-qps=5000', '--kube-api-burst=5000'];
 
+export const startPeer = (plane: ControlPlane, apiserverFlags: readonly string[] = []): Promise<void> =>
+  startKubernetes(plane, {
+    etcd: ['--quota-backend-bytes=8000000000'],
+    apiserver: [tokenFlagOf(plane), ...apiserverFlags],
+    scheduler: noRateLimit,
+    controllerManager: [...noRateLimit, '--allocate-node-cidrs', `--cluster-cidr=${podCidr}`],
+  });
+
 const starts = {
-  Balsa: (plane: ControlPlane, tokenFlag: string) => startBalsa(plane, [tokenFlag, `--pod-cidr=${podCidr}`]),
-  Kubernetes: (plane: ControlPlane, tokenFlag: string) =>
-    startKubernetes(plane, {
-      etcd: ['--quota-backend-bytes=8000000000'],
-      apiserver: [tokenFlag],
-      scheduler: noRateLimit,
-      controllerManager: [...noRateLimit, '--allocate-node-cidrs', `--cluster-cidr=${podCidr}`],
-    }),
+  Balsa(plane: ControlPlane, { isLarge, tree }: Load) {
+    // The default, an eighth of the heap, ends at about 110,000 such pods.
+    const limits = isLarge ? ['--max-stored-bytes=1Gi'] : [];
+    return startBalsa(plane, [tokenFlagOf(plane), `--pod-cidr=${podCidr}`, ...limits], programsOf(tree));
+  },
+  Kubernetes: (plane: ControlPlane) => startPeer(plane),
 } as const;
 
 export function buildLoadProgram(): string {
@@ -71,6 +109,12 @@ function droppedEventsIn(metrics: string): Map<string, number> {
 
 export const tokenFlagOf = (plane: ControlPlane): string =>
   `--token-auth-file=${plane.file('tokens', `${token},admin,1,"system:masters"\n`)}`;
+
+/** Returns the Go program's flags for Balsa's servers. `title` begins the names of profiles. */
+export const balsaFlagsOf = ({ profileDirectory }: SetUp, title: string): Record<string, string | boolean> => ({
+  balsa: true,
+  profile: profileDirectory === undefined ? '' : join(profileDirectory, title),
+});
 
 /** Runs the Go program. Each phase is also shown on stderr as it ends, after `title`. */
 export async function* phasesOf<T extends Phase>(
@@ -95,7 +139,7 @@ export function runLoad(program: string, side: keyof typeof starts, load: Load):
   return withCleanUp(async (scope) => {
     const plane = ControlPlane.create(scope);
     try {
-      await starts[side](plane, tokenFlagOf(plane));
+      await starts[side](plane, load);
       // A controller creates it, which shows that they are running.
       await plane.waitFor('get serviceaccount default');
       console.error(`${side}: processes ${plane.pids().join(', ')}; files in ${plane.directory}`);
@@ -109,6 +153,8 @@ export function runLoad(program: string, side: keyof typeof starts, load: Load):
         idle: sized('15s', '1s'),
         limit: `${load.limitSeconds}s`,
         'last-phase': load.lastPhase,
+        'watch-nodes': load.isLarge ?? false,
+        ...(side === 'Balsa' && balsaFlagsOf(load, `${load.deployments}x${load.replicas}`)),
       });
       const phases: Phase[] = [];
       for await (const phase of phasesOf(scope, side, program, flags)) phases.push(phase);

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { clientCertificate, newCa, newKey, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { programPath } from '../../differential/programs.ts';
-import { builtPrograms } from '../../harness/test-node.ts';
+import { builtPrograms, type Programs, programsIn } from '../../harness/test-node.ts';
 import { apiserverEtcd } from './apiserver-etcd.ts';
 import type { Scope } from './clean-up.ts';
 import { residentMebibytes, type ServerProcess, startServer, versionOf, withDescendants } from './processes.ts';
@@ -72,9 +72,17 @@ export class ControlPlane {
   }
 }
 
+/** Returns the programs of a built checkout. Default: this one. */
+export const programsOf = (tree: string | undefined): Programs =>
+  tree === undefined ? builtPrograms : programsIn(join(tree, 'dist'));
+
 /** The built balsad as a server without the agent role: store, API, scheduler and controllers. */
-export async function startBalsa(plane: ControlPlane, flags: readonly string[] = []): Promise<void> {
-  const [node = '', ...args] = builtPrograms.balsad;
+export async function startBalsa(
+  plane: ControlPlane,
+  flags: readonly string[] = [],
+  programs = builtPrograms,
+): Promise<void> {
+  const [node = '', ...args] = programs.balsad;
   await plane.start(node, [
     ...args,
     '--role=server',
@@ -98,6 +106,8 @@ export function prepareApiserver(plane: ControlPlane, flags: KubernetesFlags = {
   const serving = servingCertificate(ca, 'IP:127.0.0.1');
   const admin = clientCertificate(ca, 'admin', ['system:masters']);
   const caFile = plane.file('ca.crt', ca.cert);
+  // For the certificates of simulated nodes.
+  plane.file('ca.key', ca.key);
   const accountKey = plane.file('service-account.key', newKey());
   const user = { 'client-certificate-data': btoa(admin.cert), 'client-key-data': btoa(admin.key) };
   const kubeconfig = {

@@ -9,17 +9,22 @@ function refuse(message: string): never {
 export class Options<Name extends string> {
   readonly #values: Readonly<Record<string, unknown>>;
 
-  constructor(names: readonly Name[]) {
+  constructor(names: readonly Name[], args: readonly string[] = process.argv.slice(2)) {
     try {
-      this.#values = parseArgs({ options: Object.fromEntries(names.map((name) => [name, { type: 'string' }])) }).values;
+      const options = Object.fromEntries(names.map((name) => [name, { type: 'string' as const }]));
+      this.#values = parseArgs({ args: [...args], options }).values;
     } catch (error) {
       refuse(`${(error as Error).message}; the options are ${names.map((name) => `--${name}`).join(', ')}`);
     }
   }
 
-  #list(name: Name): string[] | undefined {
+  text(name: Name): string | undefined {
     const value = this.#values[name];
-    return typeof value === 'string' ? value.split(',') : undefined;
+    return typeof value === 'string' ? value : undefined;
+  }
+
+  #list(name: Name): string[] | undefined {
+    return this.text(name)?.split(',');
   }
 
   /** Positive integers, separated by commas. */
