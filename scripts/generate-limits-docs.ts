@@ -8,11 +8,6 @@ export const pagePath = fileURLToPath(new URL('../docs/reference/limits.md', imp
 
 const marker = '<!-- Generated from the table of fields to the end of the page; do not edit. -->';
 
-const sections: readonly (readonly [title: string, outcomes: readonly Row['outcome'][]])[] = [
-  ['Refused, reported or ignored', ['refused', 'reported', 'dropped', 'ignored']],
-  ['Only stored, or never set', ['stored', 'unset']],
-];
-
 function fieldsCell({ fields }: Row): string {
   const code = (type: string, name: string): string => `\`${type === 'options' ? `--${kebab(name)}` : name}\``;
   // Types with the same fields share a line.
@@ -27,12 +22,9 @@ function fieldsCell({ fields }: Row): string {
   return [...typesByNames].map(([list, types]) => `${types.join(', ')}: ${list}`).join('<br>');
 }
 
-function section([title, outcomes]: (typeof sections)[number]): string {
-  const lines = rows
-    .filter(({ outcome }) => outcomes.includes(outcome))
-    .map((row) => `| ${fieldsCell(row)} | ${row.outcome} | ${row.how} |`);
-  return [`### ${title}`, '', '| type and fields | outcome | how |', '|---|---|---|', ...lines].join('\n');
-}
+const lines = rows
+  .filter(({ outcome }) => outcome !== 'honoured')
+  .map((row) => `| ${fieldsCell(row)} | ${row.outcome} | ${row.how} |`);
 
 /** Returns the page with its generated part brought up to date. */
 export const limitsPage = (page: string): string => `${page.split(marker)[0]?.trimEnd()}
@@ -43,7 +35,9 @@ ${marker}
 Every option, and every field of the workload, storage and network kinds, is honoured unless it is listed here. Types have their
 names in the Kubernetes API reference. A dropped field is not stored, as in upstream's default configuration.
 
-${sections.map(section).join('\n\n')}
+| type and fields | outcome | how |
+|---|---|---|
+${lines.join('\n')}
 `;
 
 if (process.argv[1] === fileURLToPath(import.meta.url))

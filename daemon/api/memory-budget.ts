@@ -2,7 +2,7 @@ import { heapBytes } from '../lib/heap-size.ts';
 
 export const mebibyte = 2 ** 20;
 
-/** How the heap is shared out, in bytes. docs/reference/limits.md has the same table. */
+/** How the heap is shared out, in bytes. docs/reference/limits.md gives the shares that users can notice. */
 export const memoryBudget = {
   /** The default of `--max-stored-bytes`. An object is in memory as text, decoded for the controllers, and in their indexes. */
   stored: Math.floor(heapBytes / 8 / mebibyte) * mebibyte,

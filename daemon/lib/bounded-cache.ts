@@ -1,6 +1,6 @@
 import { heapBytes } from './heap-size.ts';
 
-/** The limits of caches, in bytes. docs/reference/limits.md says which cache has which. */
+/** The limits of caches, in bytes. docs/reference/limits.md names these shares. */
 export const cacheBytes = {
   small: heapBytes / 1024,
   medium: heapBytes / 128,
