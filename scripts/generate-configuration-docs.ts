@@ -1,24 +1,22 @@
 // Writes docs/reference/configuration.md from the options table: node --import=tsx scripts/generate-configuration-docs.ts
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { environmentName, kebab, type OptionKind, type OptionRow, optionGroups } from '../daemon/config/options.ts';
+import { kebab, type OptionKind, type OptionRow, optionGroups, optionRows } from '../daemon/config/options.ts';
 
 export const pagePath = fileURLToPath(new URL('../docs/reference/configuration.md', import.meta.url));
 
-const formats: Readonly<Record<OptionKind, string>> = {
+/** The types whose name does not tell their format. */
+const formats: Readonly<Partial<Record<OptionKind, string>>> = {
   string: 'text; in the file, quote a value that YAML would read as a number or a boolean',
   path: 'a path; a relative one starts at the working directory of `balsad`',
-  port: '0 to 65535',
   integer: 'a whole number, 0 or more',
   number: 'a decimal number, 0 or more',
   list: 'comma-separated values; in the file, also a YAML list',
   map: 'comma-separated `key=value` pairs, or `signal<quantity` for thresholds; in the file, also a YAML map',
   boolean: '`true`, `yes`, `on`, `false`, `no` or `off`; the flag needs a value too',
   duration: 'a Go duration, such as `1m30s`',
-  ip: 'an IP address',
   cidrs: 'an IPv4 CIDR, optionally followed by a comma and an IPv6 CIDR',
   'port-range': '`first-last`, both included',
-  choice: 'one of the listed values',
 };
 
 const code = (text: string): string => `\`${text}\``;
@@ -35,28 +33,35 @@ const markdown = (help: string): string =>
     bare === undefined ? text : code(text),
   );
 
-/** Uses only the table, never a loaded configuration, so that the page is the same on every host. */
-function optionCells(row: OptionRow): string[] {
-  const [, help = row.help, detected = 'none'] = /^(.*) \(default: (.*)\)$/.exec(row.help) ?? [];
-  const fallback = [row.fallback ?? []].flat().join(',');
-  const unlisted = row.choices?.every((choice) => help.includes(choice)) === false;
-  const values = unlisted ? `. Values: ${row.choices?.map(code).join(', ')}` : '';
-  return [
-    [`--${kebab(row.name)}`, environmentName(row.name), row.name].map(code).join('<br>'),
-    row.scope,
-    row.kind,
-    fallback === '' ? markdown(detected) : code(fallback),
-    markdown(help) + values,
-  ];
+/** Turns Go's `24h0m0s` into `24h`. */
+const shortDuration = (text: string): string => text.replace(/(?<=[hm])0s$/, '').replace(/(?<=h)0m$/, '');
+
+const rows: readonly OptionRow[] = optionRows;
+/** These are too many for a cell, so they have a section. */
+const admissionPlugins = rows.find(({ name }) => name === 'disableAdmissionPlugins')?.choices ?? [];
+
+function valuesOf({ name, choices, help }: OptionRow): string {
+  if (name.endsWith('AdmissionPlugins')) return '. See [the names](#admission-plugins)';
+  if (choices === undefined || choices.every((choice) => help.includes(choice))) return '';
+  return `. Values: ${choices.map(code).join(', ')}`;
 }
 
-const optionSection = ([title, rows]: [string, readonly OptionRow[]]): string =>
-  `### ${title}\n\n${table(['flag, variable, key', 'scope', 'type', 'default', 'meaning'], rows.map(optionCells))}`;
+/** Uses only the table, never a loaded configuration, so that the page is the same on every host. */
+function optionCells(row: OptionRow): string[] {
+  const [, help = row.help, detected = ''] = /^(.*) \(default: (.*)\)$/.exec(row.help) ?? [];
+  const fixed = [row.fallback ?? []].flat().join(',');
+  const fallback = fixed === '' ? markdown(detected) : code(row.kind === 'duration' ? shortDuration(fixed) : fixed);
+  const meaning = markdown(help) + valuesOf(row) + (fallback === '' ? '' : `. Default: ${fallback}`);
+  return [code(`--${kebab(row.name)}`), row.scope === 'cluster' ? `${row.kind}, cluster` : row.kind, meaning];
+}
+
+const optionSection = ([title, group]: [string, readonly OptionRow[]]): string =>
+  `### ${title}\n\n${table(['flag', 'type', 'meaning'], group.map(optionCells))}`;
 
 export const configurationPage = (): string => `<!-- Generated from the options table; do not edit. -->
 # Configuration
 
-Every option of \`balsad\` can be given as a flag, an environment variable or a key in a YAML file. These three are equivalent:
+Every option of \`balsad\` can be given as a flag, an environment variable or a key in a YAML file. The names always follow this pattern:
 
     balsad --max-pods 200
     BALSA_MAX_PODS=200 balsad
@@ -98,8 +103,7 @@ For each option, the first of these that sets it wins. Lists from different sour
 5. The options that a [restore](../guide/backup.md) left in \`restored-options.json\` in the data directory.
 6. The default.
 
-A node that has joined a cluster keeps the \`--role\` that it joined with. Options of the scope \`cluster\` are stored once for all nodes:
-[cluster settings](../guide/settings.md) says when a server's own value changes them.
+A node that has joined a cluster keeps the \`--role\` that it joined with.
 
 ## Commands
 
@@ -136,13 +140,17 @@ These flags have no key in the file, and only \`--config\` has a variable:
 
 ## Options
 
+Options of the scope \`cluster\`, which stands beside their type, are [stored once for all nodes](../guide/settings.md): change them with \`balsactl config set\`.
+
 ${Object.entries(optionGroups).map(optionSection).join('\n\n')}
+
+## Admission plugins
+
+These can be turned on or off: ${admissionPlugins.map(code).join(', ')}.
 
 ## Types
 
 ${table(['type', 'format'], Object.entries(formats))}
-
-[Ports](ports.md) says who connects to each port. [Limits](limits.md#the-heap) explains how to size the heap with \`NODE_OPTIONS\`.
 `;
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(pagePath, configurationPage());

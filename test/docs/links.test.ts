@@ -108,3 +108,14 @@ t.test("users' pages name no source files", async (t) => {
     );
   t.strictSame(named, []);
 });
+
+t.test('every source file that the internals name exists', async (t) => {
+  const files = projectFiles().map((file) => `/${file}`);
+  // A page may give a bare name, or a path from the folder that it is about. `x.test.ts` is a placeholder.
+  const isMissing = (name: string) => name !== 'x.test.ts' && !files.some((file) => file.endsWith(`/${name}`));
+  const missing = pages
+    .filter(({ path }) => path.startsWith('docs/internals/') || path === 'CONTRIBUTING.md')
+    .flatMap(({ inlineCode }) => inlineCode)
+    .filter(({ text }) => /^[\w./-]+\w\.(ts|mjs|cc|h|proto)$/.test(text) && isMissing(text));
+  t.strictSame(missing, []);
+});

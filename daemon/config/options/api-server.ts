@@ -58,7 +58,7 @@ export const apiServerOptions = {
       kind: 'list',
       fallback: [],
       choices: [...optionalAdmissionPlugins, ...requiredAdmissionPlugins, ...defaultAdmissionPlugins],
-      help: `admission plug-ins to enable besides the default ones: ${optionalAdmissionPlugins.join(', ')}`,
+      help: `admission plugins to enable besides the default ones: ${optionalAdmissionPlugins.join(', ')}`,
     },
     {
       name: 'disableAdmissionPlugins',
@@ -66,7 +66,7 @@ export const apiServerOptions = {
       kind: 'list',
       fallback: [],
       choices: [...defaultAdmissionPlugins, ...optionalAdmissionPlugins],
-      help: 'default admission plug-ins to turn off, such as DefaultStorageClass; NodeRestriction is always on',
+      help: 'default admission plugins to turn off, such as DefaultStorageClass; NodeRestriction is always on',
     },
     {
       name: 'admissionControlConfigFile',
