@@ -103,10 +103,3 @@ export function nodeProblems(node: Node, pods?: readonly Pod[]): NodeProblem[] {
   found.push(...ofTaints(node, found), ...(pods === undefined ? [] : roomProblems(node, pods)));
   return found.sort((a, b) => Number(b.isFault) - Number(a.isFault));
 }
-
-/** Returns the pods of each node, by its name. */
-export function podsByNode(pods: readonly Pod[]): Map<string | undefined, Pod[]> {
-  const groups = new Map<string | undefined, Pod[]>();
-  for (const pod of pods) if (!groups.get(pod.spec.nodeName)?.push(pod)) groups.set(pod.spec.nodeName, [pod]);
-  return groups;
-}

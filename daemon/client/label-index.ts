@@ -28,6 +28,13 @@ export function mapSelector({ spec }: { spec?: { selector?: Labels } }): LabelMa
   return selector.isEverything ? matchNothing : selector;
 }
 
+/** For an informer that may hold very many objects when `selectedBy` is first called: indexing them all takes one long turn. */
+export function indexByLabel<T extends KubernetesObject>(informer: Pick<Informer<T>, 'addIndex'>): void {
+  informer.addIndex(byLabel, ({ metadata }) =>
+    pairsOf(metadata?.labels).map((pair) => `${metadata?.namespace}${pair}`),
+  );
+}
+
 /** The objects of a namespace that a selector matches. */
 export function selectedBy<T extends KubernetesObject>(
   informer: Pick<Informer<T>, 'lister' | 'addIndex'>,
@@ -35,9 +42,7 @@ export function selectedBy<T extends KubernetesObject>(
   selector: LabelMatcher,
 ): T[] {
   if (selector.isNothing) return [];
-  informer.addIndex(byLabel, ({ metadata }) =>
-    pairsOf(metadata?.labels).map((pair) => `${metadata?.namespace}${pair}`),
-  );
+  indexByLabel(informer);
   const { lister } = informer;
   const [rarest] = requiredPairs(selector)
     .map((pair) => `${namespace}${pair}`)

@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import { type NodeProblem, nodeProblems, podsByNode, roomProblems } from '../apimachinery/node-problems.ts';
+import { type NodeProblem, nodeProblems, roomProblems } from '../apimachinery/node-problems.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -7,6 +7,8 @@ import { endsWithin } from '../lib/bounded-wait.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
+import { inTimeSlices } from '../lib/time-slices.ts';
+import { podsByNode } from './pods-by-node.ts';
 
 const fromCache = { resourceVersion: '0', skipUnreadable: true };
 /** Pods are many, so scrapes share a count of them for this long. */
@@ -23,9 +25,12 @@ export function measureNodeProblems(client: ApiClient, logger: Logger): Stoppabl
   async function countPods(allNodes: readonly Node[]): Promise<void> {
     recountAt = Number.POSITIVE_INFINITY;
     try {
-      const podsOf = podsByNode((await client.list(pods, fromCache)).items);
-      const problemsOf = (node: Node): NodeProblem[] => roomProblems(node, podsOf.get(node.metadata.name) ?? []);
-      ofRoom = new Map(allNodes.map((node) => [node.metadata.name, problemsOf(node)]));
+      const podsOf = await podsByNode((await client.list(pods, fromCache)).items);
+      const counted: typeof ofRoom = new Map();
+      await inTimeSlices(allNodes, (node) =>
+        counted.set(node.metadata.name, roomProblems(node, podsOf.get(node.metadata.name) ?? [])),
+      );
+      ofRoom = counted;
     } catch (err) {
       ofRoom.clear();
       logger.warn({ err }, "cannot count the nodes' pods for balsa_node_problem");
@@ -43,11 +48,11 @@ export function measureNodeProblems(client: ApiClient, logger: Logger): Stoppabl
       labelNames: ['node', 'problem', 'fault'],
       registers: [registry],
     });
-    for (const node of allNodes) {
+    await inTimeSlices(allNodes, (node) => {
       const name = node.metadata.name ?? '';
       for (const { type, isFault } of [...nodeProblems(node), ...(ofRoom.get(name) ?? [])])
         gauge.set({ node: name, problem: type, fault: String(isFault) }, 1);
-    }
+    });
     return registry.metrics();
   }
 

@@ -3,6 +3,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { listAndWatch } from '../client/list-and-watch.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
 import { isNotServed } from './served-resources.ts';
 
 const retryBackoff = { initialMs: 1_000, maxMs: 60_000 };
@@ -86,8 +87,12 @@ export class MetadataFeed {
     try {
       const list = await this.#client.list(this.#resource, { resourceVersion: '0', metadataOnly: true });
       this.#abort.signal.throwIfAborted();
-      const present = new Set(list.items.map(({ metadata }) => metadata?.uid));
-      for (const object of list.items) this.#seen(object);
+      const present = new Set<string | undefined>();
+      await inTimeSlicesIfLong(list.items, (object) => {
+        this.#abort.signal.throwIfAborted();
+        present.add(object.metadata?.uid);
+        this.#seen(object);
+      });
       for (const uid of this.#uids) if (!present.has(uid)) this.#gone(uid, false);
       this.isIncomplete = false;
       return list.metadata.resourceVersion ?? '';

@@ -5,8 +5,8 @@ import { workFor } from './thread-turns.ts';
 const sliceMs = { least: 4, most: 24, shareOfTheRest: 1 / 6 };
 /** How long slices may be skipped in a row. */
 const maxSkippedMs = 100;
-/** Tasks that start together run the same code in step, which suits the CPU's caches. */
-const batchSize = 8;
+/** Tasks that start together run the same code in step, which suits the CPU's caches. Fewer start where they would overrun a slice. */
+const maxBatchSize = 8;
 /** The thread is saturated when it was this busy for this long. */
 const saturation = { utilization: 0.9, windowMs: 250 };
 
@@ -15,6 +15,8 @@ interface Lane {
   readonly waiting: (() => void)[];
   /** Thread time that the lane's tasks have taken. */
   usedMs: number;
+  /** What a task of its last batch took. */
+  taskMs: number;
 }
 
 /**
@@ -38,7 +40,7 @@ export class BackgroundWork {
 
   /** Resolves when the caller may start. What it does until it next waits for I/O is charged to `lane`, one of a few names. */
   turn(name: string): Promise<void> {
-    const lane = this.#lanes.get(name) ?? { name, waiting: [], usedMs: 0 };
+    const lane = this.#lanes.get(name) ?? { name, waiting: [], usedMs: 0, taskMs: sliceMs.least };
     this.#lanes.set(name, lane);
     if (lane.waiting.length === 0) lane.usedMs = Math.max(lane.usedMs, this.#floorMs);
     if (!this.#isRunning) this.#runInNextTurn();
@@ -86,10 +88,13 @@ export class BackgroundWork {
     else {
       this.#floorMs = lane.usedMs;
       workFor(lane.name);
-      for (const start of lane.waiting.splice(0, batchSize)) start();
+      const fitting = Math.floor(sliceMs.least / lane.taskMs);
+      const batch = lane.waiting.splice(0, Math.min(Math.max(fitting, 1), maxBatchSize));
+      for (const start of batch) start();
       afterMicrotasks(() => {
         const end = this.#now();
         lane.usedMs += end - now;
+        lane.taskMs = (end - now) / batch.length;
         this.#run(end, until);
       });
     }

@@ -104,7 +104,7 @@ export async function startScheduler(options: SchedulerOptions): Promise<Schedul
     clock,
     random,
   });
-  await informers.start();
+  // Before the informers start: they deliver a long list in time slices, but what they already have at once.
   const unsubscribe = watchCluster({
     schedulerName,
     cache,
@@ -114,6 +114,7 @@ export async function startScheduler(options: SchedulerOptions): Promise<Schedul
     nodeInformer,
     podInformer,
   });
+  await informers.start();
   loop.start();
   return {
     async stop() {

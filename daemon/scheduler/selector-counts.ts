@@ -1,7 +1,7 @@
 import type { LabelMatcher } from '../apimachinery/label-selector.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { IndexedCache } from '../client/indexed-cache.ts';
-import { selectedBy } from '../client/label-index.ts';
+import { indexByLabel, selectedBy } from '../client/label-index.ts';
 import { type LabelOf, PodCounts } from './pod-counts.ts';
 import type { PodInfo } from './pod-info.ts';
 
@@ -32,6 +32,7 @@ export class SelectorCounts {
 
   constructor(labelOf: LabelOf) {
     this.#labelOf = labelOf;
+    indexByLabel(this.#placed);
   }
 
   /** `withLeaving`: pods that are being deleted count too. */

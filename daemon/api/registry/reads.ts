@@ -1,6 +1,6 @@
 import { Mutex } from '../../lib/mutex.ts';
 import { workFor } from '../../lib/thread-turns.ts';
-import { inTimeSlices } from '../../lib/time-slices.ts';
+import { inTimeSlices, TimeSlices } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
 import { missingObjectAdvice } from '../k3s-advice.ts';
@@ -232,7 +232,9 @@ export class Reads {
         return [];
       });
       if (looksAtConverted(selection)) await viewsOf(states, selection.row);
+      const slices = new TimeSlices();
       for (const stored of states) {
+        if (slices.isOver()) await slices.yield();
         if (!selects(selection, stored)) continue;
         selected.push(stored);
         if (limit > 0 && selected.length > pageLength) break;

@@ -3,7 +3,7 @@ import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
 import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
-import { inTimeSlices } from '../../lib/time-slices.ts';
+import { flatMapInTimeSlices, inTimeSlices } from '../../lib/time-slices.ts';
 import { type ByteText, byteText, readByteText } from '../codec/byte-text.ts';
 import { CompressedText, compressOutsideHeap, compressTogether } from '../codec/compressed-texts.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
@@ -378,7 +378,7 @@ export async function viewsOf(
   row: ResourceDescriptor,
 ): Promise<readonly StoredObject[]> {
   if (row.convert === undefined) {
-    return row.stored === undefined ? objects : objects.map((stored) => stored.viewAs(row));
+    return row.stored === undefined ? objects : flatMapInTimeSlices(objects, (stored) => [stored.viewAs(row)]);
   }
   const version = apiVersionOf(row.handle);
   const batches: StoredObject[][] = [];

@@ -7,22 +7,26 @@ import type {
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { componentReportOf, componentsCondition } from '../../apimachinery/component-report.ts';
-import { isPodReady } from '../../apimachinery/conditions.ts';
+import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
-import { nodeProblems, podsByNode } from '../../apimachinery/node-problems.ts';
+import { nodeProblems } from '../../apimachinery/node-problems.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import { resourcePath } from '../../client/resource-path.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
+import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
+import { podsByNode } from '../pods-by-node.ts';
 import { failingChecks } from './readiness.ts';
 import type { RestCaller } from './rest-caller.ts';
 import { judgeWorkloads, type Workload, workloadResources } from './workload-health.ts';
 
 /** The answer names this many unhealthy pods or workloads, then counts. */
 const unhealthyShown = 20;
+/** A page is parsed in one turn of the event loop. */
+const pageSize = 250;
 
 /** `isAsked`: the caller gets this node's components from the node itself, and so more recent ones. */
 function nodeReply(node: Node, pods: readonly Pod[], isAsked: boolean): NodeReply {
@@ -44,15 +48,36 @@ function nodeReply(node: Node, pods: readonly Pod[], isAsked: boolean): NodeRepl
   };
 }
 
+/** Most pods are ready, and little else matters about those: whole, tens of thousands would fill the heap. */
+function relevantPartOf(pod: Pod): Pod {
+  if (!isPodReady(pod) || isPodTerminal(pod)) return pod;
+  const { name, namespace, creationTimestamp, deletionTimestamp, ownerReferences } = pod.metadata;
+  return {
+    metadata: { name, namespace, creationTimestamp, deletionTimestamp, ownerReferences },
+    spec: { nodeName: pod.spec.nodeName, hostNetwork: pod.spec.hostNetwork, containers: [] },
+    status: { phase: pod.status?.phase, podIP: pod.status?.podIP, conditions: onlyReady },
+  };
+}
+
+const onlyReady = [{ type: 'Ready', status: 'True' }];
+
 async function list<T extends KubernetesObject>(
   caller: RestCaller,
   path: string,
   { withoutWorkloads }: StatusRequest,
+  keep: (item: T) => T = (item) => item,
 ): Promise<readonly T[]> {
-  // Without workloads, a list of one still decides whether the caller may see the status.
-  const query = { limit: withoutWorkloads ? '1' : undefined };
-  const { value } = await caller.json<ObjectList<T>>({ method: 'GET', path, query });
-  return withoutWorkloads ? [] : value.items;
+  const items: T[] = [];
+  let next: string | undefined;
+  do {
+    // Without workloads, a list of one still decides whether the caller may see the status.
+    const query = { limit: String(withoutWorkloads ? 1 : pageSize), continue: next };
+    const { value } = await caller.json<ObjectList<T>>({ method: 'GET', path, query });
+    if (withoutWorkloads) return [];
+    items.push(...value.items.map(keep));
+    next = value.metadata.continue;
+  } while (next);
+  return items;
 }
 
 /** What the store says of itself, or why it does not answer within 2 s: a status must come even without a quorum. */
@@ -124,7 +149,7 @@ async function workloads(
   try {
     const [nodes, pods, controllers] = await Promise.all([
       list<Node>(caller, '/api/v1/nodes', request),
-      list<Pod>(caller, '/api/v1/pods', request),
+      list<Pod>(caller, '/api/v1/pods', request, relevantPartOf),
       controllersOf(caller, request),
     ]);
     return { nodes, pods, controllers };
@@ -157,8 +182,8 @@ export async function clusterStatus(
   const isAdministrator = caller.identity.groups.includes('system:masters');
   if (isApiError(listed) && !isAdministrator) throw listed;
   const { nodes, pods, controllers } = isApiError(listed) ? { nodes: [], pods: [], controllers: [] } : listed;
-  const { unhealthyPods, unhealthyWorkloads, podsReplaced } = judgeWorkloads(pods, controllers, Date.now());
-  const podsOf = podsByNode(pods);
+  const { unhealthyPods, unhealthyWorkloads, podsReplaced } = await judgeWorkloads(pods, controllers, Date.now());
+  const podsOf = await podsByNode(pods);
   const isAsked = ({ metadata }: Node): boolean =>
     isAdministrator && ofStore.members.some(({ name }) => name === metadata.name);
   return {
@@ -168,7 +193,9 @@ export async function clusterStatus(
     components: isAdministrator ? [...components()] : [],
     plugins: isAdministrator ? plugins() : undefined,
     apiError: isApiError(listed) ? listed.message : '',
-    nodes: nodes.map((node) => nodeReply(node, podsOf.get(node.metadata.name) ?? [], isAsked(node))),
+    nodes: await flatMapInTimeSlices(nodes, (node) => [
+      nodeReply(node, podsOf.get(node.metadata.name) ?? [], isAsked(node)),
+    ]),
     unhealthyPods: unhealthyPods.slice(0, unhealthyShown),
     unhealthyPodsLeftOut: Math.max(0, unhealthyPods.length - unhealthyShown),
     unhealthyWorkloads: unhealthyWorkloads.slice(0, unhealthyShown),

@@ -80,7 +80,7 @@ const cases = {
 t.test('which pods and workloads are unhealthy', async (t) => {
   for (const [name, [objects, expected]] of Object.entries(cases)) {
     const [pods, workloads] = [true, false].map((isPod) => objects.filter(({ kind }) => (kind === 'Pod') === isPod));
-    const { unhealthyPods, unhealthyWorkloads } = judgeWorkloads(pods, workloads, now);
+    const { unhealthyPods, unhealthyWorkloads } = await judgeWorkloads(pods, workloads, now);
     t.strictSame(
       [...unhealthyPods, ...unhealthyWorkloads].map((one) => one.name),
       expected,

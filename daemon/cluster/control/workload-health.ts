@@ -12,6 +12,7 @@ import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
+import { flatMapInTimeSlices, inTimeSlices } from '../../lib/time-slices.ts';
 
 export const workloadResources: readonly Resource[] = [
   resources.deployments,
@@ -87,31 +88,37 @@ function troubleOf(pod: Pod, now: number): Pick<UnhealthyPod, 'reason' | 'messag
   };
 }
 
-function byController<T extends KubernetesObject>(objects: readonly T[]): (uid: string | undefined) => readonly T[] {
-  const groups = new Map<string | undefined, T[]>();
-  for (const object of objects) {
-    const uid = controllerOf(object)?.uid;
-    if (uid !== undefined && !groups.get(uid)?.push(object)) groups.set(uid, [object]);
-  }
-  return (uid) => groups.get(uid) ?? [];
+function addToController<T extends KubernetesObject>(groups: Map<string | undefined, T[]>, object: T): void {
+  const uid = controllerOf(object)?.uid;
+  if (uid !== undefined && !groups.get(uid)?.push(object)) groups.set(uid, [object]);
 }
 
 /** The pods and workloads of a cluster, by who controls them. */
 class Ownership {
-  readonly podsOf: (uid: string | undefined) => readonly Pod[];
-  readonly workloadsOf: (uid: string | undefined) => readonly Workload[];
-  readonly #workloads: ReadonlyMap<string | undefined, Workload>;
+  readonly #podsByController = new Map<string | undefined, Pod[]>();
+  readonly #workloadsByController = new Map<string | undefined, Workload[]>();
+  readonly #workloads = new Map<string | undefined, Workload>();
   /** By controller: when its newest pod that has not failed was created. */
   readonly #newestSound = new Map<string | undefined, number>();
 
-  constructor(pods: readonly Pod[], workloads: readonly Workload[]) {
-    this.podsOf = byController(pods);
-    this.workloadsOf = byController(workloads);
-    this.#workloads = new Map(workloads.map((workload) => [workload.metadata?.uid, workload]));
-    for (const pod of pods.filter((one) => !hasFailed(one))) {
-      const uid = controllerOf(pod)?.uid;
-      if (uid !== undefined) this.#newestSound.set(uid, Math.max(createdAt(pod), this.#newestSound.get(uid) ?? 0));
-    }
+  addPod(pod: Pod): void {
+    addToController(this.#podsByController, pod);
+    const uid = controllerOf(pod)?.uid;
+    if (uid !== undefined && !hasFailed(pod))
+      this.#newestSound.set(uid, Math.max(createdAt(pod), this.#newestSound.get(uid) ?? 0));
+  }
+
+  addWorkload(workload: Workload): void {
+    addToController(this.#workloadsByController, workload);
+    this.#workloads.set(workload.metadata?.uid, workload);
+  }
+
+  podsOf(uid: string | undefined): readonly Pod[] {
+    return this.#podsByController.get(uid) ?? [];
+  }
+
+  workloadsOf(uid: string | undefined): readonly Workload[] {
+    return this.#workloadsByController.get(uid) ?? [];
   }
 
   ownerOf(object: KubernetesObject): Workload | undefined {
@@ -168,24 +175,26 @@ function lackOf(workload: Workload, ownership: Ownership, now: number): string |
   return `it has ${present.length} of ${wanted} pods: ${cause ?? 'balsactl why has the cause'}`;
 }
 
-export function judgeWorkloads(
+export async function judgeWorkloads(
   pods: readonly Pod[],
   workloads: readonly Workload[],
   now: number,
-): { unhealthyPods: UnhealthyPod[]; unhealthyWorkloads: UnhealthyWorkload[]; podsReplaced: number } {
-  const ownership = new Ownership(pods, workloads);
-  const current = pods.filter((pod) => !hasFailed(pod) || !ownership.isReplaced(pod));
+): Promise<{ unhealthyPods: UnhealthyPod[]; unhealthyWorkloads: UnhealthyWorkload[]; podsReplaced: number }> {
+  const ownership = new Ownership();
+  await inTimeSlices(pods, (pod) => ownership.addPod(pod));
+  await inTimeSlices(workloads, (workload) => ownership.addWorkload(workload));
+  const current = await flatMapInTimeSlices(pods, (pod) => (hasFailed(pod) && ownership.isReplaced(pod) ? [] : [pod]));
   return {
     podsReplaced: pods.length - current.length,
-    unhealthyPods: current.flatMap((pod) => {
+    unhealthyPods: await flatMapInTimeSlices(current, (pod) => {
       const { namespace = '', name = '' } = pod.metadata;
       const trouble = troubleOf(pod, now);
-      return trouble ? { namespace, name, node: pod.spec.nodeName ?? '', ...trouble } : [];
+      return trouble ? [{ namespace, name, node: pod.spec.nodeName ?? '', ...trouble }] : [];
     }),
-    unhealthyWorkloads: workloads.flatMap((workload) => {
+    unhealthyWorkloads: await flatMapInTimeSlices(workloads, (workload) => {
       const message = lackOf(workload, ownership, now);
       const { kind = '', metadata } = ownership.ownerOf(workload) ?? workload;
-      return message ? { namespace: metadata?.namespace ?? '', kind, name: metadata?.name ?? '', message } : [];
+      return message ? [{ namespace: metadata?.namespace ?? '', kind, name: metadata?.name ?? '', message }] : [];
     }),
   };
 }

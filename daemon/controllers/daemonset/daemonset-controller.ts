@@ -71,7 +71,8 @@ class DaemonSetController {
       },
     });
     const all = (): void => {
-      for (const set of this.#sets.lister.list()) enqueue(set);
+      // Each reconcile looks at every node.
+      for (const set of this.#sets.lister.list()) this.#queue.addBatched(keyOf(set));
     };
     this.#nodes = context.watch(nodes, {
       onAdd: all,

@@ -4,7 +4,7 @@ import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
-import { mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
+import { indexByLabel, mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { podIpsOf } from './pod-endpoint.ts';
@@ -54,6 +54,7 @@ export function watchServices(context: ControllerContext, queue: (key: string) =
     },
     onDelete: (pod) => queueServicesOf(pod),
   });
+  indexByLabel(podInformer);
   return {
     services: serviceInformer,
     pods: podInformer,

@@ -25,6 +25,8 @@ class NodeIpam {
   /** Those of all nodes, so that an allocation need not read every node. */
   readonly #hostNetworks = new Set<string>();
   #hasListed = false;
+  /** Ranges of another size may share a block with a freed one: the next allocation marks all held ones again. */
+  #hasFreed = false;
 
   constructor(context: ControllerContext) {
     const { clusterPodCidrs, nodeCidrMaskSizeIpv4, nodeCidrMaskSizeIpv6 } = context.settings;
@@ -77,10 +79,14 @@ class NodeIpam {
     if (cidrs.length === 0) this.#held.delete(node.metadata.uid);
     else this.#held.set(node.metadata.uid, cidrs);
     for (const cidr of freed) for (const set of this.#sets) set.release(cidr);
-    // Ranges of another size may share a block with a freed one.
-    const taken = freed.length === 0 ? cidrs : [...this.#held.values()].flat();
-    for (const cidr of taken) for (const set of this.#sets) set.occupy(cidr);
-    if (freed.length > 0) for (const other of this.#nodes.lister.list()) this.#enqueue(other);
+    this.#occupy(cidrs);
+    if (freed.length === 0) return;
+    this.#hasFreed = true;
+    for (const other of this.#nodes.lister.list()) this.#enqueue(other);
+  }
+
+  #occupy(cidrs: readonly string[]): void {
+    for (const cidr of cidrs) for (const set of this.#sets) set.occupy(cidr);
   }
 
   async #reconcile(name: string): Promise<void> {
@@ -93,6 +99,8 @@ class NodeIpam {
     const report = (reason: string): void =>
       this.#context.event(nodes, node, 'Normal', reason, `Node ${name} status is now: ${reason}`);
     this.#dropUnused(this.#hostNetworks);
+    if (this.#hasFreed) this.#occupy([...this.#held.values()].flat());
+    this.#hasFreed = false;
     const avoided = [...this.#hostNetworks];
     for (const set of this.#missing(this.#heldBy(node))) {
       const cidr = set.allocate(node.metadata.annotations?.[previousPodCidrsAnnotation]?.split(',', 2), avoided);

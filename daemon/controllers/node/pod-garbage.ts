@@ -32,6 +32,17 @@ function storedBytesOf(pod: Pod): number {
   return bytes;
 }
 
+/** Evicted pods first, and then the oldest. */
+async function inOrderOfDeletion(finished: readonly Pod[]): Promise<Pod[]> {
+  const ranked: { readonly pod: Pod; readonly rank: string }[] = [];
+  await inTimeSlicesIfLong(finished, (pod) => {
+    const { creationTimestamp, namespace, name = '' } = pod.metadata;
+    const rank = [pod.status?.reason === 'Evicted' ? 0 : 1, creationTimestamp, joinKey(namespace, name)].join(' ');
+    ranked.push({ pod, rank });
+  });
+  return ranked.sort((a, b) => (a.rank < b.rank ? -1 : 1)).map(({ pod }) => pod);
+}
+
 /** Returns the pods that must go for the rest to fit into `maxBytes`. `finished` is in the order in which they may go. */
 async function beyondBytes(finished: readonly Pod[], maxBytes: number): Promise<Pod[]> {
   if (maxBytes === Number.POSITIVE_INFINITY) return [];
@@ -74,11 +85,7 @@ export function startPodGarbageCollector(context: ControllerContext): void {
   async function collectFinished(all: readonly Pod[]): Promise<void> {
     const threshold = context.settings.terminatedPodThreshold;
     if (threshold <= 0) return;
-    const finished = all.filter(isPodTerminal);
-    const rank = (pod: Pod): number => (pod.status?.reason === 'Evicted' ? 0 : 1);
-    const age = (pod: Pod): string =>
-      `${pod.metadata.creationTimestamp} ${joinKey(pod.metadata.namespace, pod.metadata.name ?? '')}`;
-    finished.sort((a, b) => rank(a) - rank(b) || (age(a) < age(b) ? -1 : 1));
+    const finished = await inOrderOfDeletion(all.filter(isPodTerminal));
     const tooMany = finished.splice(0, Math.max(0, finished.length - threshold));
     const tooLarge = await beyondBytes(finished, context.settings.terminatedPodBytes);
     for (const pod of [...tooMany, ...tooLarge]) await remove(pod, undefined);

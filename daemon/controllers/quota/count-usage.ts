@@ -3,6 +3,7 @@ import { addUsage, inScope, isAbout, type Usage, usageOf } from '../../apimachin
 import type { Resource } from '../../apimachinery/resource.ts';
 import type { ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, pods, resourceclaims, services } from '../../apimachinery/types/resources.ts';
+import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { groupOf } from '../workload/owner-reference.ts';
 
@@ -58,8 +59,8 @@ async function usageIn(context: ControllerContext, quota: ResourceQuota, resourc
   const metadataOnly = !measuredKinds.includes(resource);
   const { items } = await context.client.list(resource, { namespace: quota.metadata.namespace, metadataOnly });
   const total: Usage = new Map();
-  for (const object of items) {
+  await inTimeSlicesIfLong(items, (object) => {
     if (inScope(quota.spec, resource, object)) addUsage(total, usageOf(resource, object, context.now()));
-  }
+  });
   return total;
 }
