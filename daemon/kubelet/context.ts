@@ -28,10 +28,13 @@ import type { LocalPathGuard } from './volumes/local-path-guard.ts';
 import type { LocalPathUsage } from './volumes/local-path-usage.ts';
 import type { PodFreezes } from './volumes/pod-freezes.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
+import type { ObjectReader } from './watched-objects.ts';
 
 /** What the work on pods has at hand: the parts of one kubelet, and the facts of its node. */
 export interface KubeletContext {
   readonly client: ApiClient;
+  /** For what is read periodically; see `WatchedObjects`. */
+  readonly watched: ObjectReader;
   readonly runtime: ContainerRuntime;
   /** Such as `containerd`. */
   readonly runtimeName: string;
@@ -86,4 +89,6 @@ export interface KubeletContext {
   forgetTokens(uid: string): void;
   /** The next volume to be set up reads its ConfigMaps and Secrets from the API: all, or those of one pod. */
   expireVolumeSources(pod?: Pod): void;
+  /** A pod is gone: stops watching the objects that none of the others needs. */
+  releaseVolumeSources(pod: Pod, others: readonly Pod[]): void;
 }

@@ -59,6 +59,8 @@ export interface HousekeepingOptions {
   readonly refreshNode: () => void;
   /** Starts to take down the runtime's pods that neither the API nor a manifest has. */
   readonly adoptOrphans: () => void;
+  /** Ends the watches of objects that nothing reads any more. */
+  readonly releaseWatches: () => void;
   /** Takes volumes off the node that no pod has any more. */
   readonly releaseVolumes: () => Promise<void>;
 }
@@ -107,6 +109,7 @@ export class Housekeeping {
     const isSimulated = context.simulation !== undefined;
     const localPaths = new LocalPathVolumes({
       client: context.client,
+      watched: context.watched,
       logger: context.logger,
       nodeName,
       dataDir,
@@ -129,6 +132,7 @@ export class Housekeeping {
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'missing volumes', everyMs: 15_000, run: () => context.localPaths.checkAll(signal) },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
+      { name: 'watches', everyMs: 60_000, simulated: true, run: async () => this.#options.releaseWatches() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];
     for (const chore of chores)

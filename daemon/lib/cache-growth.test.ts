@@ -12,7 +12,8 @@ const { Evaluation } = await import('../api/admission/policy/evaluation.ts');
 const { TestingHttp } = await import('../api/testing/http.ts');
 const { startTestingServer } = await import('../api/testing/server.ts');
 const { EventCorrelator } = await import('../client/event-correlator.ts');
-const { createObjectSources } = await import('../kubelet/volumes/object-sources.ts');
+const { configmaps } = await import('../apimachinery/types/resources.ts');
+const { WatchedObjects } = await import('../kubelet/watched-objects.ts');
 const { systemClock } = await import('./clock.ts');
 const { RecentLines } = await import('./recent-log-lines.ts');
 
@@ -107,9 +108,10 @@ t.test('events of many controllers', (t) => {
 });
 
 t.test("ConfigMaps of a node's pods", (t) => {
-  const sources = createObjectSources({ get: async (_, { name }) => ({ data: { a: text(name, 500_000) } }) });
-  t.teardown(sources.expire);
-  return growsLessThan(t, 3, 50, (index) => sources.configMap('default', String(index)));
+  const objects = new WatchedObjects({});
+  t.teardown(() => objects.stop());
+  const reader = objects.reader({ get: async (_, { name }) => ({ data: { a: text(name, 500_000) } }) });
+  return growsLessThan(t, 3, 50, (index) => reader.get(configmaps, { namespace: 'default', name: String(index) }));
 });
 
 t.test('log lines', async (t) => {

@@ -143,6 +143,15 @@ t.test('a kubelet reads the volumes of its pods, what opens them, and the device
   // Not NotFound, on which a kubelet of the first release deletes the data.
   t.match(await failure(kubelet.get(persistentvolumes, { name: 'gone' })), 'no relationship found');
   t.match(await failure(kubelet.list(persistentvolumes)), 'can only get individual resources of this type');
+  for (const resource of [persistentvolumes, persistentvolumeclaims]) {
+    const watch = (name: string) => {
+      const options = { ...(resource.namespaced && { namespace }), fieldSelector: `metadata.name=${name}` };
+      const events = kubelet.watch(resource, options)[Symbol.asyncIterator]();
+      return failure(events.next().then(() => events.return?.()));
+    };
+    t.equal(await watch('mine'), '');
+    t.match(await watch('other'), 'no relationship found');
+  }
 });
 
 t.test('a kubelet reads its local-path volumes, and reports only on those', async (t) => {

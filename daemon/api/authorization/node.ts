@@ -39,6 +39,10 @@ const readOne: Check = ({ verb, resource }) => {
   return resource.namespace === '' ? refuse('can only read namespaced object of this type') : 'related';
 };
 
+/** Upstream allows only `get`. A watch by name shows the same, and saves the kubelet from polling. */
+const followOne: Check = (asked) =>
+  isRead(asked.verb) && asked.resource.name !== '' ? getOne({ ...asked, verb: 'get' }) : getOne(asked);
+
 const getOne: Check = ({ verb, resource }) => {
   if (verb !== 'get') return refuse('can only get individual resources of this type');
   return resource.subresource === '' ? 'related' : refuse('cannot get subresource');
@@ -63,11 +67,11 @@ const checks: Readonly<Record<string, Check>> = {
   configmaps: readOne,
   // A node also reports on its local-path volumes.
   persistentvolumes: (asked) =>
-    asked.verb === 'patch' && asked.resource.subresource === 'status' ? 'related' : getOne(asked),
+    asked.verb === 'patch' && asked.resource.subresource === 'status' ? 'related' : followOne(asked),
   'volumeattachments.storage.k8s.io': getOne,
   'resourceclaims.resource.k8s.io': getOne,
   persistentvolumeclaims: (asked) => {
-    if (asked.resource.subresource !== 'status') return getOne(asked);
+    if (asked.resource.subresource !== 'status') return followOne(asked);
     return asked.verb === 'update' || asked.verb === 'patch'
       ? 'related'
       : refuse('can only get/update/patch this type');

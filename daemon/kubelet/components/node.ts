@@ -28,7 +28,7 @@ export function createNodeParts(
   { options }: KubeletComponentContext,
 ): NodeParts {
   const { cri: runtime, version } = needs.runtime;
-  const { context, health, storage, resources } = needs.pods;
+  const { context, health, storage, resources, objects } = needs.pods;
   const { events, devices, hostIps } = context;
   const { client, nodeName, logger } = options;
   const port = needs.server?.port ?? 10250;
@@ -54,6 +54,7 @@ export function createNodeParts(
     : undefined;
   const registration = new NodeRegistration({
     client,
+    objects,
     nodeName,
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),

@@ -45,6 +45,7 @@ import { PodFreezes } from '../volumes/pod-freezes.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
+import { WatchedObjects } from '../watched-objects.ts';
 import { preferringLocalImages } from './offline.ts';
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
@@ -61,6 +62,7 @@ export interface PodParts {
   readonly draDrivers: DraDrivers;
   readonly informers: SharedInformers;
   readonly podInformer: Informer<Pod>;
+  readonly objects: WatchedObjects;
 }
 
 type ImageVolumeOptions = Parameters<typeof createImageVolumes>[0] & Parameters<typeof createRuntimeImageVolumes>[0];
@@ -117,7 +119,9 @@ export function createPodParts(
   // Its file system is measured before there is a pod.
   mkdirSync(paths.root, { recursive: true });
   const tokens = new TokenManager(podObjects);
-  const sources = createObjectSources(podObjects, tokens);
+  const objects = new WatchedObjects({ client, logger, onChange: (reference) => workers.renewUsersOf(reference) });
+  onStop(() => objects.stop());
+  const [watched, sources] = [objects.reader(client), createObjectSources(podObjects, objects, tokens)];
   const informers = createSharedInformers(client, logger, { signal });
   const podInformer = informers.informer(pods, { fieldSelector: `spec.nodeName=${nodeName}` });
   const serviceInformer = informers.informer(services);
@@ -147,6 +151,7 @@ export function createPodParts(
     hasSeLinux: async () => (await runtimeFeatures()).seLinux,
     shareMounts: host.shareMounts,
     client,
+    watched,
     nodeName,
     paths,
     events,
@@ -160,15 +165,20 @@ export function createPodParts(
     file: importRecordFile(options.dataDir),
     onImport: () => workers.wakeAll(),
   });
-  const imageManager = imageManagerFor({ runtime, sources, events, importedImages }, version.runtimeName, {
-    options,
-    settings,
-  });
+  const imageManager = imageManagerFor(
+    { runtime, sources: sources.config, events, importedImages },
+    version.runtimeName,
+    {
+      options,
+      settings,
+    },
+  );
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
   const imageVolumes = imageVolumesFor({ images: imageManager, runtime, socket, runtimeName: version.runtimeName });
-  const localPaths = new LocalPathGuard({ ...options, reportRoom: () => node().reportRoom() });
+  const localPaths = new LocalPathGuard({ ...options, watched, reportRoom: () => node().reportRoom() });
   const context: KubeletContext = {
     client,
+    watched,
     runtime,
     runtimeName: version.runtimeName,
     runtimeSocket: socket,
@@ -177,7 +187,7 @@ export function createPodParts(
     metrics,
     paths,
     settings,
-    config: sources,
+    config: sources.config,
     devices,
     claims: new ClaimManager(
       podObjects,
@@ -187,7 +197,7 @@ export function createPodParts(
     cdiProblem: () => cdiProblem(runtime, socket),
     volumes: createVolumeManager(
       paths,
-      sources,
+      sources.volumes,
       events,
       ownNode,
       [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
@@ -225,6 +235,7 @@ export function createPodParts(
     pressures: () => health.pressures,
     isShuttingDown: () => health.isShuttingDown,
     expireVolumeSources: sources.expire,
+    releaseVolumeSources: sources.release,
     forgetTokens: (uid) => tokens.forget(uid),
   };
   const workers = new PodWorkers(context);
@@ -233,5 +244,5 @@ export function createPodParts(
   onStop(() => workers.stop());
   onStop(() => probes.stop());
   onStop(() => context.localPathUsage.stop());
-  return { context, workers, health, storage, draDrivers, resources, informers, podInformer };
+  return { context, workers, health, storage, draDrivers, resources, informers, podInformer, objects };
 }

@@ -222,6 +222,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
         isOffline: offline !== undefined,
         refreshNode: () => void node.registration.refresh(),
         adoptOrphans: () => adoptOrphans(sources, workers),
+        releaseWatches: () => pods.objects.releaseUnused(),
         releaseVolumes: () => storage.volumes.releaseUnused(),
       });
       housekeeping.start();

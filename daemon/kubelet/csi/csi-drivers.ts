@@ -37,7 +37,7 @@ export class CsiDrivers implements PluginHandler {
     });
   }
 
-  /** The driver's CSIDriver, as it is now; a driver need not have one. */
+  /** The driver's CSIDriver; a driver need not have one. */
   objectOf(name: string): Promise<CSIDriver | undefined> {
     return this.#node.driverObject(name);
   }

@@ -6,6 +6,7 @@ import { csidrivers, csinodes, nodes } from '../../apimachinery/types/resources.
 import type { CSIDriver, CSINode, CSINodeDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { own } from '../../lib/own-keys.ts';
+import type { ObjectReader } from '../watched-objects.ts';
 
 const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
 const MAX_COUNT = 2_147_483_647n;
@@ -27,8 +28,10 @@ export interface DriverFacts {
 export class CsiNodeObject {
   readonly #client: ApiClient;
   readonly #nodeName: string;
+  readonly #watched: ObjectReader;
 
-  constructor(client: ApiClient, nodeName: string) {
+  constructor(client: ApiClient, nodeName: string, watched: ObjectReader = client) {
+    this.#watched = watched;
     this.#client = client;
     this.#nodeName = nodeName;
   }
@@ -79,7 +82,7 @@ export class CsiNodeObject {
 
   async driverObject(name: string): Promise<CSIDriver | undefined> {
     try {
-      return await this.#client.get(csidrivers, { name });
+      return await this.#watched.get(csidrivers, { name });
     } catch (error) {
       if (isApiError(error, 'NotFound')) return undefined;
       throw error;

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import type { KubeletHost } from '../host.ts';
+import type { ObjectReader } from '../watched-objects.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';
 import { CsiVolumes, type CsiVolumesOptions } from './csi-volumes.ts';
@@ -16,6 +17,7 @@ export interface Csi {
 }
 
 export interface CsiOptions extends Omit<CsiVolumesOptions, 'drivers'>, Pick<KubeletHost, 'shareMounts'> {
+  readonly watched: ObjectReader;
   /** By type: the other plug-ins that register in the same directory. */
   readonly otherPlugins: Readonly<Record<string, PluginHandler>>;
 }
@@ -23,7 +25,7 @@ export interface CsiOptions extends Omit<CsiVolumesOptions, 'drivers'>, Pick<Kub
 /** Storage drivers on this node, and their volumes. */
 export function createCsi(options: CsiOptions): Csi {
   const { client, nodeName, paths, shareMounts, logger } = options;
-  const node = new CsiNodeObject(client, nodeName);
+  const node = new CsiNodeObject(client, nodeName, options.watched);
   const drivers = new CsiDrivers(paths, node, logger);
   const registry = new PluginRegistry(
     registryDirectory(paths),

@@ -17,6 +17,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import type { KubeletEvents } from '../events.ts';
+import type { ObjectReader, WatchedObjects } from '../watched-objects.ts';
 import {
   type CloudOptions,
   cloudAddresses,
@@ -43,6 +44,7 @@ const REPORT_MS = 5 * 60_000;
 
 export interface RegistrationOptions {
   readonly client: ApiClient;
+  readonly objects: WatchedObjects;
   readonly nodeName: string;
   /** null: the node shall not have it. */
   readonly labels: Readonly<Record<string, string | null>>;
@@ -67,6 +69,7 @@ export interface RegistrationOptions {
 /** Makes the Node object of this node, and keeps its status. */
 export class NodeRegistration {
   readonly #options: RegistrationOptions;
+  readonly #watched: ObjectReader;
   #node: Node | undefined;
   #notReadyChecks = 0;
   #reportedAt = Number.NEGATIVE_INFINITY;
@@ -79,6 +82,7 @@ export class NodeRegistration {
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
+    this.#watched = options.objects.reader(options.client);
   }
 
   get node(): Node | undefined {
@@ -259,11 +263,11 @@ export class NodeRegistration {
   }
 
   async #report(): Promise<void> {
-    const { client, nodeName, cloud, podRanges, duplicates, events } = this.#options;
+    const { client, objects, nodeName, cloud, podRanges, duplicates, events } = this.#options;
     const facts = await this.#options.facts();
     try {
-      // As it is now: others write conditions too, such as Unknown while no sign of life got through.
-      const read = await client.get(nodes, { name: nodeName });
+      // Others write conditions too, such as Unknown while no sign of life got through.
+      const read = await this.#watched.get(nodes, { name: nodeName });
       const node = (await duplicates?.check(read)) ?? read;
       const rangeProblem = podRanges.check(node);
       const old = node.status ?? {};
@@ -283,6 +287,7 @@ export class NodeRegistration {
           subresource: 'status',
         },
       );
+      objects.wrote(nodes, this.#node);
       duplicates?.remember(this.#node);
       this.#reportedAt = performance.now();
       this.#tell(old, next);
@@ -290,6 +295,7 @@ export class NodeRegistration {
       if (!isApiError(error, 'NotFound')) throw error;
       // Someone deleted the Node: a kubelet that lives registers again.
       await this.#register();
+      if (this.#node !== undefined) objects.wrote(nodes, this.#node);
       this.#options.onNew?.();
       const advice = `to remove it for good, run: balsactl node remove ${nodeName}`;
       events.node('Warning', 'RegisteredAgain', `The Node was deleted while balsad runs on it; ${advice}`);

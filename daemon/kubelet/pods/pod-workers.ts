@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
+import { dependsOn } from '../volumes/object-sources.ts';
 import type { RuntimePod } from './lifecycle-events.ts';
 import { PodWorker } from './pod-worker.ts';
 
@@ -69,6 +70,11 @@ export class PodWorkers {
     }
   }
 
+  /** An object has changed that volumes may be made of. */
+  renewUsersOf(reference: string): void {
+    this.renewVolumes(this.all.filter(({ state }) => dependsOn(state.pod, reference)));
+  }
+
   /** Ends all workers; pods run on. A step that waits for a container's end is left to the next kubelet. */
   async stop(): Promise<void> {
     this.#stopped = true;
@@ -92,14 +98,17 @@ export class PodWorkers {
     const uid = uidOf(pod);
     // A new pod may be there to get a changed ConfigMap, and keeps the variables and subPath files that it reads first.
     this.#context.expireVolumeSources(pod);
-    const worker = new PodWorker(this.#context, pod, {
+    const worker: PodWorker = new PodWorker(this.#context, pod, {
       removed,
       others: () =>
         this.all
           .filter((other) => other.uid !== uid && other.active && other.state.admitted)
           .map(({ state }) => state.pod),
       preempt: (pods) => this.#preempt(pods),
-      onGone: () => this.#workers.delete(uid),
+      onGone: () => {
+        this.#workers.delete(uid);
+        this.#context.releaseVolumeSources(worker.state.pod, this.pods);
+      },
     });
     this.#workers.set(uid, worker);
   }

@@ -43,7 +43,7 @@ import { StartError, startContainer } from './start-container.ts';
 import { reportIgnoredFields, requireUserNamespace } from './unsupported-fields.ts';
 import { withUsedVolumes } from './used-volumes.ts';
 
-/** How long content of volumes (ConfigMaps, tokens) may be behind its source. */
+/** How long the content of volumes may be behind a source that is not watched, such as a token. */
 const VOLUME_REFRESH_MS = 60_000;
 /** How often a pod checks whether its volumes have been attached, and after how long an event says that they have not. */
 const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
@@ -102,10 +102,13 @@ async function setUpVolumes(
     hostIps: context.hostIps,
     nodeAllocatable: context.allocatable(),
   };
+  // Before the reads: a change that comes during them resets it.
+  state.volumesAt = performance.now();
   try {
     const hasSandbox = readySandbox(state.runtime) !== undefined;
     state.volumes = await context.volumes.setUp(withUsedVolumes(pod), facts, state.ending.signal, hasSandbox);
   } catch (error) {
+    state.volumesAt = Number.NEGATIVE_INFINITY;
     state.ending.signal.throwIfAborted();
     if (error instanceof VolumePending) {
       state.diagnoses.clear('SetUpFailed');
@@ -118,7 +121,6 @@ async function setUpVolumes(
   }
   if (readySandbox(state.runtime) !== undefined) state.diagnoses.clear('SetUpFailed');
   state.volumesPending = undefined;
-  state.volumesAt = performance.now();
   state.volumesFor = podVersion(pod);
   return state.volumes;
 }

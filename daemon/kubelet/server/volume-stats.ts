@@ -10,7 +10,7 @@ const apiTimeoutMs = 1000;
 const listTimeoutMs = 2000;
 
 type Claim = VolumeUsage['claim'];
-type Context = Pick<KubeletContext, 'client' | 'logger' | 'volumes' | 'localPathUsage'>;
+type Context = Pick<KubeletContext, 'watched' | 'logger' | 'volumes' | 'localPathUsage'>;
 
 export interface VolumeStats {
   readonly ofPods: readonly VolumeUsage[];
@@ -19,8 +19,8 @@ export interface VolumeStats {
 }
 
 /** A directory's name may be that of a claim which has been deleted, or has moved to another node. */
-async function boundClaim({ client, logger }: Context, nodeName: string, path: string): Promise<Claim> {
-  const read = client
+async function boundClaim({ watched, logger }: Context, nodeName: string, path: string): Promise<Claim> {
+  const read = watched
     .get(persistentvolumes, { name: parseDirectoryName(path)?.volume ?? '' })
     .catch((err: unknown) => void logger.debug({ err, path }, 'a volume directory has no claim'));
   const volume = await Promise.race([read, sleep(apiTimeoutMs, undefined, { ref: false })]);

@@ -19,18 +19,19 @@ export async function claimedVolume(
   pod: Pod,
   volume: Volume,
   sources: VolumeSources,
+  isMounted: boolean,
 ): Promise<ClaimedVolume | undefined> {
   const claimName = claimNameOf(pod.metadata.name ?? '', volume);
   if (claimName === undefined) return undefined;
   const namespace = pod.metadata?.namespace ?? '';
-  const claim = await sources.claim(namespace, claimName);
+  const claim = await sources.claim(namespace, claimName, isMounted);
   const problem = ownershipProblem(pod, volume, claim);
   if (problem !== undefined) throw new Error(problem);
   if (claim.status?.phase !== 'Bound' || claim.spec?.volumeName === undefined)
     throw new Error(
       `PVC ${namespace}/${claim.metadata?.name} has non-bound phase ("${claim.status?.phase ?? ''}") or empty pvc.Spec.VolumeName ("${claim.spec?.volumeName ?? ''}")${unscheduledHint(claim)}`,
     );
-  const persistent = await sources.volume(claim.spec.volumeName);
+  const persistent = await sources.volume(claim.spec.volumeName, isMounted);
   const { claimRef } = persistent.spec ?? {};
   if (claimRef?.uid !== undefined && claimRef.uid !== claim.metadata?.uid)
     throw new Error(`PV ${JSON.stringify(persistent.metadata?.name)} is bound to another claim`);

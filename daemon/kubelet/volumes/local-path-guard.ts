@@ -22,6 +22,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
+import type { ObjectReader } from '../watched-objects.ts';
 import { makeDirectory } from './local-path-backing.ts';
 import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './local-path-directories.ts';
 import { recordDisk, whyDiskIsAbsent } from './local-path-disks.ts';
@@ -40,6 +41,8 @@ const fencedMessage = 'the volume is being moved or restored, and no server has 
 export interface GuardOptions {
   /** Answers from a server, unless `offline` is set. */
   readonly client: ApiClient;
+  /** For the periodic check, which reads from `client` before it acts. Default: `client`. */
+  readonly watched?: ObjectReader;
   readonly nodeName: string;
   readonly dataDir: string;
   readonly logger: Logger;
@@ -152,12 +155,12 @@ export class LocalPathGuard {
 
   /** Checks the volumes that no pod asks for too: gives them their identity, reports them, and carries out their orders. */
   async checkAll(signal?: AbortSignal): Promise<void> {
-    const { dataDir, nodeName, logger } = this.#options;
+    const { dataDir, nodeName, logger, watched } = this.#options;
     const paths = [...(await recordedDirectories(dataDir)), ...(await volumeDirectories(dataDir))];
     const names = new Set([...this.#missing, ...paths.flatMap((path) => parseDirectoryName(path)?.volume ?? [])]);
     for (const name of names) {
       if (signal?.aborted) return;
-      const volume = await this.#read(name);
+      const volume = await this.#read(name, watched);
       const local = volume && localPathOf(volume);
       if (volume === undefined || local?.node !== nodeName || hasDeleteOrder(volume)) this.#missing.delete(name);
       else if (holdOf(volume) === undefined)
@@ -174,8 +177,8 @@ export class LocalPathGuard {
       await this.exclusive(local.volume, () => keepSize(this.#options, volume, local, signal));
   }
 
-  #read(name: string): Promise<PersistentVolume | undefined> {
-    return this.#options.client.get(persistentvolumes, { name }).catch((error: unknown) => {
+  #read(name: string, reader: ObjectReader = this.#options.client): Promise<PersistentVolume | undefined> {
+    return reader.get(persistentvolumes, { name }).catch((error: unknown) => {
       if (isAbsent(error)) return undefined;
       throw error;
     });

@@ -23,6 +23,7 @@ import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
+import type { ObjectReader } from '../watched-objects.ts';
 import { removeDirectory } from './local-path-backing.ts';
 import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './local-path-directories.ts';
 import { removeFence } from './local-path-fence.ts';
@@ -37,6 +38,8 @@ const maxReportedGenerations = 200;
 
 export interface LocalPathOptions {
   readonly client: ApiClient;
+  /** For the periodic reads, on which nothing is removed. Default: `client`. */
+  readonly watched?: ObjectReader;
   readonly nodeName: string;
   readonly dataDir: string;
   readonly logger: Logger;
@@ -52,12 +55,14 @@ export interface LocalPathOptions {
 /** The node's part in local-path volumes: removes the directories that it is ordered to, and reports those without a volume. */
 export class LocalPathVolumes {
   readonly #options: LocalPathOptions;
+  readonly #watched: ObjectReader;
   readonly #reclaiming = new Set<string>();
   /** Those that have been logged. */
   #orphans: readonly string[] = [];
 
   constructor(options: LocalPathOptions) {
     this.#options = options;
+    this.#watched = options.watched ?? options.client;
   }
 
   /** The Node says which volumes to look at; only a volume itself orders anything. Calls may overlap. */
@@ -71,8 +76,8 @@ export class LocalPathVolumes {
   }
 
   async #nodeAnnotation(key: string): Promise<string | undefined> {
-    const { client, nodeName, onNode } = this.#options;
-    const node = await client.get(nodes, { name: nodeName });
+    const { nodeName, onNode } = this.#options;
+    const node = await this.#watched.get(nodes, { name: nodeName });
     onNode?.(node);
     return node.metadata.annotations?.[key];
   }
@@ -139,9 +144,9 @@ export class LocalPathVolumes {
 
   /** A directory whose volume is on another node counts even while a pod uses it, but not while it moves. */
   async #isOrphan(path: string): Promise<boolean> {
-    const { client, nodeName, userOf } = this.#options;
+    const { nodeName, userOf } = this.#options;
     try {
-      const volume = await client.get(persistentvolumes, { name: parseDirectoryName(path)?.volume ?? '' });
+      const volume = await this.#watched.get(persistentvolumes, { name: parseDirectoryName(path)?.volume ?? '' });
       const operation = operationOf(volume);
       const places = operation?.type === 'Move' ? [operation.source, operation.target] : [];
       if (places.some((place) => place.node === nodeName && place.path === path)) return false;
@@ -175,7 +180,7 @@ export class LocalPathVolumes {
       [orphansAnnotation]: reported.length === 0 ? null : JSON.stringify(reported),
       [orphanGenerationsAnnotation]: generations.length === 0 ? null : JSON.stringify(Object.fromEntries(generations)),
     };
-    const { metadata } = await client.get(nodes, { name: nodeName });
+    const { metadata } = await this.#watched.get(nodes, { name: nodeName });
     if (Object.entries(annotations).every(([key, value]) => (metadata.annotations?.[key] ?? null) === value)) return;
     await client.patch(nodes, { name: nodeName }, { metadata: { annotations } }, { type: 'merge' });
   }

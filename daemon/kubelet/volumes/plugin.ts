@@ -11,8 +11,9 @@ export interface BoundToken {
 /** What volumes are made of, beyond the pod itself. */
 export interface VolumeSources extends ConfigSource {
   serviceAccountToken(pod: Pod, audience: string | undefined, expirationSeconds: number): Promise<BoundToken>;
-  claim(namespace: string, name: string): Promise<PersistentVolumeClaim>;
-  volume(name: string): Promise<PersistentVolume>;
+  /** `isMounted`: the pod has the volume already, so the answer may be a moment behind. */
+  claim(namespace: string, name: string, isMounted?: boolean): Promise<PersistentVolumeClaim>;
+  volume(name: string, isMounted?: boolean): Promise<PersistentVolume>;
 }
 
 export interface VolumeRequest {

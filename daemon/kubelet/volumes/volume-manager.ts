@@ -110,7 +110,7 @@ export function createVolumeManager(
   async function readClaim(pod: Pod, volume: Volume): Promise<ClaimedVolume | undefined> {
     const known = mountedPods.has(uidOf(pod)) ? claims.get(uidOf(pod))?.get(volume.name) : undefined;
     try {
-      const read = await claimedVolume(pod, volume, sources);
+      const read = await claimedVolume(pod, volume, sources, known !== undefined);
       if (known !== undefined && known.persistent.metadata.name !== read?.persistent.metadata.name)
         throw new Error('its claim is now bound to another volume; recreate the pod to use that');
       if (read !== undefined) claims.set(uidOf(pod), (claims.get(uidOf(pod)) ?? new Map()).set(volume.name, read));

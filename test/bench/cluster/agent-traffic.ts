@@ -45,6 +45,7 @@ export const identities = agentLeafRows.map(({ name, commonName, organizations }
 
 export const watches: readonly AgentRequest[] = [
   get('kubelet', '/api/v1/pods?fieldSelector=spec.nodeName={node}'),
+  get('kubelet', named(nodes, '{node}')),
   view('kube-proxy', nodes),
   get('kube-proxy', named(nodes, '{node}')),
   view('kube-proxy', services),
@@ -72,8 +73,6 @@ export const registration: readonly AgentRequest[] = [
 
 export const periodic: readonly AgentRequest[] = [
   every(10, write('PUT', `${leases}/{node}`)),
-  // For the node's status, for local-path volumes to remove, and for those without a PersistentVolume.
-  ...[10, 5, 15].map((seconds) => every(seconds, get('kubelet', ownNode))),
   every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
   every(
     10,
@@ -100,7 +99,10 @@ export const podStop: readonly AgentRequest[] = [
   write('DELETE', `${podNamespace}/pods/{pod}`, { gracePeriodSeconds: 0 }),
 ];
 
-export const podPeriodic: readonly AgentRequest[] = [every(60, getRootCa)];
+export const podPeriodic: readonly AgentRequest[] = [];
+
+/** One for each node that has pods, in the namespace of any of them. */
+export const rootCaWatch: AgentRequest = get('kubelet', named(`${podNamespace}/configmaps`, 'kube-root-ca.crt'));
 
 // These are not in an audit log: see http2-pool.ts, agent-tunnels.ts, membership-check.ts and server-readiness.ts in daemon/.
 export const pingMs = 5000;
