@@ -14,6 +14,7 @@ import {
   podStart,
   podStop,
   policyWatches,
+  rootCaWatch,
   watches,
 } from './agent-traffic.ts';
 
@@ -107,7 +108,8 @@ export async function checkAgent(scope: Scope): Promise<string[]> {
   await server.kubectl(['run', 'web', '--image=balsa.local/demo:v1']);
   await server.kubectl(['wait', '--for=condition=Ready', 'pod/web']);
   await Promise.all([observed, delay(500)]);
-  found.push(...differences(newRequests(), [...periodic, ...podStart, ...podPeriodic], performance.now() - began));
+  const ofPod = [...podStart, ...podPeriodic, { ...rootCaWatch, method: 'WATCH' }];
+  found.push(...differences(newRequests(), [...periodic, ...ofPod], performance.now() - began));
 
   const sockets = await agent.namespace.exec(['ss', '-Htn', 'state', 'established', 'dst', server.namespace.address]);
   const [connections, expected] = [sockets.trim().split('\n').length, identities.length + 2];
