@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,26 +14,24 @@ import (
 // What all agents have seen. A request is retried after a lost connection, 429 or 5xx.
 var watchEvents, watchBytes, closedWatches, relists, retries atomic.Int64
 
-// agentClient is one identity of one agent. Like daemon/client/http2-pool.ts, it has one connection, and moves to the next
-// server when it cannot connect.
+// agentClient is one identity of one agent. Like daemon/client/http2-pool.ts, it has one connection.
 type agentClient struct {
 	certificates []tls.Certificate
+	choice       *serverChoice
+	pingInterval time.Duration
 	lock         sync.Mutex
 	server       int
 	open         *connection
 }
 
-// agentClients has one client of each agent as its keys.
-var agentClients sync.Map
+// choices has each agent's serverChoice as its keys.
+var choices sync.Map
 
 // agentsOfServers counts the agents that each server has.
 func agentsOfServers() []int {
 	counts := make([]int, len(cluster.Servers))
-	agentClients.Range(func(key, _ any) bool {
-		client := key.(*agentClient)
-		client.lock.Lock()
-		defer client.lock.Unlock()
-		counts[client.server%len(counts)]++
+	choices.Range(func(choice, _ any) bool {
+		counts[choice.(*serverChoice).server()]++
 		return true
 	})
 	return counts
@@ -44,14 +44,29 @@ func (client *agentClient) connected() *connection {
 		return client.open
 	}
 	for range cluster.Servers {
-		address := cluster.Servers[client.server%len(cluster.Servers)].api()
-		if client.open, _ = connect(address, "h2", client.certificates, traffic.ConnectTimeoutMs.duration()); client.open != nil {
-			go client.open.pingEvery(traffic.PingMs.duration())
+		client.server = client.choice.server()
+		if client.open, _ = connect(cluster.Servers[client.server].api(), client.certificates, traffic.ConnectTimeoutMs.duration(), nil); client.open != nil {
+			client.open.pingEvery(client.pingInterval)
 			break
 		}
-		client.server++
+		client.choice.failed(client.server)
 	}
 	return client.open
+}
+
+// leave ends the connection if it goes to that server.
+func (client *agentClient) leave(server int, isUrgent bool) {
+	client.lock.Lock()
+	defer client.lock.Unlock()
+	if client.open == nil || client.server != server {
+		return
+	}
+	if isUrgent {
+		client.open.socket.Close()
+	} else {
+		client.open.drain()
+	}
+	client.open = nil
 }
 
 func (client *agentClient) request(e exchange) int {
@@ -77,13 +92,20 @@ func (client *agentClient) call(method, path, body string) []byte {
 		case code == 404 || code == 409:
 			return nil
 		// The Node authorizer may learn of a pod later than its node does.
-		case (code == 0 || code == 429 || code >= 500) && attempt < 60, code == 403 && attempt < 10:
-			retries.Add(1)
-			time.Sleep(time.Second)
+		case (code == 0 || code == 403 || code == 429 || code >= 500) && attempt < 120:
+			noteRetry(method, path, code)
+			time.Sleep(500 * time.Millisecond)
 		default:
 			fail(method, path, code, string(text))
 			return nil
 		}
+	}
+}
+
+// noteRetry counts a retry, and shows the first few.
+func noteRetry(method, path string, code int) {
+	if retries.Add(1) <= 5 {
+		fmt.Fprintln(os.Stderr, "retrying", method, path, "after status", code)
 	}
 }
 

@@ -50,24 +50,32 @@ func issueCertificate(identity identity, a *agent) []tls.Certificate {
 	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: agentKey}}
 }
 
-func (a *agent) followServers() {
+func (a *agent) followServers(choice *serverChoice) {
 	certificates := a.clients["kubelet"].certificates
-	for _, server := range cluster.Servers {
-		go keepTunnel(server, certificates)
-		if len(cluster.Servers) > 1 {
+	for i, server := range cluster.Servers {
+		go keepTunnel(i, certificates, choice)
+		if len(cluster.Servers) > 1 && traffic.ReadinessMs > 0 {
 			every(traffic.ReadinessMs, nil, readinessCheck(server, certificates))
 		}
 	}
-	every(traffic.MembershipMs, nil, membershipCheck(belongRequest(certificates[0])))
+	checkMembership := membershipCheck(belongRequest(certificates[0]))
+	if traffic.MembershipMs > 0 {
+		every(traffic.MembershipMs, nil, checkMembership)
+	} else {
+		checkMembership()
+	}
 }
 
-func keepTunnel(server serverProcess, certificates []tls.Certificate) {
+func keepTunnel(server int, certificates []tls.Certificate, choice *serverChoice) {
+	onStatus := func(text []byte) { choice.learn(server, decode[*serverStatus](text)) }
 	for failed := 0; ; failed++ {
-		if tunnel, err := connect(server.api(), tunnelAlpn, certificates, 5*time.Second); err == nil {
+		if tunnel, err := connect(cluster.Servers[server].api(), certificates, 5*time.Second, onStatus); err == nil {
 			tunnel.pingEvery(traffic.TunnelPingMs.duration())
+			<-tunnel.closed
 			failed = 0
 		}
-		time.Sleep(jittered(100 * time.Millisecond << min(failed, 4)))
+		choice.learn(server, nil)
+		time.Sleep(jittered(100*time.Millisecond<<min(failed, 4)) + choice.jitter())
 	}
 }
 
@@ -77,7 +85,7 @@ func readinessCheck(server serverProcess, certificates []tls.Certificate) func()
 	var socket net.Conn
 	return func() {
 		if socket == nil {
-			dialed, err := dialTLS(server.api(), "http/1.1", certificates, timeout)
+			dialed, err := dialTLS(server.api(), []string{"http/1.1"}, certificates, timeout)
 			if err != nil {
 				return
 			}
@@ -103,19 +111,22 @@ func belongRequest(certificate tls.Certificate) string {
 	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + string(message)
 }
 
-// membershipCheck returns a function that asks one server after the other, and keeps the connection that answers.
+// membershipCheck returns a function that asks one server after the other. A periodic check keeps its connection.
 func membershipCheck(message string) func() {
 	connections := make([]*connection, len(cluster.Servers))
 	return func() {
 		for i, server := range cluster.Servers {
 			if connections[i] == nil || !connections[i].isOpen() {
-				if connections[i], _ = connect(server.Host+":6441", "h2", nil, 30*time.Second); connections[i] == nil {
+				if connections[i], _ = connect(server.Host+":6441", nil, 30*time.Second, nil); connections[i] == nil {
 					continue
 				}
 			}
 			// An error has no message.
 			received := 0
 			connections[i].request(exchange{method: "POST", path: "/balsa.join.v1.Join/Belong", accept: "*/*", contentType: "application/grpc", body: message, onData: func(data []byte) { received += len(data) }})
+			if traffic.MembershipMs == 0 {
+				connections[i].socket.Close()
+			}
 			if received > 0 {
 				return
 			}

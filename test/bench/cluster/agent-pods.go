@@ -17,6 +17,7 @@ type agentPods struct {
 	// Closing a channel stops the pod of that UID.
 	stops      map[string]chan struct{}
 	namespaces map[string]*usedNamespace
+	rootCaStop chan struct{}
 }
 
 type usedNamespace struct {
@@ -35,8 +36,7 @@ func (a *agent) onPod(pod metadata) {
 	}
 	if node, isKnown := podNodes.LoadOrStore(pod.UID, a.name); !isKnown {
 		a.pods.stops[pod.UID] = make(chan struct{})
-		a.useNamespace(pod.Namespace)
-		go a.runPod(pod, a.pods.started, a.pods.stops[pod.UID])
+		go a.runPod(pod, a.pods.started, a.useNamespace(pod.Namespace), a.pods.stops[pod.UID])
 		a.pods.started++
 	} else if node != a.name {
 		podsOnTwoNodes.Add(1)
@@ -47,16 +47,17 @@ func (a *agent) onPod(pod metadata) {
 	}
 }
 
-func (a *agent) useNamespace(name string) {
+// useNamespace returns whether the pod is the node's only one in the namespace.
+func (a *agent) useNamespace(name string) bool {
 	if a.pods.namespaces[name] == nil {
 		a.pods.namespaces[name] = &usedNamespace{stop: make(chan struct{})}
 		for _, row := range traffic.NamespaceWatches {
-			informer := a.informer(row, "{namespace}", name)
-			informer.stop = a.pods.namespaces[name].stop
-			go informer.run(func() {})
+			a.watchWhileUsed(name, row)
 		}
+		a.keepRootCaWatch()
 	}
 	a.pods.namespaces[name].pods++
+	return a.pods.namespaces[name].pods == 1
 }
 
 func (a *agent) releaseNamespace(name string) {
@@ -66,13 +67,34 @@ func (a *agent) releaseNamespace(name string) {
 	if used.pods--; used.pods == 0 {
 		delete(a.pods.namespaces, name)
 		close(used.stop)
+		a.keepRootCaWatch()
 	}
 }
 
-func (a *agent) runPod(pod metadata, serial int, stop <-chan struct{}) {
+func (a *agent) keepRootCaWatch() {
+	for name, used := range a.pods.namespaces {
+		if traffic.RootCaWatch != nil && (a.pods.rootCaStop == nil || isClosed(a.pods.rootCaStop)) {
+			a.pods.rootCaStop = used.stop
+			a.watchWhileUsed(name, *traffic.RootCaWatch)
+		}
+	}
+}
+
+func (a *agent) watchWhileUsed(namespace string, row request) {
+	informer := a.informer(row, "{namespace}", namespace)
+	informer.stop = a.pods.namespaces[namespace].stop
+	go informer.run(func() {})
+}
+
+func (a *agent) runPod(pod metadata, serial int, isFirstInNamespace bool, stop <-chan struct{}) {
 	podStarts.note()
 	startedPods.Add(1)
 	values := []string{"{namespace}", pod.Namespace, "{pod}", pod.Name, "{uid}", pod.UID, "{podIP}", health.podIP(a.name, serial)}
+	if isFirstInNamespace {
+		for _, row := range traffic.NamespaceStart {
+			a.send(row, values...)
+		}
+	}
 	for _, row := range traffic.PodStart {
 		a.send(row, values...)
 	}

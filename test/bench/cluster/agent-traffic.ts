@@ -9,6 +9,8 @@ export interface AgentRequest {
   readonly path: string;
   /** Default: JSON. */
   readonly accept?: string;
+  /** A watch that begins with the state, and has neither a list nor bookmarks. */
+  readonly isBare?: boolean;
   readonly body?: object;
   readonly everyMs?: number;
 }
@@ -18,6 +20,7 @@ const view = (as: AgentLeafName, path: string): AgentRequest => ({
   ...get(as, path),
   accept: `${networkViewType}, application/json`,
 });
+const bare = (path: string): AgentRequest => ({ ...get('kubelet', path), isBare: true });
 const write = (method: string, path: string, body: object = {}): AgentRequest => ({
   as: 'kubelet',
   method,
@@ -34,7 +37,6 @@ const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
 const ownNode = `${nodes}/{node}`;
 const podNamespace = `${namespaces}/{namespace}`;
 const podStatus = `${podNamespace}/pods/{pod}/status`;
-const getRootCa = get('kubelet', `${podNamespace}/configmaps/kube-root-ca.crt`);
 
 /** Each has a connection of its own. There is also a tunnel to each server, and a connection for membership checks. */
 export const identities = agentLeafRows.map(({ name, commonName, organizations }) => ({
@@ -45,7 +47,7 @@ export const identities = agentLeafRows.map(({ name, commonName, organizations }
 
 export const watches: readonly AgentRequest[] = [
   get('kubelet', '/api/v1/pods?fieldSelector=spec.nodeName={node}'),
-  get('kubelet', named(nodes, '{node}')),
+  bare(named(nodes, '{node}')),
   view('kube-proxy', nodes),
   get('kube-proxy', named(nodes, '{node}')),
   view('kube-proxy', services),
@@ -83,10 +85,12 @@ export const periodic: readonly AgentRequest[] = [
   ),
 ];
 
+/** For the node's first pod in a namespace. */
+export const namespaceStart: readonly AgentRequest[] = [get('kubelet', `${podNamespace}/configmaps/kube-root-ca.crt`)];
+
 export const podStart: readonly AgentRequest[] = [
   write('PATCH', podStatus, bodies.podStatus('admitted')),
   write('POST', `${podNamespace}/serviceaccounts/default/token`, bodies.tokenRequest),
-  getRootCa,
   write('PATCH', podStatus, bodies.podStatus('sandbox')),
   ...['Pulled', 'Created', 'Started'].map((reason) => write('POST', `${podNamespace}/events`, bodies.podEvent(reason))),
   write('PATCH', podStatus, bodies.podStatus('running')),
@@ -102,7 +106,7 @@ export const podStop: readonly AgentRequest[] = [
 export const podPeriodic: readonly AgentRequest[] = [];
 
 /** One for each node that has pods, in the namespace of any of them. */
-export const rootCaWatch: AgentRequest = get('kubelet', named(`${podNamespace}/configmaps`, 'kube-root-ca.crt'));
+export const rootCaWatch: AgentRequest = bare(named(`${podNamespace}/configmaps`, 'kube-root-ca.crt'));
 
 // These are not in an audit log: see http2-pool.ts, agent-tunnels.ts, membership-check.ts and server-readiness.ts in daemon/.
 export const pingMs = 5000;

@@ -19,6 +19,8 @@ type request struct {
 	As, Method, Path string
 	// Of a watch. Default: that of all requests.
 	Accept string
+	// A watch that begins with the state, and has neither a list nor bookmarks.
+	IsBare bool
 	Body   json.RawMessage
 	// In place of Body: see encodeProtobuf.
 	Protobuf map[string]any
@@ -30,9 +32,17 @@ type trafficTable struct {
 	Identities                      []identity
 	Watches, Registration, Periodic []request
 	PodStart, PodPeriodic, PodStop  []request
+	// These are sent for the node's first pod in a namespace.
+	NamespaceStart []request
 	// These are open while the node has a pod in the namespace.
-	NamespaceWatches                                                  []request
-	PingMs, TunnelPingMs, ConnectTimeoutMs, MembershipMs, ReadinessMs milliseconds
+	NamespaceWatches []request
+	// This is open in one such namespace.
+	RootCaWatch                            *request
+	PingMs, TunnelPingMs, ConnectTimeoutMs milliseconds
+	// If set, the connections but the kubelet's have this interval, and all ping only after so long a silence.
+	RarePingMs milliseconds
+	// Default: none, but for one membership check at the start.
+	MembershipMs, ReadinessMs, KeepAliveMs milliseconds
 	// Default: that of HTTP/2.
 	WindowBytes uint32
 	// Default: JSON.
@@ -56,13 +66,22 @@ type agent struct {
 // joinAgent returns when the node has registered, and has listed all that it watches.
 func joinAgent(i int) {
 	a := &agent{name: fmt.Sprint("n", i), ip: fmt.Sprintf("10.78.%d.%d", i/250, 1+i%250), clients: map[string]*agentClient{}}
-	server := rand.Intn(len(cluster.Servers))
+	choice := newServerChoice(a.name, func(server int, isUrgent bool) {
+		for _, client := range a.clients {
+			client.leave(server, isUrgent)
+		}
+	})
+	choices.Store(choice, true)
 	for _, identity := range traffic.Identities {
-		a.clients[identity.Name] = &agentClient{certificates: issueCertificate(identity, a), server: server}
+		ping := traffic.PingMs
+		if identity.Name != "kubelet" {
+			ping = cmp.Or(traffic.RarePingMs, ping)
+		}
+		a.clients[identity.Name] = &agentClient{certificates: issueCertificate(identity, a), choice: choice, pingInterval: ping.duration()}
 	}
-	agentClients.Store(a.clients["kubelet"], true)
 	if *isBalsa {
-		a.followServers()
+		a.followServers(choice)
+		choice.waitUntilInformed()
 	}
 	for _, row := range traffic.Registration {
 		a.send(row)
@@ -85,7 +104,7 @@ func joinAgent(i int) {
 }
 
 func (a *agent) informer(row request, more ...string) *informer {
-	return &informer{client: a.clients[row.As], path: a.fill(row.Path, more...), accept: cmp.Or(row.Accept, traffic.accept())}
+	return &informer{client: a.clients[row.As], path: a.fill(row.Path, more...), accept: cmp.Or(row.Accept, traffic.accept()), isBare: row.IsBare}
 }
 
 // every calls f at an interval, from a random point of the first one, until stop is closed.

@@ -9,6 +9,7 @@ import { shieldHost, Testbed } from '../common/testbed.ts';
 import {
   type AgentRequest,
   identities,
+  namespaceStart,
   periodic,
   podPeriodic,
   podStart,
@@ -17,6 +18,7 @@ import {
   rootCaWatch,
   watches,
 } from './agent-traffic.ts';
+import { preload } from './real-agent.ts';
 
 interface AuditEvent {
   readonly verb: string;
@@ -80,9 +82,7 @@ async function startAudited(server: TestNode, agent: TestNode): Promise<() => Au
   const rules = [{ level: 'Metadata', omitStages: ['ResponseStarted', 'ResponseComplete'] }];
   writeFileSync(policy, JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }));
   await server.start(undefined, ['--role=server', `--audit-policy-file=${policy}`]);
-  const [node = '', ...args] = agent.programs.balsad;
-  const preload = `--import=${new URL(`log-watches.mjs?file=${watchLogOf(agent)}`, import.meta.url)}`;
-  agent.programs = { ...agent.programs, balsad: [node, preload, ...args] };
+  preload(agent, 'log-watches.mjs', watchLogOf(agent));
   await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
   let linesRead = 0;
   return () => {
@@ -108,7 +108,7 @@ export async function checkAgent(scope: Scope): Promise<string[]> {
   await server.kubectl(['run', 'web', '--image=balsa.local/demo:v1']);
   await server.kubectl(['wait', '--for=condition=Ready', 'pod/web']);
   await Promise.all([observed, delay(500)]);
-  const ofPod = [...podStart, ...podPeriodic, { ...rootCaWatch, method: 'WATCH' }];
+  const ofPod = [...namespaceStart, ...podStart, ...podPeriodic, { ...rootCaWatch, method: 'WATCH' }];
   found.push(...differences(newRequests(), [...periodic, ...ofPod], performance.now() - began));
 
   const sockets = await agent.namespace.exec(['ss', '-Htn', 'state', 'established', 'dst', server.namespace.address]);

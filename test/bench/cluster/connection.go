@@ -3,11 +3,13 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"io"
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -16,8 +18,10 @@ import (
 
 const (
 	defaultWindowBytes = 65535
-	tunnelAlpn         = "balsa-tunnel/1"
+	drainTime          = 30 * time.Second
 )
+
+var tunnelAlpns = []string{"balsa-tunnel/2", "balsa-tunnel/1"}
 
 // connection is a minimal HTTP/2 client. Unlike net/http, it hands response data over without a copy or another goroutine,
 // which leaves the cores to the server. Request bodies are small, so it ignores the server's windows.
@@ -25,6 +29,9 @@ type connection struct {
 	socket     net.Conn
 	closed     chan struct{}
 	unrefilled uint32
+	onStatus   func([]byte)
+	// In nanoseconds since 1970.
+	readAt atomic.Int64
 
 	lock    sync.Mutex
 	framer  *http2.Framer
@@ -52,23 +59,28 @@ type stream struct {
 	ended      chan struct{}
 }
 
-func dialTLS(address, alpn string, certificates []tls.Certificate, timeout time.Duration) (net.Conn, error) {
-	config := &tls.Config{InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{alpn}}
-	return tls.DialWithDialer(&net.Dialer{Timeout: timeout, KeepAlive: -1}, "tcp", address, config)
+func dialTLS(address string, alpns []string, certificates []tls.Certificate, timeout time.Duration) (net.Conn, error) {
+	config := &tls.Config{InsecureSkipVerify: true, Certificates: certificates, NextProtos: alpns}
+	return tls.DialWithDialer(&net.Dialer{Timeout: timeout, KeepAlive: cmp.Or(traffic.KeepAliveMs.duration(), -1)}, "tcp", address, config)
 }
 
-func connect(address, alpn string, certificates []tls.Certificate, timeout time.Duration) (*connection, error) {
-	socket, err := dialTLS(address, alpn, certificates, timeout)
+// connect opens a tunnel if onStatus is set, which then gets the body of each request from the server.
+func connect(address string, certificates []tls.Certificate, timeout time.Duration, onStatus func([]byte)) (*connection, error) {
+	alpns := []string{"h2"}
+	if onStatus != nil {
+		alpns = tunnelAlpns
+	}
+	socket, err := dialTLS(address, alpns, certificates, timeout)
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{socket: socket, closed: make(chan struct{}), streams: map[uint32]*stream{}, nextID: 1}
+	c := &connection{socket: socket, onStatus: onStatus, closed: make(chan struct{}), streams: map[uint32]*stream{}, nextID: 1}
 	input := bufio.NewReaderSize(socket, 64)
 	c.framer, c.encoder = http2.NewFramer(&c.output, input), hpack.NewEncoder(&c.block)
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	c.framer.SetReuseFrames()
 	// In a tunnel the server is the HTTP/2 client. If its preface fails to come, so does the first frame.
-	if alpn == tunnelAlpn {
+	if onStatus != nil {
 		io.CopyN(io.Discard, input, int64(len(http2.ClientPreface)))
 	} else {
 		c.output.WriteString(http2.ClientPreface)
@@ -97,15 +109,26 @@ func (c *connection) write(f func()) {
 	}
 }
 
+// pingEvery holds no goroutine between pings.
 func (c *connection) pingEvery(interval time.Duration) {
-	for {
-		select {
-		case <-c.closed:
-			return
-		case <-time.After(interval):
+	var check func()
+	check = func() {
+		wait := interval - time.Since(time.Unix(0, c.readAt.Load()))
+		if wait <= 0 || traffic.RarePingMs == 0 {
 			c.write(func() { c.framer.WritePing(false, [8]byte{}) })
+			wait = interval
+		}
+		if c.isOpen() {
+			time.AfterFunc(wait, check)
 		}
 	}
+	time.AfterFunc(interval, check)
+}
+
+// drain asks the server to end the watches, and leaves the other requests time to finish.
+func (c *connection) drain() {
+	c.write(func() { c.framer.WriteGoAway(0, http2.ErrCodeNo, nil) })
+	time.AfterFunc(drainTime, func() { c.socket.Close() })
 }
 
 // request returns the status once the response has ended, or 0 if it was cut off.
@@ -146,13 +169,34 @@ func (c *connection) read() {
 		if err != nil {
 			return
 		}
-		if frame.Header().StreamID != 0 {
+		c.readAt.Store(time.Now().UnixNano())
+		if frame.Header().StreamID != 0 && c.onStatus != nil {
+			c.onTunnelFrame(frame)
+		} else if frame.Header().StreamID != 0 {
 			c.onStreamFrame(frame)
 		} else if settings, ok := frame.(*http2.SettingsFrame); ok && !settings.IsAck() {
 			c.write(func() { c.framer.WriteSettingsAck() })
 		} else if ping, ok := frame.(*http2.PingFrame); ok && !ping.IsAck() {
 			c.write(func() { c.framer.WritePing(true, ping.Data) })
 		}
+	}
+}
+
+// onTunnelFrame takes each request for a status, which is small enough for one frame.
+func (c *connection) onTunnelFrame(frame http2.Frame) {
+	data, isData := frame.(*http2.DataFrame)
+	if !isData {
+		return
+	}
+	if c.refill(0, &c.unrefilled, data.Length); data.Length > 0 {
+		c.onStatus(data.Data())
+	}
+	if data.StreamEnded() {
+		c.write(func() {
+			c.block.Reset()
+			c.encoder.WriteField(hpack.HeaderField{Name: ":status", Value: "204"})
+			c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: data.StreamID, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: true})
+		})
 	}
 }
 

@@ -20,6 +20,7 @@ const networkViewType = "application/vnd.balsa.network-view.v1"
 type informer struct {
 	client       *agentClient
 	path, accept string
+	isBare       bool
 	stop         <-chan struct{}
 	// If set, it gets each object that is listed, added or being deleted.
 	onObject func(metadata)
@@ -40,7 +41,7 @@ func (i *informer) run(onSynced func()) {
 	i.mustList = true
 	i.countClosed(1)
 	for failed := 0; !isClosed(i.stop); {
-		if !i.mustList || i.list() {
+		if i.isBare || !i.mustList || i.list() {
 			onSynced()
 			if i.watch() {
 				failed = 0
@@ -91,7 +92,7 @@ func (i *informer) list() bool {
 		}
 	})
 	if code != 200 {
-		retries.Add(1)
+		noteRetry("GET", i.path, code)
 		return false
 	}
 	if text != nil {
@@ -127,6 +128,9 @@ func (i *informer) watch() bool {
 		}
 	}
 	query := fmt.Sprintf("watch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%d", 300+rand.Intn(300), i.revision.Load())
+	if i.isBare {
+		query = "watch=true&resourceVersion=0"
+	}
 	code := i.get(query, func(contentType string) func([]byte) {
 		hasBegun.Store(true)
 		i.countClosed(-1)

@@ -107,6 +107,7 @@ export const kubernetesTraffic: object = {
   // Those of client-go.
   windowBytes: 4 << 20,
   pingMs: 30_000,
-  pingsAfterSilence: ['kubelet', 'kube-proxy', policyAgent],
+  rarePingMs: 30_000,
+  keepAliveMs: 30_000,
   connectTimeoutMs: 40_000,
 };

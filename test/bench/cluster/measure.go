@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -176,12 +177,17 @@ func measure(phase phase) map[string]any {
 	result["p50Ms"], result["p99Ms"] = percentiles()
 	samples.Lock()
 	result["peakMiB"] = samples.peakMiB
+	// A stall delays one of the bystander's gets by nearly all of its length.
+	maxStallSeconds := math.Inf(1)
+	if len(samples.getsMs) > 0 && !isResting.Load() {
+		maxStallSeconds = slices.Max(samples.getsMs)/1000 + bystanderInterval.Seconds()
+	}
 	samples.Unlock()
 	if phase.outcome != nil {
 		result["outcome"] = phase.outcome()
 	}
 	if *isBalsa {
-		result["stalls"] = stalls.take()
+		result["stalls"] = stalls.take(maxStallSeconds)
 	}
 	return result
 }

@@ -1,11 +1,22 @@
 // A real agent among the simulated ones, with a pod whose NetworkPolicy admits all of their pods.
+import { join } from 'node:path';
 import { tableName } from '../../../daemon/network/policy/policy-table.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Testbed } from '../common/testbed.ts';
 
+/** Has the agent's next start load a script of this directory, which writes to `file`. */
+export function preload(agent: TestNode, script: string, file: string, ...nodeFlags: string[]): void {
+  const [node = '', ...args] = agent.programs.balsad;
+  const url = new URL(`${script}?${new URLSearchParams({ file })}`, import.meta.url);
+  agent.programs = { ...agent.programs, balsad: [node, ...nodeFlags, `--import=${url}`, ...args] };
+}
+
+export const heapFileOf = (agent: TestNode): string => join(agent.directory, 'heap');
+
 /** The agent is cordoned, so that the load's pods are elsewhere. */
 export async function startRealAgent(testbed: Testbed, server: TestNode): Promise<TestNode> {
   const agent = testbed.host('agent');
+  preload(agent, 'report-heap.mjs', heapFileOf(agent), '--expose-gc');
   await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
   const fromLoad = { namespaceSelector: {}, podSelector: { matchExpressions: [{ key: 'app', operator: 'Exists' }] } };
   await server.apply({

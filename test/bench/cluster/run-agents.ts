@@ -8,7 +8,7 @@ import { sized } from '../common/size.ts';
 import { shieldHost, Testbed } from '../common/testbed.ts';
 import * as ownTraffic from './agent-traffic.ts';
 import { kubernetesTraffic, policyAgentRole } from './kubernetes-traffic.ts';
-import { checkPolicyPeers, startRealAgent } from './real-agent.ts';
+import { checkPolicyPeers, heapFileOf, startRealAgent } from './real-agent.ts';
 import { balsaFlagsOf, type Phase, phasesOf, podCidr, type SetUp, startPeer, token, tokenFlagOf } from './run-load.ts';
 
 export const podsPerNode = 30;
@@ -103,7 +103,7 @@ async function startBalsaCluster(scope: Scope, plane: ControlPlane, load: AgentL
       servers: servers.map(processOf),
       etcdPid: plane.pids()[0],
       pkiDir: join(servers[0]!.dataDir, 'pki'),
-      ...(realAgent && { realAgent: processOf(realAgent), probeMs: 0 }),
+      ...(realAgent && { realAgent: processOf(realAgent), heapFile: heapFileOf(realAgent), probeMs: 0 }),
     },
     traffic: await trafficOf(load),
     pids: [...servers.map(({ pid }) => pid), ...plane.pids()],

@@ -202,6 +202,6 @@ export const printFailover = (step: Step): void =>
 export const printMemory = (step: Step): void =>
   printTable(
     `an agent with a policy, and ${figure(step.added.pods)} pods on ${figure(step.nodes)} other nodes`,
-    { ...memoryRows('resident memory', 'residentBytes'), ...memoryRows('heap in use', 'heapBytes') },
+    { ...memoryRows('resident memory', 'residentBytes'), ...memoryRows('live heap', 'heapBytes') },
     [['Balsa', step]],
   );

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"syscall"
 	"time"
 )
 
@@ -27,7 +28,7 @@ var cluster struct {
 	Servers              []serverProcess
 	RealAgent            serverProcess
 	EtcdPid, PodsPerNode int
-	PkiDir               string
+	PkiDir, HeapFile     string
 	Sizes                []int
 	MaxP99Ms             float64
 	ProbeMs, RestMs      milliseconds
@@ -40,6 +41,7 @@ var health *nodeHealth
 var scenarios = map[string]func(){
 	// Grows the cluster from size to size, until one is too slow.
 	"ladder": func() {
+		waitUntilStarted()
 		for _, size := range cluster.Sizes {
 			join, up := growTo(size)
 			if !play(join, up, phase{name: "idle", start: func() { time.Sleep(*idle) }, done: immediately}) {
@@ -78,7 +80,9 @@ func runAgents(planFile string) {
 	must(0, json.Unmarshal(must(os.ReadFile(planFile)), &[]any{&cluster, &traffic}))
 	debug.SetGCPercent(300)
 	// The benchmark's own clients load the leader, unless it is to be killed.
+	*server = "https://" + cluster.Servers[0].api()
 	leader = findLeader()
+	sharedClient = newClient()
 	own := cluster.Servers[leader]
 	if cluster.Scenario == "failover" {
 		own = cluster.Servers[(leader+1)%len(cluster.Servers)]
@@ -139,6 +143,15 @@ func rest(name string) phase {
 	return phase{name: name, prepare: prepare, start: func() { time.Sleep(cluster.RestMs.duration()) }, done: immediately}
 }
 
+// waitUntilStarted keeps the start of the control plane out of the first phase.
+func waitUntilStarted() {
+	phaseDeadline = time.Now().Add(*limit)
+	waitUntilQuiet()
+	if *isBalsa {
+		stalls.take(0)
+	}
+}
+
 // waitUntilQuiet returns when the store takes little more than the writes of the nodes' heartbeats and of the prober.
 func waitUntilQuiet() {
 	perSecond := 2.0
@@ -161,10 +174,15 @@ func waitUntilQuiet() {
 	}
 }
 
+// realAgentMemory reads the resident memory first, as asking for the heap collects the garbage.
 func realAgentMemory() any {
-	memory := map[string]float64{"residentBytes": readStat(fmt.Sprint("/proc/", cluster.RealAgent.Pid)).residentMiB * (1 << 20)}
-	if bytes, isThere := metricValue(read("/api/v1/nodes/"+cluster.RealAgent.Name+"/proxy/metrics"), "nodejs_heap_size_used_bytes"); isThere {
-		memory["heapBytes"] = bytes
-	}
-	return memory
+	resident := readStat(fmt.Sprint("/proc/", cluster.RealAgent.Pid)).residentMiB * (1 << 20)
+	must(0, os.RemoveAll(cluster.HeapFile))
+	must(0, syscall.Kill(cluster.RealAgent.Pid, syscall.SIGUSR2))
+	var heap []byte
+	waitUntil(func() bool {
+		heap, _ = os.ReadFile(cluster.HeapFile)
+		return len(heap) > 0
+	})
+	return map[string]float64{"residentBytes": resident, "heapBytes": decode[float64](heap)}
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"os"
@@ -49,7 +50,7 @@ func (r *stallReader) read() {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	_, text := call("GET", "/metrics", "")
-	_, r.hasMetrics = metricValue(text, "balsa_event_loop_longest_stall_seconds")
+	r.hasMetrics = bytes.Contains(text, []byte("balsa_event_loop_stalls_total"))
 	current := map[string]stall{}
 	for _, match := range stallPattern.FindAllSubmatch(text, -1) {
 		source, value := string(match[2]), must(strconv.ParseFloat(string(match[3]), 64))
@@ -75,8 +76,9 @@ func (r *stallReader) read() {
 	}
 }
 
-// take returns the stalls since its last call, the longest first, or nil if the server has no such metrics.
-func (r *stallReader) take() []stall {
+// take returns the stalls since its last call, the longest first, or nil if the server has no such metrics. No stall
+// was longer than maxSeconds.
+func (r *stallReader) take(maxSeconds float64) []stall {
 	r.read()
 	r.lock.Lock()
 	defer r.lock.Unlock()
@@ -85,20 +87,14 @@ func (r *stallReader) take() []stall {
 	}
 	found := []stall{}
 	for _, entry := range r.ofPhase {
+		if entry.IsBound {
+			entry.Seconds = min(entry.Seconds, maxSeconds)
+		}
 		found = append(found, entry)
 	}
 	clear(r.ofPhase)
 	slices.SortFunc(found, func(a, b stall) int { return cmp.Compare(b.Seconds, a.Seconds) })
 	return found
-}
-
-// metricValue returns the value of a metric without labels.
-func metricValue(text []byte, name string) (float64, bool) {
-	match := regexp.MustCompile(`(?m)^` + name + ` (\S+)$`).FindSubmatch(text)
-	if match == nil {
-		return 0, false
-	}
-	return must(strconv.ParseFloat(string(match[1]), 64)), true
 }
 
 // runProfiler writes one profile after the other. Each is named after the phase in which its middle lies.
