@@ -12,6 +12,7 @@ import type { Store } from '../store/store.ts';
 import type { ClientTrust } from '../transport/tls/client-trust.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
 import type { TlsVersion } from '../transport/tls/versions.ts';
+import type { ServerStatus } from '../transport/tunnel/server-status.ts';
 import type { AccessOptions } from './access.ts';
 import type { TraefikOptions } from './admission/traefik-objects.ts';
 import type { AggregatedResources } from './aggregation/aggregated-resources.ts';
@@ -88,6 +89,8 @@ export interface ApiServerOptions {
   readonly requestTimeoutMs?: number;
   /** How long requests are still served after `readyz` has begun to fail; default: not at all. */
   readonly shutdownDelayMs?: number;
+  /** What the agents are told through their tunnels, besides whether this server is ready. */
+  readonly statusForAgents?: () => Pick<ServerStatus, 'isLeader' | 'settings'>;
   /** For the `etcd-readiness` check of `/readyz`: says why the store cannot serve requests, if so. */
   readonly storeProblem?: () => string | undefined;
   /** For the `components` check of `/readyz`: says which of the server's components have failed, if any. */

@@ -4,8 +4,10 @@ import { type AddressInfo, connect, createServer as createTcpServer, type Socket
 import { mock } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
+import { until } from '../lib/testing/eventually.ts';
 import { createCa, issue } from '../transport/tls/certificate.ts';
 import { ConnectionError, Http2Pool } from './http2-pool.ts';
+import { textOf } from './rest-client.ts';
 
 async function listening(server: { listen(port: number, host: string, done: () => void): unknown }): Promise<void> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -89,7 +91,7 @@ t.test('a server whose socket never connects is given up in time', async (t) => 
   t.same(tried, ['a.invalid', 'b.invalid']);
 });
 
-t.test('it begins with `firstServer`, and waits for a handshake that is queued there', async (t) => {
+t.test('it waits for a handshake that is queued', async (t) => {
   const ca = await createCa('test', new Date());
   const pair = await issue(ca, { commonName: 'x', names: ['127.0.0.1'], usages: ['server'], days: 1 }, new Date());
   const secure = createSecureServer(pair, (_, response) => response.writeHead(204).end());
@@ -98,8 +100,7 @@ t.test('it begins with `firstServer`, and waits for a handshake that is queued t
   t.teardown(() => busy.close());
   const tls = { ca: ca.cert, lookup: () => void t.fail('another server is asked') };
   const pool = new Http2Pool({
-    servers: ['https://a.invalid', `https://127.0.0.1:${portOf(busy)}`],
-    firstServer: 1,
+    servers: [`https://127.0.0.1:${portOf(busy)}`, 'https://a.invalid'],
     tls,
   });
   t.teardown(() => pool.close());
@@ -110,4 +111,61 @@ t.test('it begins with `firstServer`, and waits for a handshake that is queued t
   mock.timers.tick(5000);
   secure.emit('connection', socket);
   t.equal((await response.finally(() => mock.timers.reset())).status, 204);
+});
+
+const get = (pool: Http2Pool, path: string, isWatch = false) =>
+  pool.request({ method: 'GET', path, headers: {}, isWatch });
+
+t.test('watches beyond the streams of a connection get further ones, and leave room for requests', async (t) => {
+  const sessions = new Set();
+  const server = createServer({ settings: { maxConcurrentStreams: 250 } }, (request, response) =>
+    request.url === '/watch' ? response.write('event') : response.end('answer'),
+  ).on('session', (session) => sessions.add(session.once('close', () => sessions.delete(session))));
+  await listening(server);
+  const pool = new Http2Pool({ servers: [`http://127.0.0.1:${portOf(server)}`], tls: {} });
+  t.teardown(() => void [pool.close(), server.close()]);
+  const watches = await Promise.all(Array.from({ length: 450 }, () => get(pool, '/watch', true)));
+  t.equal(await textOf((await get(pool, '/')).stream), 'answer');
+  t.equal(sessions.size, 3);
+  for (const { stream } of watches) {
+    await stream[Symbol.asyncIterator]().next();
+    stream.close();
+  }
+  await until(() => sessions.size === 1);
+});
+
+t.test('a client that leaves a server gets the answers that it waits for, and asks the next', async (t) => {
+  const [old, next] = [await named(t, 'old'), await named(t, 'next')];
+  const servers = [old, next].map((server) => `http://127.0.0.1:${portOf(server)}`);
+  const picker = { servers, current: servers[0], failed: () => t.fail('a server fails'), depart: undefined };
+  const onDeparture = (listener) => {
+    picker.depart = listener;
+    return () => {};
+  };
+  const pool = new Http2Pool({ servers: Object.assign(picker, { onDeparture }), tls: {} });
+  t.teardown(() => pool.close());
+  const waiting = get(pool, '/wait');
+  const [, response] = await once(old, 'request');
+  picker.current = servers[1];
+  picker.depart(servers[0], 'left');
+  t.equal(await textOf((await get(pool, '/')).stream), 'next');
+  response.end('whole');
+  t.equal(await textOf((await waiting).stream), 'whole');
+});
+
+t.test('with `idleEvery`, only a connection on which a request waits is pinged', async (t) => {
+  const [idle, busy] = [await named(t, 'idle'), await named(t, 'busy')];
+  const pings = [0, 0];
+  const pools = [idle, busy].map((server, index) => {
+    server.on('session', (session) => session.on('ping', () => pings[index]++));
+    const ping = { every: 10, timeout: 60_000, idleEvery: 60_000 };
+    return new Http2Pool({ servers: [`http://127.0.0.1:${portOf(server)}`], tls: {}, ping });
+  });
+  t.teardown(() => pools.forEach((pool) => void pool.close()));
+  await textOf((await get(pools[0], '/')).stream);
+  await textOf((await get(pools[0], '/')).stream);
+  const before = pings[0];
+  get(pools[1], '/wait').catch(() => {});
+  await until(() => pings[1] > 3);
+  t.ok(pings[0] <= before + 1);
 });

@@ -10,18 +10,17 @@ import {
 import { errorMessage } from '../lib/errors.ts';
 import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
-import { every } from '../lib/periodic.ts';
 import { connectTimeoutFor } from '../lib/slow-links.ts';
+import { defaultPing, type PingTimes, watchLiveness } from './http2-liveness.ts';
+import { type Departure, type ServerPicker, serversInTurn } from './server-picker.ts';
 
 export interface Http2PoolOptions {
-  /** Such as `https://10.0.0.1:6443`; asked in order, the next when one cannot be reached. */
-  readonly servers: readonly string[];
-  /** The index of the one to begin with. Default: 0. */
-  readonly firstServer?: number | undefined;
+  /** A list, such as of `https://10.0.0.1:6443`, is asked in order, the next when one cannot be reached. */
+  readonly servers: readonly string[] | ServerPicker;
   /** Read for each connection; a new one is made when the certificate is another. */
   readonly tls: SecureClientSessionOptions;
-  /** Milliseconds between two pings, and how long one may go unanswered; default: 5 s and 10 s. */
-  readonly ping?: { readonly every: number; readonly timeout: number };
+  /** Default: after 5 s of silence, with a timeout of 10 s. */
+  readonly ping?: PingTimes | undefined;
   readonly connectTimeoutMs?: number;
   /** Once aborted, a request fails at once unless a connection is open: a node that stops does not wait for servers that are gone. */
   readonly stopConnecting?: AbortSignal | undefined;
@@ -34,6 +33,8 @@ export interface Http2Request {
   readonly headers: OutgoingHttpHeaders;
   readonly body?: string;
   readonly signal?: AbortSignal;
+  /** Its response lasts, and its caller asks again when it ends. */
+  readonly isWatch?: boolean;
 }
 
 export interface Http2Response {
@@ -58,133 +59,174 @@ export class ConnectionError extends Error {
 const defaultConnectTimeoutMs = 3_000;
 /** Further time once TCP has connected. After a failover many handshakes queue, and a client that gives up only queues another. */
 const handshakeTimeoutMs = 10_000;
-/**
- * A connection that answers no ping for this long is taken for dead, however quiet its watches may be: a node whose server is cut off
- * has another one well before its lease runs out.
- */
-const defaultPing = { every: 5000, timeout: 10_000 };
+/** Of a connection's streams. The others are kept for requests that end. */
+const watchShare = 0.8;
+/** Until the server has named its limit. */
+const usualMaxStreams = 250;
+/** A server ends the watches of a client that leaves, each with a bookmark. Those that are left after this time are cancelled. */
+const watchEndMs = 2000;
+
+interface Connection {
+  readonly session: ClientHttp2Session;
+  readonly server: string;
+  /** The certificate that it was made with. */
+  readonly cert: SecureClientSessionOptions['cert'];
+  readonly watches: Set<ClientHttp2Stream>;
+  maxWatches: number;
+  /** Requests whose response has not begun. */
+  waiting: number;
+  takesRequests: boolean;
+  destroy(): void;
+}
 
 /**
- * One connection to one of several servers, for all requests at once; a new one, to the next server, when it is lost.
+ * One connection to one of several servers, for all requests at once; a new one, to another server, when it is lost.
+ * Watches that it has no room for get further connections.
  */
 export class Http2Pool {
   readonly #options: Http2PoolOptions;
-  #current: number;
-  #session: Promise<ClientHttp2Session> | undefined;
-  #open: ClientHttp2Session | undefined;
-  #openTo: string | undefined;
-  /** The certificate that the open connection was made with. */
-  #shown: SecureClientSessionOptions['cert'];
-  /** All that are not yet closed, those that take no new requests too. */
-  readonly #sessions = new Set<ClientHttp2Session>();
+  readonly #picker: ServerPicker;
+  readonly #unsubscribe: () => void;
+  /** All that are not yet closed, the oldest first. */
+  #connections: readonly Connection[] = [];
+  #connecting: Promise<void> | undefined;
   #closed = false;
 
   constructor(options: Http2PoolOptions) {
-    if (options.servers.length === 0) {
+    this.#options = options;
+    this.#picker = 'current' in options.servers ? options.servers : serversInTurn(options.servers);
+    if (this.#picker.servers.length === 0) {
       throw new Error('a client needs at least one server');
     }
-    this.#options = options;
-    this.#current = options.firstServer ?? 0;
+    this.#unsubscribe = this.#picker.onDeparture((server, departure) => this.#depart(server, departure));
   }
 
   /** The response as soon as its headers are there. Throws `ConnectionError`, or the signal's reason. */
   async request(request: Http2Request): Promise<Http2Response> {
-    request.signal?.throwIfAborted();
-    const session = await this.#connected();
-    return respond(session, request);
-  }
-
-  /** Ends the connection if it goes to this server. The next one goes to another. */
-  leave(server: string): void {
-    const { servers, logger } = this.#options;
-    const session = this.#open;
-    if (session === undefined || this.#openTo !== server) return;
-    logger?.info({ server }, 'an API server is not ready; connecting to another');
-    this.#current = servers.indexOf(server) + 1;
-    this.#retire(session);
-    session.destroy();
+    for (;;) {
+      request.signal?.throwIfAborted();
+      if (this.#closed) throw new ConnectionError('the client is closed', true);
+      const connection = this.#connectionFor(request);
+      if (connection !== undefined) return this.#send(connection, request);
+      this.#connecting ??= this.#connectAny().finally(() => {
+        this.#connecting = undefined;
+      });
+      await this.#connecting;
+    }
   }
 
   close(): void {
     this.#closed = true;
-    for (const session of this.#sessions) session.destroy();
+    this.#unsubscribe();
+    for (const connection of this.#connections) connection.destroy();
   }
 
-  #connected(): Promise<ClientHttp2Session> {
-    if (this.#closed) {
-      throw new ConnectionError('the client is closed', true);
+  #connectionFor({ isWatch }: Http2Request): Connection | undefined {
+    const { cert } = this.#options.tls;
+    for (const connection of this.#connections) {
+      if (!connection.takesRequests) continue;
+      if (connection.cert !== cert) retire(connection);
+      else if (!isWatch || connection.watches.size < connection.maxWatches) return connection;
     }
-    if (this.#open !== undefined && this.#shown !== this.#options.tls.cert) {
-      this.#retire(this.#open);
+    return undefined;
+  }
+
+  async #send(connection: Connection, request: Http2Request): Promise<Http2Response> {
+    const countWatch = (stream: ClientHttp2Stream): void => {
+      connection.watches.add(stream);
+      stream.once('close', () => {
+        connection.watches.delete(stream);
+        const isFirst = this.#connections.find(({ takesRequests }) => takesRequests) === connection;
+        if (connection.watches.size === 0 && !isFirst) retire(connection);
+      });
+    };
+    connection.waiting++;
+    try {
+      return await respond(connection.session, request, request.isWatch ? countWatch : undefined);
+    } finally {
+      connection.waiting--;
     }
-    this.#session ??= this.#connectAny();
-    return this.#session;
   }
 
-  /** No new requests on it, while those in flight end in peace. */
-  #retire(session: ClientHttp2Session): void {
-    session.close();
-    this.#open = undefined;
-    this.#session = undefined;
+  #depart(server: string, departure: Departure): void {
+    for (const connection of this.#connections.filter((each) => each.server === server)) {
+      if (departure === 'lost') {
+        connection.destroy();
+        continue;
+      }
+      retire(connection);
+      setTimeout(() => {
+        for (const watch of connection.watches) watch.close(constants.NGHTTP2_CANCEL);
+      }, watchEndMs).unref();
+    }
   }
 
-  async #connectAny(): Promise<ClientHttp2Session> {
-    const { servers, logger } = this.#options;
+  async #connectAny(): Promise<void> {
+    const picker = this.#picker;
+    if (picker.isInformed !== undefined) await picker.isInformed;
     let last: unknown;
-    for (let tried = 0; tried < servers.length; tried++) {
-      const server = servers[this.#current % servers.length]!;
+    for (let failures = 0; failures < picker.servers.length; ) {
+      const [server, cert] = [picker.current, this.#options.tls.cert];
       try {
-        const shown = this.#options.tls.cert;
         const session = await connectTo(server, this.#options);
-        this.#shown = shown;
-        this.#adopt(session, server);
-        return session;
+        const connection = this.#adopt(session, server, cert);
+        if (this.#closed || server !== picker.current) connection.destroy();
+        if (this.#closed || connection.takesRequests) return;
       } catch (error) {
         last = error;
-        this.#current++;
-        logger?.debug({ server, err: error }, 'server cannot be reached');
+        // The server in use may have left the list since.
+        if (picker.servers.includes(server)) failures++;
+        if (this.#options.stopConnecting?.aborted) break;
+        picker.failed(server, 'left');
+        this.#options.logger?.debug({ server, err: error }, 'server cannot be reached');
       }
     }
-    this.#session = undefined;
-    const why = errorMessage(last);
-    throw new ConnectionError(`no server can be reached: ${why}`, true, last);
+    throw new ConnectionError(`no server can be reached: ${errorMessage(last)}`, true, last);
   }
 
-  #adopt(session: ClientHttp2Session, server: string): void {
-    this.#sessions.add(session);
-    const { every: intervalMs, timeout } = this.#options.ping ?? defaultPing;
-    const replace = (): void => {
-      if (this.#open !== session) return;
-      this.#open = undefined;
-      this.#session = undefined;
-    };
-    const end = (): void => {
-      void pinging.stop();
-      this.#sessions.delete(session);
-      replace();
-    };
-    const pinging = every(intervalMs, { logger: this.#options.logger }, () => {
-      // It closes only when its socket does, and a link that is cut never tells.
-      if (session.destroyed) return end();
-      const timer = setTimeout(() => {
-        this.#options.logger?.warn({ server }, 'HTTP/2 ping timed out; reconnecting');
-        if (this.#open === session) this.#current++;
-        end();
+  #adopt(session: ClientHttp2Session, server: string, cert: Connection['cert']): Connection {
+    const { ping: times = defaultPing, logger } = this.#options;
+    const connection: Connection = {
+      session,
+      server,
+      cert,
+      watches: new Set(),
+      maxWatches: usualMaxStreams * watchShare,
+      waiting: 0,
+      takesRequests: true,
+      destroy: () => {
+        connection.takesRequests = false;
+        void liveness.stop();
+        this.#connections = this.#connections.filter((each) => each !== connection);
         session.destroy();
-      }, timeout);
-      timer.unref();
-      session.ping(() => clearTimeout(timer));
+      },
+    };
+    const onDead = (): void => {
+      const isServerSilent = !session.destroyed && connection.takesRequests;
+      connection.destroy();
+      if (!isServerSilent) return;
+      logger?.warn({ server }, 'HTTP/2 ping timed out; reconnecting');
+      this.#picker.failed(server, 'lost');
+      this.#depart(server, 'lost');
+    };
+    const liveness = watchLiveness(session, { times, isWaiting: () => connection.waiting > 0, onDead, logger });
+    this.#connections = [...this.#connections, connection];
+    session.on('remoteSettings', ({ maxConcurrentStreams = usualMaxStreams }) => {
+      connection.maxWatches = Math.max(1, Math.floor(maxConcurrentStreams * watchShare));
     });
-    this.#open = session;
-    this.#openTo = server;
-    session.on('close', end);
-    // No new requests on it, while those in flight end in peace.
-    session.on('goaway', replace);
-    session.on('error', (error) => this.#options.logger?.debug({ server, err: error }, 'connection lost'));
-    if (this.#closed) {
-      session.destroy();
-    }
+    session.on('close', connection.destroy);
+    session.on('goaway', () => {
+      connection.takesRequests = false;
+    });
+    session.on('error', (error) => logger?.debug({ server, err: error }, 'connection lost'));
+    return connection;
   }
+}
+
+/** Sends GOAWAY. The connection takes no new requests, and closes when those in flight have ended. */
+function retire(connection: Connection): void {
+  connection.takesRequests = false;
+  connection.session.close();
 }
 
 function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHttp2Session> {
@@ -215,8 +257,10 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
       reject(error);
     };
     session.once('error', failed);
-    session.once('connect', () => {
+    session.once('connect', (_, socket) => {
       settle();
+      // Keeps a NAT's mapping and notices its loss, without waking the server's process.
+      if (options.ping?.idleEvery !== undefined) socket.setKeepAlive(true, options.ping.every);
       session.removeListener('error', failed);
       resolve(session);
     });
@@ -232,7 +276,11 @@ async function* chunksOf<T>(stream: ClientHttp2Stream): AsyncGenerator<T> {
   }
 }
 
-function respond(session: ClientHttp2Session, request: Http2Request): Promise<Http2Response> {
+function respond(
+  session: ClientHttp2Session,
+  request: Http2Request,
+  onStream?: (stream: ClientHttp2Stream) => void,
+): Promise<Http2Response> {
   return new Promise((resolve, reject) => {
     let stream: ClientHttp2Stream;
     try {
@@ -244,6 +292,7 @@ function respond(session: ClientHttp2Session, request: Http2Request): Promise<Ht
       reject(new ConnectionError('the connection was lost', true, error));
       return;
     }
+    onStream?.(stream);
     const { signal } = request;
     const abort = (): void => stream.close(constants.NGHTTP2_CANCEL);
     signal?.addEventListener('abort', abort, { once: true });

@@ -3,14 +3,15 @@ import { type ApiError, apiError, type StatusReason, statusReasons } from '../ap
 import type { Identity } from '../apimachinery/identity.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { ApiClient } from './api-client.ts';
+import type { PingTimes } from './http2-liveness.ts';
 import { ConnectionError, Http2Pool, type Http2Request, type Http2Response } from './http2-pool.ts';
 import { RestClient, type RestRequest, statusError, textOf } from './rest-client.ts';
+import type { ServerPicker } from './server-picker.ts';
 
 export interface HttpsClientOptions {
-  /** Such as `https://10.0.0.1:6443`; the next is asked when one cannot be reached. */
-  readonly servers: readonly string[];
-  /** The index of the one to begin with. Default: 0. */
-  readonly firstServer?: number | undefined;
+  /** Of a list, such as of `https://10.0.0.1:6443`, the next is asked when one cannot be reached. */
+  readonly servers: readonly string[] | ServerPicker;
+  readonly ping?: PingTimes | undefined;
   readonly tls: {
     /** PEM of the CA that signed the servers' certificates. All of these are read for each connection. */
     readonly ca: string;
@@ -29,8 +30,6 @@ export interface HttpsClientOptions {
 }
 
 export interface HttpsClient extends ApiClient, Pick<RestClient, 'openCollection'> {
-  /** Moves to another server if it is connected to this one. Requests and watches in flight end. */
-  leave(server: string): void;
   /** Ends all requests and watches. */
   close(): void;
 }
@@ -52,15 +51,11 @@ class Http2Client extends RestClient implements HttpsClient {
     this.#userAgent = options.userAgent ?? 'balsa';
     this.#pool = new Http2Pool({
       servers: options.servers,
-      firstServer: options.firstServer,
+      ping: options.ping,
       tls: options.tls,
       stopConnecting: options.stopConnecting,
       ...(options.logger === undefined ? {} : { logger: options.logger }),
     });
-  }
-
-  leave(server: string): void {
-    this.#pool.leave(server);
   }
 
   close(): void {

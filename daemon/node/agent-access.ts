@@ -1,8 +1,8 @@
-import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { Resource } from '../apimachinery/resource.ts';
 import { endpointslices, namespaces, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { defaultPing, type PingTimes, rarePing } from '../client/http2-liveness.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import { withNetworkView } from '../client/network-view-reader.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
@@ -10,9 +10,11 @@ import { openAgentPki } from '../cluster/join/agent-pki.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
-import { startMembershipCheck } from '../cluster/join/membership-check.ts';
+import { type MembershipCheck, startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
+import { ServerChoice } from '../cluster/join/server-choice.ts';
 import { followServers, onServersReplaced, replaceServers } from '../cluster/join/server-list.ts';
+import { Readiness } from '../cluster/join/server-readiness.ts';
 import { endRemoved } from '../cluster/left-cluster.ts';
 import type { AgentLeafName } from '../cluster/pki/layout.ts';
 import { AgentTunnels } from '../cluster/tunnel/agent-tunnels.ts';
@@ -35,8 +37,8 @@ export interface AgentAccess {
   readonly clients: Readonly<Record<AgentLeafName, ApiClient>>;
   readonly serving: ServingOptions;
   readonly renewals: Renewals;
-  /** Moves the clients off a server. Absent where they are in its process. */
-  readonly leave?: (server: string) => void;
+  /** Of the server for the relay, and for clients that are not in a server's process. */
+  readonly choice: ServerChoice;
 }
 
 /** How a kubelet serves: with these certificates as they are when someone connects. */
@@ -56,11 +58,19 @@ function servingWith(config: Config, pair: KeyPair, ca: () => string, renewals: 
 const clientTls = (serving: ServingOptions): { ca: string; cert: string; key: string } =>
   live({ ca: () => serving.clientCa, cert: () => serving.cert, key: () => serving.key });
 
+function chooseServer({ config, servers, log, onStop }: NodeContext): ServerChoice {
+  const own = config.role.includes('server') ? httpsUrl(config.nodeIp, config.apiPort) : undefined;
+  const choice = new ServerChoice({ nodeName: config.nodeName, servers, own, logger: log('client') });
+  onStop(() => choice.stop());
+  return choice;
+}
+
 /** On a server: in this process, with nothing to connect to. */
 export function localAccess(
   { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
-  { config }: NodeContext,
+  context: NodeContext,
 ): AgentAccess {
+  const { config } = context;
   return {
     clients: {
       kubelet: api.clientFor({
@@ -74,6 +84,7 @@ export function localAccess(
     },
     serving: servingWith(config, pki.leaves.kubelet, () => pki.cas.ca.cert, pki.renewals),
     renewals: pki.renewals,
+    choice: chooseServer(context),
   };
 }
 
@@ -116,7 +127,7 @@ export function openAgentCertificates(_: unknown, context: NodeContext): Promise
 export function checkAgentMembership(
   { 'agent-certificates': pki }: NodeNeeds<'agent-certificates'>,
   context: NodeContext,
-): Stoppable {
+): MembershipCheck {
   const {
     config: { dataDir },
     servers,
@@ -142,25 +153,23 @@ export function checkAgentMembership(
 /** On a node without a server: over HTTPS to any of the servers, with the certificates that it was given. */
 export function remoteAccess(
   { 'agent-certificates': pki }: NodeNeeds<'agent-certificates'>,
-  { config, servers, log, signal, onStop }: NodeContext,
+  context: NodeContext,
 ): AgentAccess {
+  const { config, log, signal, onStop } = context;
   const { pairs } = pki;
   const logger = log('client');
-  const httpsClients: HttpsClient[] = [];
-  // Agents spread over the servers: the first would otherwise serve all watches, and its loss move them all at once.
-  const firstServer = randomInt(Math.max(servers.length, 1));
-  const clientWith = (pair: KeyPair): HttpsClient => {
+  const choice = chooseServer(context);
+  const clientWith = (pair: KeyPair, ping: PingTimes = rarePing): HttpsClient => {
     const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
     const client = createHttpsClient({
-      servers,
-      firstServer,
+      servers: choice,
+      ping,
       tls,
       userAgent: 'balsad',
       stopConnecting: signal,
       logger,
     });
     onStop(() => client.close());
-    httpsClients.push(client);
     return client;
   };
   const proxyClient = withNetworkView(clientWith(pairs['kube-proxy']));
@@ -173,7 +182,8 @@ export function remoteAccess(
   ]);
   const sharing = shareWatches(readers, logger);
   const clients = {
-    kubelet: sharing(clientWith(pairs.kubelet)),
+    // Its pings tell all clients when their server is lost.
+    kubelet: sharing(clientWith(pairs.kubelet, defaultPing)),
     'kube-proxy': sharing(proxyClient),
     coredns: sharing(clientWith(pairs.coredns)),
     'balsa-network': sharing(networkClient),
@@ -183,9 +193,7 @@ export function remoteAccess(
     clients,
     serving: servingWith(config, pairs.kubelet, () => pki.ca, pki.renewals),
     renewals: pki.renewals,
-    leave(server) {
-      for (const client of httpsClients) client.leave(server);
-    },
+    choice,
   };
 }
 
@@ -197,22 +205,34 @@ export function followServersRemotely(
     client: access.clients['kube-proxy'],
     servers,
     onChange: (apiServers) => changeMembership(config.dataDir, { apiServers }),
-    ca: () => pki.ca,
-    onCaStep: (step) => pki.takeStep(step),
+    agent: {
+      ca: () => pki.ca,
+      isReached: (server) => access.choice.isReached(server),
+      jitterMs: () => access.choice.jitterMs(),
+      onCaStep: (step) => pki.takeStep(step),
+    },
     logger,
   });
 }
 
 export function startTunnels(
-  { access, addresses: nodeIps }: NodeNeeds<'access' | 'addresses'>,
-  { config, servers, logger }: NodeContext,
+  needs: NodeNeeds<'access' | 'addresses' | 'agent-membership-check'>,
+  { config, servers, logger, onStop }: NodeContext,
 ): AgentTunnels {
+  const { access, addresses: nodeIps, 'agent-membership-check': membership } = needs;
+  const { choice } = access;
+  const tls = clientTls(access.serving);
+  const readiness = new Readiness({ choice, tls, logger });
+  onStop(() => readiness.stop());
+  onStop(choice.onChange(() => membership?.onTold(choice.settings, choice.jitterMs())));
+  onStop(() => membership?.onTold(undefined, choice.jitterMs()));
   const own = config.role.includes('server') ? httpsUrl(config.nodeIp, config.apiPort) : undefined;
   const leasesDir = isDisabled(config, 'network') ? undefined : join(ipamDirOf(config.dataDir), networkName);
   return new AgentTunnels({
     servers: () => servers.filter((server) => server !== own),
     onServers: (listener) => onServersReplaced(servers, listener),
-    tls: clientTls(access.serving),
+    tls,
+    choice,
     renewals: access.renewals,
     connect: ownAddressesOnly({ nodeName: config.nodeName, nodeIps, leasesDir, client: access.clients.kubelet }),
     logger,
@@ -221,8 +241,8 @@ export function startTunnels(
 
 export function startApiRelay(
   { access }: NodeNeeds<'access'>,
-  { config, servers, logger }: NodeContext,
-): Promise<Stoppable> {
-  const { serving, renewals, leave } = access;
-  return startLocalApi({ config, servers, tls: clientTls(serving), renewals, onUnready: leave, logger });
+  { config, logger }: NodeContext,
+): Promise<Stoppable | undefined> {
+  const { serving, renewals, choice } = access;
+  return startLocalApi({ config, choice, tls: clientTls(serving), renewals, logger });
 }

@@ -6,7 +6,7 @@ import type { ApiAddressHolder } from '../cluster/api-address.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
-import type { startMembershipCheck } from '../cluster/join/membership-check.ts';
+import type { MembershipCheck } from '../cluster/join/membership-check.ts';
 import type { Membership } from '../cluster/join/membership-file.ts';
 import type { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
@@ -100,7 +100,7 @@ export interface NodeParts {
   store: ServerStore;
   snapshots: RunningSchedule;
   'early-control': EarlyControl;
-  'membership-check': ReturnType<typeof startMembershipCheck>;
+  'membership-check': MembershipCheck;
   settings: ServerSettings | undefined;
   'applied-settings': unknown;
   api: ApiServer;
@@ -110,6 +110,7 @@ export interface NodeParts {
   informers: SharedInformers;
   'plugin-controllers': Stoppable | undefined;
   'agent-certificates': access.AgentPki;
+  'agent-membership-check': MembershipCheck | undefined;
   checkpoint: CheckpointWriter | undefined;
   access: access.AgentAccess;
   addresses: string[];
@@ -481,7 +482,7 @@ export const nodeComponents = {
   'api-relay': on('agent', { needs: ['access'], start: access.startApiRelay }),
   addresses: on('agent', { start: (_, { config }) => agent.nodeIpsOf(config) }),
   tunnel: on('agent', {
-    needs: ['access', 'addresses'],
+    needs: ['access', 'addresses', 'agent-membership-check'],
     start: access.startTunnels,
     // A server that reaches the node directly needs none.
     warning: (tunnels) => tunnels.problem(),

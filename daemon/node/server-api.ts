@@ -38,7 +38,7 @@ export const adminKubeconfigPath = (config: Config): string => join(config.dataD
 
 export async function startApi(
   needs: NodeNeeds<'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
-  { config, node, logger, log, signal, onStop }: NodeContext,
+  { config, settings, node, logger, log, signal, onStop }: NodeContext,
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
   const { running, isOnlyServer } = needs.store;
@@ -78,6 +78,14 @@ export async function startApi(
       encrypted: { store: running.store, keys: needs['secrets-encryption'] },
     },
     plugins: needs.plugins,
+    statusForAgents: () => ({
+      isLeader: node.isLeader,
+      settings: {
+        podCidr: config.podCidr,
+        serviceCidr: config.serviceCidr,
+        storedSettings: JSON.stringify(settings.remembered.values),
+      },
+    }),
     storeProblem: () => running.problem(),
     failedComponents: node.failedServerComponents,
     leaderProblem: () => node.leaderWatchdog?.essentialProblem(),

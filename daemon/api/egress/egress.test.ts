@@ -5,12 +5,13 @@ import { connect, createServer, type Socket } from 'node:net';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { ServerChoice } from '../../cluster/join/server-choice.ts';
 import { AgentTunnels } from '../../cluster/tunnel/agent-tunnels.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { dialTcp, dialTls } from '../../transport/dial.ts';
-import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+import { serveTunnel, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
 import { certificate, clientCertificate, newCa, servingCertificate } from '../testing/certificates.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -22,7 +23,11 @@ const tls = {
   clientCa: authority.cert,
   isRevoked: ({ node }) => removed.has(node),
 };
-const server = await startTestingServer({ authority, settings: { tls, withoutPodNetwork: true } });
+const told = { isLeader: true, settings: { storedSettings: 'x'.repeat(40_000) } };
+const server = await startTestingServer({
+  authority,
+  settings: { tls, withoutPodNetwork: true, statusForAgents: () => told },
+});
 const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
 t.teardown(() => http.close().then(server.stop));
@@ -65,7 +70,9 @@ async function startNode(name: string) {
   await http.post('/api/v1/namespaces/default/pods', pod(name, { nodeName: name }));
   const status = { podIP: '10.244.0.2', podIPs: [{ ip: '10.244.0.2' }] };
   await http.patch(`/api/v1/namespaces/default/pods/${name}/status`, 'merge-patch+json', { status });
-  const node = { clock: new ManualClock(), held, mappings, place, secure, pair, renew() {} };
+  const logger = createLogger('tunnel', 'silent');
+  const choice = new ServerChoice({ nodeName: name, servers: [url], logger });
+  const node = { clock: new ManualClock(), choice, held, mappings, place, secure, pair, renew() {} };
   const tunnels = new AgentTunnels({
     servers: () => [url],
     onServers: () => () => {},
@@ -78,7 +85,8 @@ async function startNode(name: string) {
       return dialTcp({ host: port === 81 ? '127.0.0.2' : '127.0.0.1', port: port === 80 ? plain : secure }, signal);
     },
     clock: node.clock,
-    logger: createLogger('tunnel', 'silent'),
+    choice,
+    logger,
   });
   t.teardown(() => tunnels.stop());
   await within(`${name} has a tunnel`, () => server.api.natAddressOf(name));
@@ -130,6 +138,19 @@ await t.test("a Service is reached at the node of its pod, whatever the endpoint
   t.equal((await http.get(`${inDefault}/services/https:hook:/proxy/`)).text, 'b');
 });
 
+await t.test("a server's status reaches the agents, but none that would take it for a dial", async (t) => {
+  const pair = server.clientCertificate('system:node:old', ['system:nodes']);
+  const options = { host: '127.0.0.1', port: apiPort, ca: server.ca, ALPNProtocols: ['balsa-tunnel/1'], ...pair };
+  const fail = () => t.fail('the old agent gets a request');
+  const old = serveTunnel(await dialTls(options, 60_000), { connect: fail, onStatus: fail, onClose() {} });
+  await within('the first status', () => a.choice.settings?.storedSettings.length === 40_000);
+  told.settings = { storedSettings: 'changed' };
+  await within('the change', () => [a, b].every(({ choice }) => choice.settings?.storedSettings === 'changed'));
+  await new Promise((resolve) => old.ping(resolve));
+  t.equal(server.api.natAddressOf('old'), '127.0.0.1');
+  old.close();
+});
+
 await t.test('only a node of this cluster gets a tunnel', async (t) => {
   const foreign = clientCertificate(newCa('cluster'), 'system:node:a', ['system:nodes']);
   for (const pair of [{}, server.admin, server.clientCertificate('system:node:a', []), foreign]) {
@@ -155,7 +176,7 @@ await t.test('a request waits for the tunnel that replaces a lost NAT mapping', 
   for (const socket of [inner, outer]) socket.unpipe().resume();
   const answer = kubelet('a');
   await once(outer, 'data');
-  a.clock.advance(20_000);
+  a.clock.advance(65_000);
   await within('it dials again', () => a.clock.advance(100) ?? a.mappings.length > 2);
   t.equal(await answer, 'a');
 });
@@ -176,6 +197,7 @@ await t.test('a tunnel ends with its node, and with its CA', async (t) => {
   removed.add('b');
   t.match(await answer, 'error trying to reach service');
   t.same(['a', 'b'].map(server.api.natAddressOf), ['127.0.0.1', undefined]);
+  await within('its membership checks resume', () => b.choice.settings === undefined);
   const next = newCa('next').cert;
   tls.clientCa = `${next}${authority.cert}`;
   t.ok(server.api.natAddressOf('a'), 'while both CAs are trusted');

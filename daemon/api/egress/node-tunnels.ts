@@ -2,10 +2,13 @@ import type { TLSSocket } from 'node:tls';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
+import { nextTurn } from '../../lib/time-slices.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
-import { acceptTunnel, keepAlive } from '../../transport/tunnel/tunnel.ts';
+import { sendStatus } from '../../transport/tunnel/server-status.ts';
+import { acceptTunnel, keepAlive, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
 import { ClientCertificateAuthenticator } from '../authentication/client-certificate.ts';
+import { StatusMonitor, type StatusSource } from './status-monitor.ts';
 
 export interface NodeTunnel {
   readonly node: string;
@@ -17,13 +20,15 @@ export interface NodeTunnel {
   readonly validFrom: number;
 }
 
-/** Longer than the time between an agent's pings, so that only the agent sends any. */
 const silenceIntervalMs = 15_000;
+/** Longer than the time between an agent's pings, so that only the agent sends any. */
+const idleIntervals = 6;
 /** A tunnel is mostly replaced because it is dead, and kept connections must not be reused on it. */
 const replacedSilenceIntervalMs = 2000;
-const revocationCheckMs = 2000;
+const checkMs = 1000;
+const statusesPerTurn = 100;
 
-/** The tunnels that agents hold to this server, by the node that their certificate names. */
+/** The tunnels that agents hold to this server, by the node that their certificate names. Each gets this server's status. */
 export class NodeTunnels {
   readonly #trust: ClientTrust;
   readonly #logger: Logger;
@@ -33,9 +38,13 @@ export class NodeTunnels {
   readonly #open = new Set<NodeTunnel>();
   readonly #listeners = new Set<(node: string) => void>();
   #verifier: { readonly ca: string; readonly authenticator: ClientCertificateAuthenticator } | undefined;
-  #revocationCheck: Periodic | undefined;
+  readonly #monitor: StatusMonitor;
+  /** As JSON. Up to date while there are tunnels. */
+  #status = Buffer.alloc(0);
+  #checks: Periodic | undefined;
 
-  constructor(trust: ClientTrust, logger: Logger, clock: Clock = systemClock) {
+  constructor(trust: ClientTrust, status: StatusSource, logger: Logger, clock: Clock = systemClock) {
+    this.#monitor = new StatusMonitor(status);
     this.#trust = trust;
     this.#logger = logger;
     this.#clock = clock;
@@ -53,17 +62,20 @@ export class NodeTunnels {
     const validFrom = Date.parse(socket.getPeerCertificate().valid_from);
     const connection = acceptTunnel(socket, () => this.#remove(tunnel));
     const tunnel: NodeTunnel = { node, connection, socket, source, validFrom };
-    keepAlive(connection, silenceIntervalMs, this.#clock);
+    keepAlive(connection, silenceIntervalMs, idleIntervals, this.#clock);
     const replaced = this.#newest.get(node)?.connection;
     this.#newest.set(node, tunnel);
     this.#open.add(tunnel);
-    this.#revocationCheck ??= every(revocationCheckMs, { logger: this.#logger, isAligned: true }, () =>
-      this.#closeRevoked(),
-    );
+    if (this.#checks === undefined) this.#updateStatus();
+    this.#checks ??= every(checkMs, { logger: this.#logger, isAligned: true }, () => {
+      this.#closeRevoked();
+      return this.#updateStatus() ? this.#tellAll() : undefined;
+    });
+    this.#tell(tunnel);
     // First, so that dials that wait on the replaced tunnel move over.
     for (const listener of [...this.#listeners]) listener(node);
     replaced?.retire();
-    if (replaced?.closed === false) keepAlive(replaced, replacedSilenceIntervalMs, this.#clock);
+    if (replaced?.closed === false) keepAlive(replaced, replacedSilenceIntervalMs, 1, this.#clock);
     this.#logger.debug({ node, source }, 'a node has opened its tunnel');
   }
 
@@ -98,11 +110,30 @@ export class NodeTunnels {
     for (const tunnel of this.#open) if (this.#trust.isRevoked?.(tunnel)) tunnel.connection.close();
   }
 
+  /** Returns whether it has changed. */
+  #updateStatus(): boolean {
+    const before = this.#status;
+    this.#status = Buffer.from(JSON.stringify(this.#monitor.check()));
+    return !this.#status.equals(before);
+  }
+
+  #tell({ connection, socket }: NodeTunnel): void {
+    if (socket.alpnProtocol === tunnelAlpn && connection.acceptsRequests) sendStatus(connection, this.#status);
+  }
+
+  /** The writes happen at the end of a turn, where a time slice would not count them. */
+  async #tellAll(): Promise<void> {
+    for (const [index, tunnel] of [...this.#newest.values()].entries()) {
+      if (index > 0 && index % statusesPerTurn === 0) await nextTurn();
+      this.#tell(tunnel);
+    }
+  }
+
   #remove(tunnel: NodeTunnel): void {
     this.#open.delete(tunnel);
     if (this.#newest.get(tunnel.node) === tunnel) this.#newest.delete(tunnel.node);
     if (this.#open.size > 0) return;
-    void this.#revocationCheck?.stop();
-    this.#revocationCheck = undefined;
+    void this.#checks?.stop();
+    this.#checks = undefined;
   }
 }

@@ -39,6 +39,8 @@ export interface Exchange {
   switched(): void;
   /** Nothing can be sent any more: the client went away or the response is complete. Told also when that was earlier. */
   onClose(listener: () => void): void;
+  /** Over HTTP/2: the client has sent GOAWAY, and waits for this response to end. Takes one listener. */
+  onGoAway?(listener: () => void): void;
   readonly headersSent: boolean;
   /** Whether `onClose` has told already. */
   readonly isClosed: boolean;

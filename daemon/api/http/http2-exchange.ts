@@ -15,6 +15,7 @@ class Inbox implements StreamHandler {
   isEnded = false;
   isClosed = false;
   readonly closeListeners: (() => void)[] = [];
+  goAwayListener: (() => void) | undefined;
   #waiting: (() => void)[] | undefined;
 
   /** Resolves when anything has happened. */
@@ -40,6 +41,10 @@ class Inbox implements StreamHandler {
 
   onDrain(): void {
     this.#wake();
+  }
+
+  onGoAway(): void {
+    this.goAwayListener?.();
   }
 
   onClose(): void {
@@ -170,6 +175,10 @@ export class Http2Exchange implements Exchange {
   onClose(listener: () => void): void {
     if (this.isClosed) queueMicrotask(listener);
     else this.#inbox.closeListeners.push(listener);
+  }
+
+  onGoAway(listener: () => void): void {
+    this.#inbox.goAwayListener = listener;
   }
 
   abort(): void {

@@ -16,7 +16,7 @@ import { Http2Connection } from '../../transport/http2/connection.ts';
 import { keepPeerChains } from '../../transport/tls/peer-chain.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
-import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+import { tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
 import type { Exchange } from './exchange.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { Http2Exchange } from './http2-exchange.ts';
@@ -141,7 +141,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       ...context(),
       requestCert: true,
       rejectUnauthorized: false,
-      ALPNProtocols: [...(options.onTunnel ? [tunnelAlpn] : []), 'h2', 'http/1.1'],
+      ALPNProtocols: [...(options.onTunnel ? tunnelAlpns : []), 'h2', 'http/1.1'],
       ...socketOptions,
     }),
   );
@@ -160,7 +160,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     guardListeners(logger, socket);
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
     if (socket.alpnProtocol === 'h2') serveHttp2(socket);
-    else if (socket.alpnProtocol === tunnelAlpn) {
+    else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
       tunnels.add(socket.once('close', () => tunnels.delete(socket)));
       options.onTunnel?.(socket);
     } else {

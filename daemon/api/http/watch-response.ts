@@ -110,6 +110,8 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
       allowBookmarks: isTrue(query.get('allowWatchBookmarks')),
       ...(sendInitial === null ? {} : { sendInitialEvents: isTrue(sendInitial) }),
       timeoutSeconds: integerParameter(query, 'timeoutSeconds'),
+      // An agent that moves resumes from that bookmark, also on a server that has just started and has no older events.
+      onStarted: (finish) => exchange.onGoAway?.(finish),
     },
     {
       onBatch: (batch) => {

@@ -119,6 +119,7 @@ export async function serveViewWatch(
   const deadline = setTimeout(end, timeoutMs).unref();
   exchange.onClose(watchStarted(info));
   exchange.onClose(release);
+  exchange.onGoAway?.(end);
   if (view.isStopped) end();
   else send();
 }

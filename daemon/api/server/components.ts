@@ -9,7 +9,7 @@ import { maintainFlowControl } from '../bootstrap/flow-control.ts';
 import { maintainIpAddresses } from '../bootstrap/ip-addresses.ts';
 import { type KubernetesService, maintainKubernetesService } from '../bootstrap/kubernetes-service.ts';
 import { Egress } from '../egress/egress.ts';
-import { NodeTunnels } from '../egress/node-tunnels.ts';
+import type { NodeTunnels } from '../egress/node-tunnels.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { compactRegularly } from '../registry/compaction.ts';
 import { startEventCollector } from '../registry/event-collector.ts';
@@ -19,7 +19,7 @@ import { type Admission, createAdmission } from './admission.ts';
 import { type Auth, createAuth } from './auth.ts';
 import { sweepDeletedSeries } from './deleted-series.ts';
 import { type History, startHistory } from './history.ts';
-import { type Listener, openAudit, startFairness, startListener } from './listener.ts';
+import { type Listener, openAudit, openTunnels, startFairness, startListener } from './listener.ts';
 import { bypassProxyForNodes } from './proxy-bypass.ts';
 import { createExtensions, createResources, type Extensions, type Resources } from './resources.ts';
 import { type Encryption, startRegistry, wrapStore } from './storage.ts';
@@ -66,7 +66,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
     warning: (limit) => limit.warning(),
   }),
   'proxy-bypass': row({ needs: ['registry'], start: ({ registry }) => bypassProxyForNodes(registry) }),
-  tunnels: row({ start: (_, { options, logger }) => new NodeTunnels(options.tls, logger) }),
+  tunnels: row({ needs: ['registry'], start: openTunnels }),
   egress: row({
     needs: ['registry', 'tunnels'],
     start: ({ registry, tunnels }, { options }) => new Egress(registry, tunnels, !options.withoutPodNetwork),

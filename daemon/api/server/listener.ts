@@ -3,18 +3,21 @@ import { readTextFile } from '../../apimachinery/text-file.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 import { live } from '../../transport/tls/live.ts';
+import type { ServerStatus } from '../../transport/tunnel/server-status.ts';
 import type { ApiServerOptions } from '../api-server.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
 import { parseAuditPolicy } from '../audit/policy.ts';
+import { NodeTunnels } from '../egress/node-tunnels.ts';
 import { HandlerChain } from '../filters/handler-chain.ts';
 import { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from '../flowcontrol/work-estimate.ts';
-import { serverHealth } from '../http/health.ts';
+import { type HealthChecks, serverHealth } from '../http/health.ts';
 import { createOpenApiHandler } from '../http/openapi-handler.ts';
 import { createPathHandler } from '../http/paths.ts';
 import { ResourceHandler } from '../http/resource-handler.ts';
 import { type ListenerTls, listen } from '../http/tls-listener.ts';
+import type { Registry } from '../registry/registry.ts';
 import { describeUnreadable } from '../watchcache/unreadable-object.ts';
 import type { ApiContext, ApiNeeds } from './components.ts';
 import { cachesOf } from './storage.ts';
@@ -47,13 +50,36 @@ export function startFairness({ registry }: ApiNeeds<'registry'>, { options }: A
   });
 }
 
+const healthOf = (registry: Registry, { options, phase }: ApiContext): HealthChecks =>
+  serverHealth({
+    isLoaded: () => registry.hub.ready,
+    isBootstrapped: () => phase.isBootstrapped,
+    isStopping: () => phase.isStopping,
+    unreadable: () => describeUnreadable(registry.hub.unreadable()),
+    storeProblem: options.storeProblem,
+    failedComponents: options.failedComponents,
+    leaderProblem: options.leaderProblem,
+  });
+
+export function openTunnels({ registry }: ApiNeeds<'registry'>, context: ApiContext): NodeTunnels {
+  const { options, logger } = context;
+  const health = healthOf(registry, context);
+  const read = (): ServerStatus => ({
+    isReady: health.run('readyz', { check: '', verbose: false, exclude: [], showReasons: false }).healthy,
+    nodes: cachesOf(registry)('', 'nodes').size,
+    ...options.statusForAgents?.(),
+  });
+  return new NodeTunnels(options.tls, { read, catchUp: () => registry.reads.reach(undefined) }, logger);
+}
+
 export type Listener = Awaited<ReturnType<typeof listen>>;
 
 /** Opens the port, and hands each request to the handler chain. */
 export async function startListener(
   needs: ApiNeeds<'registry' | 'auth' | 'resources' | 'extensions' | 'audit' | 'fairness' | 'history' | 'tunnels'>,
-  { options, logger, phase, onStop }: ApiContext,
+  context: ApiContext,
 ): Promise<Listener> {
+  const { options, logger, phase, onStop } = context;
   const {
     registry,
     auth,
@@ -85,15 +111,7 @@ export async function startListener(
     ...(audit === undefined ? {} : { audit }),
     paths: createPathHandler({
       discovery: extensions.discovery,
-      health: serverHealth({
-        isLoaded: () => registry.hub.ready,
-        isBootstrapped: () => phase.isBootstrapped,
-        isStopping: () => phase.isStopping,
-        unreadable: () => describeUnreadable(registry.hub.unreadable()),
-        storeProblem: options.storeProblem,
-        failedComponents: options.failedComponents,
-        leaderProblem: options.leaderProblem,
-      }),
+      health: healthOf(registry, context),
       tokens: auth.tokens,
       serverAddress: hostPort(options.advertiseAddress, listener.address.port),
       openApi: createOpenApiHandler(extensions.openApi),
@@ -103,7 +121,7 @@ export async function startListener(
     isServed: (resource) => api.serves(resource),
     seatsOf: (info) => seatsOf(info, registry),
     requestTimeoutMs: requestTimeoutOf(options),
-    aggregated: (context) => extensions.aggregator.serve(context),
+    aggregated: (request) => extensions.aggregator.serve(request),
     logger,
   });
   return listener;

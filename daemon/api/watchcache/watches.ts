@@ -29,6 +29,8 @@ export interface WatchQuery {
   readonly timeoutSeconds?: number;
   /** Says nothing of an object while it cannot be read, instead of failing. */
   readonly skipUnreadable?: boolean;
+  /** Gets the function that ends the watch with a last bookmark, as a timeout does. */
+  readonly onStarted?: (finish: () => void) => void;
 }
 
 export interface WatchSink extends Receiver {
@@ -160,6 +162,10 @@ export class Watches {
       }
     };
     feed.start(beginning, onState);
+    query.onStarted?.(() => {
+      if (query.allowBookmarks) bookmark();
+      end();
+    });
     return close;
   }
 }

@@ -1,13 +1,14 @@
-import { randomInt } from 'node:crypto';
 import { connect, createServer, type Socket } from 'node:net';
 import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import { connectTimeoutFor } from '../../lib/slow-links.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
-import { Readiness, type ReadinessOptions } from './server-readiness.ts';
+import type { ServerChoice } from './server-choice.ts';
 
-export interface ApiRelayOptions extends ReadinessOptions {
+export interface ApiRelayOptions {
+  readonly choice: ServerChoice;
   /** On the loopback address; 0 takes any that is free. */
   readonly port: number;
   readonly logger: Logger;
@@ -19,6 +20,7 @@ export interface ApiRelay {
 }
 
 const connectWithinMs = 2000;
+const checkEveryMs = 1000;
 
 function reach(server: string): Promise<Socket> {
   const { hostname, port } = new URL(server);
@@ -41,41 +43,88 @@ function reach(server: string): Promise<Socket> {
   });
 }
 
-/** Any that is ready first, so that clients spread over them; then those that may have become so. */
-function inTurn(servers: readonly string[], readiness: Readiness): string[] {
-  const ready = servers.filter((server) => readiness.isReady(server));
-  const start = ready.length === 0 ? 0 : randomInt(ready.length);
-  return [...ready.slice(start), ...ready.slice(0, start), ...servers.filter((server) => !ready.includes(server))];
+/** The kernel of a server that hangs still accepts connections, so one that has an alternative must also answer a ping. */
+async function reachLive(server: string, choice: ServerChoice): Promise<Socket> {
+  const answers = choice.alternativesTo(server).length === 0 || choice.answers(server);
+  const socket = await reach(server);
+  socket.on('error', () => socket.destroy());
+  if ((await answers) && !socket.destroyed) return socket;
+  socket.destroy();
+  throw new Error('the server does not answer');
+}
+
+/** The relay's connections to servers. Ends those of a server that is not ready or does not answer, if another does. */
+class Upstreams {
+  readonly #serverOf = new Map<Socket, string>();
+  readonly #checking = new Set<string>();
+  readonly #options: ApiRelayOptions;
+  /** Set while there are connections. */
+  #watch: { readonly timer: Periodic; unsubscribe(): void } | undefined;
+
+  constructor(options: ApiRelayOptions) {
+    this.#options = options;
+  }
+
+  add(socket: Socket, server: string): void {
+    const { choice, logger } = this.#options;
+    this.#serverOf.set(socket, server);
+    this.#watch ??= {
+      timer: every(checkEveryMs, { logger, isAligned: true }, () => this.#checkEach(() => true)),
+      unsubscribe: choice.onChange(() => this.#checkEach((each) => choice.isFailing(each))),
+    };
+    socket.once('close', () => {
+      this.#serverOf.delete(socket);
+      if (this.#serverOf.size > 0) return;
+      void this.#watch?.timer.stop();
+      this.#watch?.unsubscribe();
+      this.#watch = undefined;
+    });
+  }
+
+  #checkEach(isDue: (server: string) => boolean): void {
+    const { choice, logger } = this.#options;
+    for (const server of new Set(this.#serverOf.values())) {
+      // A server that stops leaves the list first, and then finishes its requests.
+      if (this.#checking.has(server) || !isDue(server) || !choice.servers.includes(server)) continue;
+      // Where no other is ready, as without any quorum, its connections stay: it still serves watches and cached reads.
+      if (choice.alternativesTo(server).length === 0) continue;
+      this.#checking.add(server);
+      inBackground(
+        logger,
+        this.#check(server).finally(() => this.#checking.delete(server)),
+      );
+    }
+  }
+
+  async #check(server: string): Promise<void> {
+    const { choice, logger } = this.#options;
+    if (!choice.isFailing(server) && (await choice.answers(server))) return;
+    const other = choice.order().find((each) => choice.alternativesTo(server).includes(each));
+    if (other === undefined || !(await choice.answers(other)) || !choice.isFailing(server)) return;
+    logger.info({ server }, 'an API server is not ready: connections go to others');
+    for (const [socket, its] of this.#serverOf) if (its === server) socket.destroy();
+  }
 }
 
 /**
- * The Kubernetes API at an address of this node: each connection is passed on, as it is, to a server that is ready. When that
- * server is lost its connections end, and clients that connect again reach another.
+ * The Kubernetes API at an address of this node: each connection is passed on, as it is, to the server that the node uses. When
+ * that server is lost its connections end, and clients that connect again reach another. When the node moves, they stay.
  */
 export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay> {
-  const { logger, servers } = options;
-  const relayed = new Map<Socket, string>();
-  const readiness = new Readiness(options, (lost) => {
-    const sockets = [...relayed].filter(([, server]) => server === lost).map(([socket]) => socket);
-    if (sockets.length > 0) logger.info({ server: lost }, 'an API server is not ready: connections go to others');
-    for (const socket of sockets) socket.destroy();
-  });
+  const { logger, choice } = options;
+  const upstreams = new Upstreams(options);
   const pass = async (client: Socket): Promise<void> => {
     client.on('error', () => client.destroy());
-    for (const server of inTurn(servers, readiness)) {
+    for (const server of choice.order()) {
       let upstream: Socket;
       try {
-        upstream = guardListeners(logger, await reach(server));
+        upstream = guardListeners(logger, await reachLive(server, choice));
       } catch (error) {
         logger.debug({ server, err: error }, 'server cannot be reached');
         continue;
       }
-      relayed.set(upstream, server);
-      upstream.on('error', () => upstream.destroy());
-      upstream.once('close', () => {
-        relayed.delete(upstream);
-        client.destroy();
-      });
+      upstreams.add(upstream, server);
+      upstream.once('close', () => client.destroy());
       client.once('close', () => upstream.destroy());
       if (client.destroyed) upstream.destroy();
       client.pipe(upstream).pipe(client);
@@ -98,14 +147,10 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
       listener.off('error', reject);
       resolve();
     });
-  }).catch((error: unknown) => {
-    readiness.stop();
-    throw error;
   });
   return {
     port: (listener.address() as { port: number }).port,
     async stop() {
-      readiness.stop();
       const closed = new Promise<void>((resolve) => listener.close(() => resolve()));
       for (const client of clients) client.destroy();
       await closed;

@@ -26,7 +26,7 @@ import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer, parseJoinAddress } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
-import { startMembershipCheck } from './membership-check.ts';
+import { type MembershipCheck, startMembershipCheck } from './membership-check.ts';
 import { withMembership } from './membership-file.ts';
 import { caHash, formatToken, parseToken } from './token.ts';
 
@@ -201,17 +201,20 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   await t.resolves(agent.renew(new Date(Date.now() + 70 * day)), 'also once its address is in --tls-san');
   await t.rejects(attempt('n8', '10.9.8.100', token).join(), /10.9.8.100 is the cluster's --api-address/);
   let isRevoked = false;
+  const settings = {};
   let [answers, connections] = [0, 0];
   const onConnection = (): void => void connections++;
   subscribe('net.server.socket', onConnection);
+  let checkMembership: MembershipCheck;
   const removal = new Promise<boolean>((resolve) => {
-    const checkMembership = startMembershipCheck({
+    checkMembership = startMembershipCheck({
       pair: kubelet,
       ca: () => agent.ca,
       servers: async () => ['https://127.0.0.1:1'],
       joinPort: server.port,
       everyMs: 10,
       onRanges: () => answers++,
+      onSettings: (values) => Object.assign(settings, values),
       onRemoved: () => resolve(isRevoked),
       logger,
     });
@@ -220,6 +223,9 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   await until(() => answers >= 5);
   unsubscribe('net.server.socket', onConnection);
   t.ok(connections > 0 && connections < 5, 'membership checks reuse their connection');
+  checkMembership.onTold({ podCidr: '', serviceCidr: '', storedSettings: '{"isTold":true}' }, 0);
+  await until(() => 'isTold' in settings);
+  checkMembership.onTold(undefined, 0);
   // Removed later than its certificate was issued, which counts whole seconds.
   isRevoked = true;
   await revokeCertificatesOf(client, 'n2', new Date(Date.now() + 2000));

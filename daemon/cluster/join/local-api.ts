@@ -5,7 +5,6 @@ import { warnOf } from '../../lib/components/health-checks.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { writeSecretFile } from '../pki/pki.ts';
 import { type ApiRelayOptions, startApiRelay } from './api-relay.ts';
-import { Readiness } from './server-readiness.ts';
 
 /**
  * Gives this node an address of its own for the Kubernetes API, whichever servers live, and a kubeconfig, `node.kubeconfig` in
@@ -14,15 +13,12 @@ import { Readiness } from './server-readiness.ts';
 export async function startLocalApi(
   options: Omit<ApiRelayOptions, 'port'> & {
     readonly config: Pick<Config, 'apiRelayPort' | 'dataDir' | 'nodeName'>;
+    readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
     readonly renewals: Renewals;
   },
-): Promise<{ stop(): Promise<void> }> {
+): Promise<{ stop(): Promise<void> } | undefined> {
   const { config, tls, renewals, logger } = options;
-  const withoutRelay = (): { stop(): Promise<void> } => {
-    const readiness = options.onUnready && new Readiness(options, () => {});
-    return { stop: async () => readiness?.stop() };
-  };
-  if (config.apiRelayPort === 0) return withoutRelay();
+  if (config.apiRelayPort === 0) return undefined;
   try {
     const relay = await startApiRelay({ ...options, port: config.apiRelayPort });
     const write = (): void =>
@@ -47,6 +43,6 @@ export async function startLocalApi(
     const warning = 'this node has no local address for the API; choose another --api-relay-port';
     logger.warn({ err: error }, warning);
     warnOf(logger, warning);
-    return withoutRelay();
+    return undefined;
   }
 }

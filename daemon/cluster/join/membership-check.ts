@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Metadata } from '@grpc/grpc-js';
 import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
+import type { AgentSettings } from '../../transport/tunnel/server-status.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers, UnknownCaError } from './ask-servers.ts';
 import { defaultJoinPort, type JoinAddress, JoinError, KeptJoinConnection } from './join-call.ts';
@@ -33,7 +35,20 @@ export interface MembershipCheckOptions {
   readonly logger: Logger;
 }
 
+export interface MembershipCheck {
+  /** Resolves when the first check is over, whatever came of it. */
+  readonly checked: Promise<void>;
+  /**
+   * Takes the settings that an agent's server sends through its tunnel, and pauses the checks: that server closes the tunnel of a
+   * removed node. Undefined resumes them. Either takes effect after `jitterMs`.
+   */
+  onTold(settings: AgentSettings | undefined, jitterMs: number): void;
+  stop(): Promise<void>;
+}
+
 const defaultEveryMs = 15_000;
+/** An agent that has lost its server mostly has another by then. */
+const resumeAfterMs = 2000;
 
 const isLockedOut = (error: unknown): boolean =>
   error instanceof UnknownCaError || (error instanceof JoinError && error.isRefusal);
@@ -42,16 +57,18 @@ const isLockedOut = (error: unknown): boolean =>
  * Asks the servers now and then whether this node still belongs to the cluster: to one that was removed while it was cut off or
  * stopped nobody speaks any more, and it would try to come back for ever.
  */
-export function startMembershipCheck(options: MembershipCheckOptions): {
-  /** Resolves when the first check is over, whatever came of it. */
-  readonly checked: Promise<void>;
-  stop(): Promise<void>;
-} {
+export function startMembershipCheck(options: MembershipCheckOptions): MembershipCheck {
   const { pair, clusterId = 0n, logger } = options;
   const connection = clusterId === 0n ? new KeptJoinConnection() : undefined;
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   let wasAnswered = false;
+  let isAsking = false;
+  let told: AgentSettings | undefined;
+  const take = (settings: AgentSettings): void => {
+    options.onRanges?.(settings);
+    if (settings.storedSettings) options.onSettings?.(JSON.parse(settings.storedSettings));
+  };
   const end = (reason: string): void => {
     if (stopped) return;
     stopped = true;
@@ -70,8 +87,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     );
     wasAnswered = true;
     if (stopped) return;
-    if (settings !== undefined) options.onRanges?.(settings);
-    if (settings?.storedSettings) options.onSettings?.(JSON.parse(settings.storedSettings));
+    if (settings !== undefined && told === undefined) take(settings);
     if (settings !== undefined && options.onServers !== undefined) {
       const found = await reachableServers(settings, servers, options.ca());
       if (stopped) return;
@@ -100,19 +116,30 @@ export function startMembershipCheck(options: MembershipCheckOptions): {
     const lockout = failures.find(({ reason }) => isLockedOut(reason));
     if (lockout !== undefined || failures.length === answers.length) throw (lockout ?? failures[0])?.reason;
   };
+  const schedule = (delayMs: number): void => {
+    clearTimeout(timer);
+    if (stopped || told !== undefined) connection?.close();
+    if (!stopped)
+      timer = setTimeout(
+        guarded(logger, () => (told === undefined ? poll() : take(told))),
+        delayMs,
+      ).unref();
+  };
   const poll = async (): Promise<void> => {
+    isAsking = true;
     await ask().catch((error: Error) => {
       if (!stopped) logger.warn(`the membership check failed: ${error.message}`);
     });
-    if (stopped) connection?.close();
-    else
-      timer = setTimeout(
-        guarded(logger, () => poll()),
-        options.everyMs ?? defaultEveryMs,
-      ).unref();
+    isAsking = false;
+    schedule(told === undefined ? (options.everyMs ?? defaultEveryMs) : 0);
   };
   return {
     checked: poll(),
+    onTold(settings, jitterMs) {
+      if (isDeepStrictEqual(settings, told)) return;
+      told = settings;
+      if (!isAsking) schedule(jitterMs + (told === undefined ? resumeAfterMs : 0));
+    },
     async stop() {
       stopped = true;
       clearTimeout(timer);

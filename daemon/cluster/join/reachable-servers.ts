@@ -27,20 +27,22 @@ const answers = (host: string, port: number, ca: string, signal: AbortSignal | u
 
 /**
  * One URL for each server, in the same order: the one in use while it answers, else the first that does of its own address and
- * its external ones. A server with one address is not probed.
+ * its external ones. A server with one address is not probed, nor is one that `isReached`.
  */
 export function reachableServers(
   { apiServers, externalAddresses }: AdvertisedServers,
   inUse: readonly string[],
   ca: string,
   signal?: AbortSignal,
+  isReached: (server: string) => boolean = () => false,
 ): Promise<string[]> {
   const choose = async (server: string): Promise<string> => {
     const { host, port } = originOf(new URL(server));
     const all = [host, ...externalAddressesOf(host, externalAddresses)];
     if (all.length === 1) return server;
     const hosts = [...new Set([...inUse.map(hostOf).filter((used) => all.includes(used)), ...all])];
-    for (const each of hosts) if (await answers(each, port, ca, signal)) return httpsUrl(each, port);
+    for (const each of hosts)
+      if (isReached(httpsUrl(each, port)) || (await answers(each, port, ca, signal))) return httpsUrl(each, port);
     return httpsUrl(hosts[0]!, port);
   };
   return Promise.all(apiServers.map(choose));

@@ -1,15 +1,20 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
+import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { listAndWatch, type Retry } from '../../client/list-and-watch.ts';
+import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { Mutex } from '../../lib/mutex.ts';
 import { phaseOf } from '../../transport/tls/rotation-step.ts';
 import { apiServersOf } from './api-servers.ts';
 import { reachableServers } from './reachable-servers.ts';
 
-const everyMs = 10_000;
-/** After a step of a CA rotation, the next is expected soon. */
-const rotating = { everyMs: 1000, forMs: 30_000 };
+const selection = { namespace: 'default', labelSelector: 'kubernetes.io/service-name=kubernetes' };
+const retryMs = 10_000;
+/** A CA rotation waits for this node. */
+const rotating = { retryMs: 1000, forMs: 30_000 };
 
 /** On the endpoints of the API, while CAs are replaced: what nodes are to confirm. */
 export const caStepAnnotation = 'balsa.local/authority-step';
@@ -29,58 +34,104 @@ export function onServersReplaced(servers: readonly string[], listener: () => vo
   return () => following.delete(listener);
 }
 
+export interface FollowOptions {
+  readonly client: ApiClient;
+  readonly servers: string[];
+  readonly onChange: (servers: readonly string[]) => void;
+  readonly agent?: {
+    /** Verifies the servers at their external addresses, which an agent may have to use. */
+    ca(): string;
+    isReached(server: string): boolean;
+    /** How long to wait before acting on a change, which all agents see at the same moment. */
+    jitterMs(): number;
+    /** Told again and again which step the replacement of the CAs has come to. */
+    onCaStep(step: string): void;
+  };
+  readonly logger: Logger;
+}
+
 /**
  * Keeps `servers`, which clients read whenever they connect, equal to the API servers that the cluster has; `onChange` keeps
  * them for the next start. A list that is empty is not believed: a node that knows no server could never ask again.
  */
-export function followServers(options: {
-  readonly client: ApiClient;
-  readonly servers: string[];
-  /** Of an agent, which may have to use the servers' external addresses: the CA that they are verified with. */
-  readonly ca?: () => string;
-  readonly onChange: (servers: readonly string[]) => void;
-  /** Told each time which step the replacement of the CAs has come to. */
-  readonly onCaStep?: (step: string) => void;
-  readonly logger: Logger;
-}): { stop(): Promise<void> } {
-  const { client, servers, onChange, logger } = options;
+export function followServers(options: FollowOptions): { stop(): Promise<void> } {
+  const { client, servers, agent, onChange, logger } = options;
   const stopping = new AbortController();
+  const { signal } = stopping;
+  const applying = new Mutex();
+  let slices = new Map<string | undefined, EndpointSlice>();
+  let applied: string | undefined;
   let last = { step: '', expectsNextUntil: 0 };
-  const follow = async (): Promise<void> => {
-    while (!stopping.signal.aborted) {
-      try {
-        const { items } = await client.list(endpointslices, {
-          namespace: 'default',
-          labelSelector: 'kubernetes.io/service-name=kubernetes',
-        });
-        const step = items
-          .map(({ metadata }) => metadata?.annotations?.[caStepAnnotation])
-          .find((each) => each !== undefined);
-        if (step !== undefined) options.onCaStep?.(step);
-        if (step !== undefined && step !== last.step)
-          last = { step, expectsNextUntil: phaseOf(step) === 'forget' ? 0 : performance.now() + rotating.forMs };
-        const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
-        const found =
-          options.ca === undefined
-            ? advertised.apiServers
-            : (await reachableServers(advertised, servers, options.ca(), stopping.signal)).sort();
-        if (found.length > 0 && found.join() !== [...servers].sort().join()) {
-          replaceServers(servers, found);
-          onChange(found);
-          logger.info({ servers: found }, 'the API servers have changed');
-        }
-      } catch (error) {
-        logger.debug({ err: error }, 'cannot list the API servers');
-      }
-      const waitMs = performance.now() < last.expectsNextUntil ? rotating.everyMs : everyMs;
-      await delay(waitMs, undefined, { signal: stopping.signal, ref: false }).catch(() => undefined);
+  const pause = (ms: number): Promise<unknown> => delay(ms, undefined, { signal, ref: false }).catch(() => undefined);
+  const apply = async (): Promise<void> => {
+    const items = [...slices.values()];
+    const step = items.map(({ metadata }) => metadata?.annotations?.[caStepAnnotation]).find(Boolean) ?? '';
+    if (step !== last.step) {
+      const isLast = step === '' || phaseOf(step) === 'forget';
+      last = { step, expectsNextUntil: isLast ? 0 : performance.now() + rotating.forMs };
+    }
+    if (step !== '') agent?.onCaStep(step);
+    const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
+    const found =
+      agent === undefined
+        ? advertised.apiServers
+        : (await reachableServers(advertised, servers, agent.ca(), signal, agent.isReached)).sort();
+    if (signal.aborted) return;
+    const isChanged = found.length > 0 && found.join() !== [...servers].sort().join();
+    if (isChanged) {
+      replaceServers(servers, found);
+      onChange(found);
+      logger.info({ servers: found }, 'the API servers have changed');
+    }
+    applied = servers.join();
+  };
+  const applySoon = (): void => {
+    const delayMs = applied === undefined ? 0 : (agent?.jitterMs() ?? 0);
+    void pause(delayMs)
+      .then(() => applying.run(() => (signal.aborted ? undefined : apply())))
+      .catch((err: unknown) => logger.warn({ err }, 'cannot take over the list of API servers'));
+  };
+  const list = async (): Promise<string> => {
+    const { items, metadata } = await client.list(endpointslices, selection);
+    slices = new Map(items.map((slice) => [slice.metadata?.name, slice]));
+    applySoon();
+    return metadata?.resourceVersion ?? '';
+  };
+  const onError = (err: unknown): Retry => {
+    logger.debug({ err }, 'cannot list or watch the API servers');
+    return { relist: true };
+  };
+  const watching = listAndWatch<EndpointSlice>({
+    list,
+    watch: (resourceVersion) =>
+      client.watch(endpointslices, { ...selection, resourceVersion, allowWatchBookmarks: true, signal }),
+    onSet(slice) {
+      slices.set(slice.metadata?.name, slice);
+      applySoon();
+    },
+    onDelete: (slice) => void slices.delete(slice.metadata?.name),
+    onError,
+    backoff: { initialMs: 500, maxMs: retryMs / 2 },
+    jitter: Math.random,
+    clock: systemClock,
+    signal,
+  });
+  /** Repeats what may have failed: a step, and the search for an address at which a server answers. */
+  const retry = async (): Promise<void> => {
+    while (agent !== undefined && !signal.aborted) {
+      await pause(performance.now() < last.expectsNextUntil ? rotating.retryMs : retryMs);
+      if (signal.aborted || applied === undefined) continue;
+      if (last.step !== '') agent.onCaStep(last.step);
+      const mayHaveOtherAddress = externalAddressesOn([...slices.values()]) !== '' && !servers.every(agent.isReached);
+      // From a fresh list: the membership check may have found servers that the watch does not know yet.
+      if (mayHaveOtherAddress || applied !== servers.join()) await list().catch(onError);
     }
   };
-  const following = follow();
+  const retrying = retry();
   return {
     async stop() {
       stopping.abort();
-      await following;
+      await Promise.all([watching, retrying, applying.idle()]);
     },
   };
 }

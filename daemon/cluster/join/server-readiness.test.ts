@@ -2,8 +2,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
+import { ServerChoice } from './server-choice.ts';
 import { Readiness } from './server-readiness.ts';
 
 t.test('a slow server counts as not ready until it answers, and gets no further connections', async (t) => {
@@ -13,14 +15,18 @@ t.test('a slow server counts as not ready until it answers, and gets no further 
   const server = createServer(pair).on('connection', () => connections++);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const readiness = new Readiness({ servers: [url, 'https://127.0.0.1:1'], tls: { ca: ca.cert, ...pair } }, () => {});
+  const servers = [url, 'https://127.0.0.1:1'];
+  const choice = new ServerChoice({ nodeName: 'n', servers, logger: createLogger('test', 'silent') });
+  choice.polled.add(url);
+  const readiness = new Readiness({ choice, tls: { ca: ca.cert, ...pair } });
   t.teardown(() => {
     readiness.stop();
     server.close();
   });
   const [, response] = await once(server, 'request');
-  await until(() => !readiness.isReady(url));
+  await until(() => choice.isFailing(url));
   response.end();
-  await until(() => readiness.isReady(url));
+  await until(() => !choice.isFailing(url));
   t.equal(connections, 1);
+  t.notOk(choice.isFailing(servers[1]), 'a server that sends its status is not polled');
 });

@@ -3,15 +3,13 @@ import { every, type Periodic } from '../../lib/periodic.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 import { sendRequest, targetOf } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
+import type { ServerChoice } from './server-choice.ts';
 
 export interface ReadinessOptions {
-  readonly logger?: Logger;
-  /** Such as `https://10.0.0.1:6443`, read each time, as servers come and go. */
-  readonly servers: readonly string[];
+  readonly choice: ServerChoice;
   /** PEM; with this certificate servers are asked whether they are ready. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
-  /** Called at each check for a server that answers that it is not ready, while another is. */
-  readonly onUnready?: ((server: string) => void) | undefined;
+  readonly logger?: Logger;
 }
 
 const checkEveryMs = 1000;
@@ -22,29 +20,23 @@ const requestTimeoutMs = 10_000;
 /** A server that is merely busy misses a check now and then. */
 const missesAllowed = 2;
 
-/** Which servers say that they are ready; those not asked yet count as ready. */
+/** Polls `/readyz` of the servers that send no status: those of earlier releases, and the node's own. */
 export class Readiness {
   readonly #misses = new Map<string, number>();
   /** For each server with a request in flight, the checks since it was sent. */
   readonly #overdue = new Map<string, number>();
-  readonly #options: ReadinessOptions;
-  readonly #onLost: (server: string) => void;
+  readonly #choice: ServerChoice;
   readonly #agent: ReturnType<typeof liveAgent>;
   readonly #timer: Periodic;
 
-  constructor(options: ReadinessOptions, onLost: (server: string) => void) {
-    this.#options = options;
-    this.#onLost = onLost;
-    this.#agent = liveAgent(options.tls);
-    this.#timer = every(checkEveryMs, { logger: options.logger, isAligned: true }, () => {
+  constructor({ choice, tls, logger }: ReadinessOptions) {
+    this.#choice = choice;
+    this.#agent = liveAgent(tls);
+    this.#timer = every(checkEveryMs, { logger, isAligned: true }, () => {
       // An only server gets every connection, ready or not.
-      if (options.servers.length < 2) return;
-      for (const server of options.servers) inBackground(options.logger, this.#check(server));
+      if (choice.servers.length < 2) return;
+      for (const server of choice.servers) if (choice.polled.has(server)) inBackground(logger, this.#check(server));
     });
-  }
-
-  isReady(server: string): boolean {
-    return (this.#misses.get(server) ?? 0) < missesAllowed;
   }
 
   stop(): void {
@@ -69,9 +61,16 @@ export class Readiness {
   #record(server: string, code: number | undefined): void {
     const misses = code === 200 ? 0 : (this.#misses.get(server) ?? 0) + 1;
     this.#misses.set(server, misses);
-    // Where no other is ready, as without any quorum, its connections stay: it still serves watches and cached reads.
-    if (misses < missesAllowed || !this.#options.servers.some((one) => this.isReady(one))) return;
-    this.#onLost(server);
-    if (code === 500) this.#options.onUnready?.(server);
+    if (!this.#choice.polled.has(server) || (misses > 0 && misses < missesAllowed)) return;
+    if (code === 200 || code === 500) assumeReadiness(this.#choice, server, code === 200);
+    else this.#choice.suspect(server);
   }
+}
+
+/** For a polled server. The last poll stands for the answer to a ping. */
+export function assumeReadiness(choice: ServerChoice, server: string, isReady: boolean): void {
+  const ping = (answered: () => void): void => {
+    if (choice.isReached(server)) answered();
+  };
+  choice.learn(server, { status: { isReady }, ping });
 }

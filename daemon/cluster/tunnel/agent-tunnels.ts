@@ -8,7 +8,9 @@ import { dialTls } from '../../transport/dial.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
-import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
+import type { ServerChoice } from '../join/server-choice.ts';
+import { assumeReadiness } from '../join/server-readiness.ts';
 
 export interface AgentTunnelOptions {
   /** The URLs of the API servers, as they are now. */
@@ -19,11 +21,14 @@ export interface AgentTunnelOptions {
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly renewals: Renewals;
   readonly connect: FarEnd;
+  /** Is told which servers are reached, and their status. */
+  readonly choice: ServerChoice;
   readonly clock?: Clock;
   readonly logger: Logger;
 }
 
 const silenceIntervalMs = 5000;
+const idleIntervals = 10;
 const connectTimeoutMs = 5000;
 const retryLimits = { initialMs: 200, maxMs: 3000 };
 /** A tunnel that ends sooner counts as a failed attempt. */
@@ -40,7 +45,7 @@ interface Server {
   cancel(): void;
 }
 
-/** Keeps a tunnel to each server, through which that can reach this node and its pods. */
+/** Keeps a tunnel to each server, through which that can reach this node and its pods, and sends its status. */
 export class AgentTunnels {
   readonly #options: AgentTunnelOptions;
   readonly #clock: Clock;
@@ -85,6 +90,7 @@ export class AgentTunnels {
       server.current = undefined;
       // A server that stops leaves the list first, and then finishes its requests.
       current?.drain();
+      this.#options.choice.learn(server.url, undefined);
     }
     for (const url of urls.filter((each) => !this.#servers.has(each))) {
       const server = { url, failures: 0, cancel() {} };
@@ -99,39 +105,60 @@ export class AgentTunnels {
     server.cancel = () => dialing.abort();
     const { host, port } = originOf(new URL(server.url));
     const { ca, cert, key } = this.#options.tls;
-    // A server of a release without tunnels takes the second, instead of counting a failed handshake.
-    const options = { host, port, ca, cert, key, ALPNProtocols: [tunnelAlpn, 'http/1.1'] };
+    // A server of a release without tunnels takes the last, instead of counting a failed handshake.
+    const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns, 'http/1.1'] };
     try {
       const socket = await dialTls(options, connectTimeoutMs, dialing.signal);
-      if (socket.alpnProtocol === tunnelAlpn && !dialing.signal.aborted) return this.#serve(server, socket);
+      if (dialing.signal.aborted) return socket.destroySoon();
+      this.#notePolling(server, socket.alpnProtocol !== tunnelAlpn);
+      if (tunnelAlpns.includes(socket.alpnProtocol || '')) return this.#serve(server, socket);
       socket.destroySoon();
-      if (!dialing.signal.aborted) this.#dialAfter(server, oldServerRetryMs);
+      this.#dialAfter(server, oldServerRetryMs);
     } catch (error) {
       if (!dialing.signal.aborted) this.#retry(server, error);
     }
   }
 
+  #notePolling({ url }: Server, isPolled: boolean): void {
+    const { choice } = this.#options;
+    if (!isPolled) choice.polled.delete(url);
+    else if (!choice.polled.has(url)) {
+      choice.polled.add(url);
+      assumeReadiness(choice, url, true);
+    }
+  }
+
   #serve(server: Server, socket: Socket): void {
     const openedAt = this.#clock.elapsed();
-    const tunnel = serveTunnel(socket, this.#options.connect, (error) => {
-      this.#open.delete(tunnel);
-      if (server.current !== tunnel) return;
-      if (this.#clock.elapsed() - openedAt > stableAfterMs) server.failures = 0;
-      this.#retry(server, error ?? 'the server has closed it');
+    const { connect, choice } = this.#options;
+    const tunnel = serveTunnel(socket, {
+      connect,
+      onStatus(status) {
+        if (server.current === tunnel) choice.learn(server.url, { status, ping: (answered) => tunnel.ping(answered) });
+      },
+      onClose: (error) => {
+        this.#open.delete(tunnel);
+        if (server.current !== tunnel) return;
+        if (this.#clock.elapsed() - openedAt > stableAfterMs) server.failures = 0;
+        this.#retry(server, error ?? 'the server has closed it');
+      },
     });
     server.current = tunnel;
     this.#open.add(tunnel);
-    keepAlive(tunnel, silenceIntervalMs, this.#clock);
+    keepAlive(tunnel, silenceIntervalMs, idleIntervals, this.#clock);
   }
 
   #retry(server: Server, error: unknown): void {
+    const { choice } = this.#options;
+    const hasTunnel = server.current !== undefined && this.#open.has(server.current);
+    if (!hasTunnel && !choice.polled.has(server.url)) choice.learn(server.url, undefined);
     const delayMs = backoffMs(server.failures++, retryLimits);
     this.#options.logger[server.failures === failuresBeforeWarning ? 'warn' : 'debug'](
       { server: server.url, reason: errorMessage(error) },
       'no tunnel to a server: if it is up, open its API port to this node; a server behind NAT needs --node-external-ip',
     );
-    // All agents lose a server at the same moment.
-    this.#dialAfter(server, delayMs * (0.5 + Math.random() / 2));
+    // All agents lose a server at the same moment, and would find it back at the same moment.
+    this.#dialAfter(server, delayMs * (0.5 + Math.random() / 2) + choice.jitterMs());
   }
 
   #dialAfter(server: Server, delayMs: number): void {

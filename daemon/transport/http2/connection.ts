@@ -317,8 +317,10 @@ export class Http2Connection {
   #peerGoesAway(lastAccepted: number, code: number): void {
     const { side, finishesStreams } = this.#options;
     if (code !== errorCode.none || (side === 'client' && !finishesStreams)) this.close();
-    else if (side === 'server') this.drain();
-    else {
+    else if (side === 'server') {
+      this.drain();
+      for (const stream of [...this.#streams.values()]) stream.handler.onGoAway?.();
+    } else {
       for (const stream of this.#streams.values())
         if (stream.id > lastAccepted) this.#forget(stream, new Error('the server is shutting down'));
       this.retire();

@@ -12,6 +12,8 @@ export interface StreamHandler {
   onEnd(): void;
   /** More may be written, after `write` has said no. */
   onDrain(): void;
+  /** The client has sent GOAWAY, and waits for this stream to end. */
+  onGoAway?(): void;
   /** The stream is over; `error` when it did not end by both sides saying so. */
   onClose(error: Error | undefined): void;
 }

@@ -7,10 +7,13 @@ import { Http2Connection } from '../http2/connection.ts';
 import { errorCode } from '../http2/frames.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import { type Http2Stream, ignoring } from '../http2/stream.ts';
+import { type ServerStatus, statusPath, statusReceiver } from './server-status.ts';
 import { StreamSocket } from './stream-socket.ts';
 
 /** Its name in ALPN, on the API's port. */
-export const tunnelAlpn = 'balsa-tunnel/1';
+export const tunnelAlpn = 'balsa-tunnel/2';
+/** With the first version, in which the server sends no status. */
+export const tunnelAlpns: readonly string[] = [tunnelAlpn, 'balsa-tunnel/1'];
 
 export interface TcpAddress {
   readonly host: string;
@@ -69,25 +72,44 @@ function relay(stream: Http2Stream, address: TcpAddress, connect: FarEnd): Strea
 }
 
 /** The agent's end. */
-export function serveTunnel(socket: Socket, connect: FarEnd, onClose: (error?: Error) => void): Http2Connection {
+export function serveTunnel(
+  socket: Socket,
+  handlers: { connect: FarEnd; onStatus(status: ServerStatus): void; onClose(error?: Error): void },
+): Http2Connection {
+  const { connect, onStatus, onClose } = handlers;
+  const receiveStatus = statusReceiver(onStatus);
   return new Http2Connection(socket, {
     side: 'server',
     ...limits,
     onStream: (stream, headers) =>
-      relay(stream, { host: headers['dial-host'] ?? '', port: Number(headers['dial-port']) }, connect).handler,
+      headers[':path'] === statusPath
+        ? receiveStatus(stream)
+        : relay(stream, { host: headers['dial-host'] ?? '', port: Number(headers['dial-port']) }, connect).handler,
     onClose,
   });
 }
 
-/** Pings after one silent interval, which keeps a NAT's mapping, and closes after three: a lost mapping says nothing. */
-export function keepAlive(tunnel: Http2Connection, intervalMs: number, clock: Clock): void {
+/**
+ * Closes a tunnel whose peer is gone. While it is idle, the kernel's probes keep a NAT's mapping and notice its loss, and wake
+ * no process. They pause while data is in flight, so a write that gets no answer within an interval is followed by a ping.
+ * After `idleIntervals` one is sent anyway, for proxies that end idle connections. A ping has two intervals for its answer.
+ */
+export function keepAlive(tunnel: Http2Connection, intervalMs: number, idleIntervals: number, clock: Clock): void {
   const { socket } = tunnel;
-  let [bytesRead, silentIntervals] = [socket.bytesRead, 0];
+  socket.setKeepAlive(true, intervalMs);
+  let { bytesRead, bytesWritten } = socket;
+  let silentIntervals = 0;
+  let pingedAt: number | undefined;
   const check = (): void => {
-    silentIntervals = socket.bytesRead === bytesRead ? silentIntervals + 1 : 0;
-    bytesRead = socket.bytesRead;
-    if (silentIntervals === 1) tunnel.ping(() => {});
-    if (silentIntervals === 3) socket.destroy(new Error('no answer to a ping'));
+    if (socket.bytesRead !== bytesRead) {
+      ({ bytesRead, bytesWritten } = socket);
+      [silentIntervals, pingedAt] = [0, undefined];
+    } else silentIntervals++;
+    if (pingedAt === undefined && (socket.bytesWritten !== bytesWritten || silentIntervals >= idleIntervals)) {
+      pingedAt = silentIntervals;
+      tunnel.ping(() => {});
+    }
+    if (pingedAt !== undefined && silentIntervals === pingedAt + 2) socket.destroy(new Error('no answer to a ping'));
     else cancel = clock.after(intervalMs, check);
   };
   let cancel = clock.after(intervalMs, check);

@@ -2,6 +2,7 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { rankServers } from '../../../daemon/cluster/join/server-ranking.ts';
 import { writePair } from '../../../daemon/cluster/pki/pki.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
@@ -167,6 +168,35 @@ const shownAt = async (node: TestNode, port: number): Promise<X509Certificate> =
   return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
 };
 
+/** The follower that the agent prefers. */
+async function preferredServer(): Promise<TestNode> {
+  const leader = (await members(first)).find(({ isLeader }) => isLeader)?.name;
+  const followers = nodes.filter(({ name }) => name !== leader).map((node) => ({ server: apiOf(node) }));
+  const [best] = rankServers(agent.name, followers);
+  return nodes.find((node) => apiOf(node) === best)!;
+}
+
+/** Adds up a server's series of requests over the network, which here only the agent makes for these resources. */
+async function requestsAt(server: TestNode, metric: string, verb: string): Promise<number> {
+  const series = (await server.kubectl(['get', '--raw', '/metrics']))
+    .split('\n')
+    .filter((line) => line.startsWith(`${metric}{`) && line.includes(`verb="${verb}"`))
+    .filter((line) => /resource="(services|networkpolicies|ingressclasses)"/.test(line));
+  return series.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+async function movesToReturnedFollower(t): Promise<void> {
+  const returned = await preferredServer();
+  await returned.stop();
+  await returned.start();
+  await eventually('all its watches are there', async () => {
+    const wanted = await preferredServer();
+    const open = await Promise.all(nodes.map((node) => requestsAt(node, 'apiserver_longrunning_requests', 'WATCH')));
+    return nodes.every((node, index) => open[index] === (node === wanted ? 3 : 0));
+  });
+  t.equal(await requestsAt(returned, 'apiserver_request_total', 'LIST'), 0, 'they resume without a list');
+}
+
 await t.test('after the first certificates have expired all goes on, with new ones', async (t) => {
   const ports = {
     api: [first, 6443],
@@ -177,6 +207,10 @@ await t.test('after the first certificates have expired all goes on, with new on
   } as const;
   const shown = await Promise.all(Object.values(ports).map(([node, port]) => shownAt(node, port)));
   const expired = Math.max(...shown.map(({ validTo }) => Date.parse(validTo)));
+  await t.test(
+    'meanwhile the agent moves to the follower that it prefers, when that comes back',
+    movesToReturnedFollower,
+  );
   await eventually('their end', async () => Date.now() > expired, 120_000);
   for (const [name, [node, port]] of Object.entries(ports))
     await eventually(
