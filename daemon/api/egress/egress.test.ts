@@ -202,5 +202,6 @@ await t.test('a tunnel ends with its node, and with its CA', async (t) => {
   tls.clientCa = `${next}${authority.cert}`;
   t.ok(server.api.natAddressOf('a'), 'while both CAs are trusted');
   tls.clientCa = next;
+  await within('the node notices, though nobody dials', () => a.choice.settings === undefined);
   t.notOk(server.api.natAddressOf('a'));
 });

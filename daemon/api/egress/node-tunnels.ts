@@ -26,7 +26,7 @@ const idleIntervals = 6;
 /** A tunnel is mostly replaced because it is dead, and kept connections must not be reused on it. */
 const replacedSilenceIntervalMs = 2000;
 const checkMs = 1000;
-const statusesPerTurn = 100;
+const statusesPerTurn = 50;
 
 /** The tunnels that agents hold to this server, by the node that their certificate names. Each gets this server's status. */
 export class NodeTunnels {
@@ -41,6 +41,7 @@ export class NodeTunnels {
   readonly #monitor: StatusMonitor;
   /** As JSON. Up to date while there are tunnels. */
   #status = Buffer.alloc(0);
+  #caAtStatus = '';
   #checks: Periodic | undefined;
 
   constructor(trust: ClientTrust, status: StatusSource, logger: Logger, clock: Clock = systemClock) {
@@ -110,11 +111,12 @@ export class NodeTunnels {
     for (const tunnel of this.#open) if (this.#trust.isRevoked?.(tunnel)) tunnel.connection.close();
   }
 
-  /** Returns whether it has changed. */
+  /** Returns whether it has changed, or the CAs have: an agent trusts its membership for as long as its tunnel is open. */
   #updateStatus(): boolean {
-    const before = this.#status;
+    const [before, caBefore] = [this.#status, this.#caAtStatus];
+    this.#caAtStatus = this.#trust.clientCa;
     this.#status = Buffer.from(JSON.stringify(this.#monitor.check()));
-    return !this.#status.equals(before);
+    return !this.#status.equals(before) || this.#caAtStatus !== caBefore;
   }
 
   #tell({ connection, socket }: NodeTunnel): void {
@@ -123,9 +125,10 @@ export class NodeTunnels {
 
   /** The writes happen at the end of a turn, where a time slice would not count them. */
   async #tellAll(): Promise<void> {
-    for (const [index, tunnel] of [...this.#newest.values()].entries()) {
+    for (const [index, node] of [...this.#newest.keys()].entries()) {
       if (index > 0 && index % statusesPerTurn === 0) await nextTurn();
-      this.#tell(tunnel);
+      const tunnel = this.of(node);
+      if (tunnel !== undefined) this.#tell(tunnel);
     }
   }
 

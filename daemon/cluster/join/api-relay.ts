@@ -45,7 +45,7 @@ function reach(server: string): Promise<Socket> {
 
 /** The kernel of a server that hangs still accepts connections, so one that has an alternative must also answer a ping. */
 async function reachLive(server: string, choice: ServerChoice): Promise<Socket> {
-  const answers = choice.alternativesTo(server).length === 0 || choice.answers(server);
+  const answers = choice.alternativesTo(server).length === 0 || !choice.isReached(server) || choice.answers(server);
   const socket = await reach(server);
   socket.on('error', () => socket.destroy());
   if ((await answers) && !socket.destroyed) return socket;
