@@ -41,6 +41,7 @@ export class ResourceView {
   /** Resolves once the next batch may begin. */
   #paused: Promise<void> = Promise.resolve();
   #isScheduled = false;
+  #isEncoding = false;
   isStopped = false;
 
   constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, logger: Logger) {
@@ -58,6 +59,11 @@ export class ResourceView {
 
   get watchers(): number {
     return this.#watchers.size;
+  }
+
+  /** The present revision, unless there are changes that the log does not have yet. */
+  get settledRevision(): number | undefined {
+    return this.#pending.size === 0 && !this.#isEncoding && !this.isStopped ? this.#hub.revision : undefined;
   }
 
   /** Returns the function that ends the watch. */
@@ -131,7 +137,9 @@ export class ResourceView {
     this.#pending = new DeltaBatch();
     this.#isScheduled = false;
     if (this.isStopped) return;
+    this.#isEncoding = true;
     this.log.append({ revision, frames: await encodeBatch(batch.deltas(), revision) });
+    this.#isEncoding = false;
     const pause = delay(Math.min(this.#watchers.size * pauseMsPerWatcher, maxPauseMs), undefined, { ref: false });
     let count = 0;
     for (const watcher of this.#watchers) {

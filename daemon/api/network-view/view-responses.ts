@@ -1,5 +1,5 @@
 // Lists and watches in the network view. They are ordinary requests to authentication, authorization, flow control and audit.
-import { networkViewType } from '../../apimachinery/network-view/frames.ts';
+import { bookmarkFrame, networkViewType } from '../../apimachinery/network-view/frames.ts';
 import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
 import { watchStarted } from '../filters/request-metrics.ts';
 import type { ResponseStream } from '../http/exchange.ts';
@@ -88,6 +88,7 @@ export async function serveViewWatch(
   const count = watchEvents(row.handle);
   let isOver = false;
   let isWaiting = false;
+  let isLeaving = false;
   const release = (): void => {
     isOver = true;
     leave();
@@ -114,12 +115,20 @@ export async function serveViewWatch(
       count(batch.frames.map(({ length }) => length));
       revision = batch.revision;
     }
+    if (!isLeaving || isOver) return;
+    // A client that moves needs a recent revision, from a bookmark or the next batch: its next server may have just started.
+    const settled = view.settledRevision;
+    if (settled !== undefined && settled > revision) stream.write(bookmarkFrame(settled));
+    if (settled !== undefined || batches?.length) end();
   };
   const leave = view.watch({ onBatch: send, onEnd: end });
   const deadline = setTimeout(end, timeoutMs).unref();
   exchange.onClose(watchStarted(info));
   exchange.onClose(release);
-  exchange.onGoAway?.(end);
+  exchange.onGoAway?.(() => {
+    isLeaving = true;
+    send();
+  });
   if (view.isStopped) end();
   else send();
 }
