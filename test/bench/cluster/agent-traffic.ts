@@ -1,5 +1,6 @@
 // What one agent asks of the servers. agent.go plays this table, and check-agent.ts compares it with a real agent.
 import { networkViewType } from '../../../daemon/apimachinery/network-view/frames.ts';
+import { defaultPing, rarePing } from '../../../daemon/client/http2-liveness.ts';
 import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
 import * as bodies from './agent-bodies.ts';
 
@@ -38,7 +39,7 @@ const ownNode = `${nodes}/{node}`;
 const podNamespace = `${namespaces}/{namespace}`;
 const podStatus = `${podNamespace}/pods/{pod}/status`;
 
-/** Each has a connection of its own. There is also a tunnel to each server, and a connection for membership checks. */
+/** Each has a connection of its own. There is also a tunnel to each server. */
 export const identities = agentLeafRows.map(({ name, commonName, organizations }) => ({
   name,
   user: commonName('{node}'),
@@ -52,6 +53,10 @@ export const watches: readonly AgentRequest[] = [
   get('kube-proxy', named(nodes, '{node}')),
   view('kube-proxy', services),
   view('kube-proxy', `${discovery}/endpointslices`),
+  get(
+    'kube-proxy',
+    `${discovery}/namespaces/default/endpointslices?labelSelector=kubernetes.io/service-name=kubernetes`,
+  ),
   get('coredns', named(`${namespaces}/kube-system/configmaps`, 'coredns-custom')),
   get('balsa-network', named(`${namespaces}/kube-system/configmaps`, 'balsa-network-encryption')),
   get('balsa-network', `${networking}/networkpolicies`),
@@ -76,13 +81,6 @@ export const registration: readonly AgentRequest[] = [
 export const periodic: readonly AgentRequest[] = [
   every(10, write('PUT', `${leases}/{node}`)),
   every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
-  every(
-    10,
-    get(
-      'kube-proxy',
-      `${discovery}/namespaces/default/endpointslices?labelSelector=kubernetes.io/service-name=kubernetes`,
-    ),
-  ),
 ];
 
 /** For the node's first pod in a namespace. */
@@ -103,14 +101,13 @@ export const podStop: readonly AgentRequest[] = [
   write('DELETE', `${podNamespace}/pods/{pod}`, { gracePeriodSeconds: 0 }),
 ];
 
-export const podPeriodic: readonly AgentRequest[] = [];
-
 /** One for each node that has pods, in the namespace of any of them. */
 export const rootCaWatch: AgentRequest = bare(named(`${podNamespace}/configmaps`, 'kube-root-ca.crt'));
 
-// These are not in an audit log: see http2-pool.ts, agent-tunnels.ts, membership-check.ts and server-readiness.ts in daemon/.
-export const pingMs = 5000;
-export const tunnelPingMs = 10_000;
+// These are not in an audit log: see http2-pool.ts and agent-tunnels.ts in daemon/. A ping follows so long a silence.
+export const pingMs = defaultPing.every;
+/** Of the connections other than the kubelet's. */
+export const rarePingMs = rarePing.idleEvery;
+export const tunnelPingMs = 50_000;
+export const keepAliveMs = 5000;
 export const connectTimeoutMs = 13_000;
-export const membershipMs = 15_000;
-export const readinessMs = 1000;

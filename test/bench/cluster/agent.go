@@ -41,7 +41,7 @@ type trafficTable struct {
 	PingMs, TunnelPingMs, ConnectTimeoutMs milliseconds
 	// If set, the connections but the kubelet's have this interval, and all ping only after so long a silence.
 	RarePingMs milliseconds
-	// Default: none, but for one membership check at the start.
+	// Default: none, but for one membership check at the start. Agents of release 0.2.0 have the first two, and PodPeriodic.
 	MembershipMs, ReadinessMs, KeepAliveMs milliseconds
 	// Default: that of HTTP/2.
 	WindowBytes uint32

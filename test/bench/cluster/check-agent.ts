@@ -11,7 +11,6 @@ import {
   identities,
   namespaceStart,
   periodic,
-  podPeriodic,
   podStart,
   podStop,
   policyWatches,
@@ -108,11 +107,11 @@ export async function checkAgent(scope: Scope): Promise<string[]> {
   await server.kubectl(['run', 'web', '--image=balsa.local/demo:v1']);
   await server.kubectl(['wait', '--for=condition=Ready', 'pod/web']);
   await Promise.all([observed, delay(500)]);
-  const ofPod = [...namespaceStart, ...podStart, ...podPeriodic, { ...rootCaWatch, method: 'WATCH' }];
+  const ofPod = [...namespaceStart, ...podStart, { ...rootCaWatch, method: 'WATCH' }];
   found.push(...differences(newRequests(), [...periodic, ...ofPod], performance.now() - began));
 
   const sockets = await agent.namespace.exec(['ss', '-Htn', 'state', 'established', 'dst', server.namespace.address]);
-  const [connections, expected] = [sockets.trim().split('\n').length, identities.length + 2];
+  const [connections, expected] = [sockets.trim().split('\n').length, identities.length + 1];
   if (connections !== expected) found.push(`${connections} connections, and ${expected} in the table`);
 
   await server.apply({
