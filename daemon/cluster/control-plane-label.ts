@@ -23,10 +23,16 @@ export function labelServers(options: {
   readonly logger: Logger;
 }): { stop(): Promise<void> } {
   const { client, nodes: informer, logger } = options;
-  const settleAll = async (): Promise<void> => {
+  /** The names of the nodes to look at. */
+  let due = new Set<string>();
+  const settleDue = async (): Promise<void> => {
+    const names = due;
+    due = new Set();
     const servers = new Set(await options.serverNames());
-    for (const { metadata } of informer.lister.list()) {
-      const { name = '', labels = {} } = metadata;
+    for (const name of names) {
+      const node = informer.lister.get(name);
+      if (node === undefined) continue;
+      const { labels = {} } = node.metadata;
       const isServer = servers.has(name);
       const wanted = { [controlPlaneLabel]: isServer, [k3sRolesLabel]: isServer && options.k3sNames === true };
       const changes = Object.entries(wanted).filter(([label, isWanted]) => isWanted !== label in labels);
@@ -39,19 +45,16 @@ export function labelServers(options: {
     }
   };
   const settling = new Mutex();
-  let isAsked = false;
-  const settle = (): void => {
+  const settle = ({ metadata: { name = '' } }: Node): void => {
+    const isAsked = due.size > 0;
+    due.add(name);
     if (isAsked) return;
-    isAsked = true;
     settling
-      .run(() => {
-        isAsked = false;
-        return settleAll();
-      })
+      .run(settleDue)
       .catch((error: unknown) => logger.warn({ err: error }, 'cannot label the control-plane nodes yet'));
   };
   const unsubscribe = informer.addHandler({ logger, onAdd: settle });
-  const timer = every(everyMs, { logger }, settle);
+  const timer = every(everyMs, { logger }, () => informer.lister.list().forEach(settle));
   return {
     async stop() {
       unsubscribe();

@@ -46,6 +46,12 @@ export interface ScheduleSettings {
 
 const minFeasible = 100;
 const minPercentage = 5;
+/** Enough for a pod that states no preferences. At 2,000 nodes, rating upstream's 680 costs as much as all other work for a pod. */
+const maxFeasibleWithoutPreferences = 150;
+
+function hasPreferences({ pod: { spec } }: PodInfo): boolean {
+  return spec.affinity !== undefined || (spec.topologySpreadConstraints ?? []).length > 0;
+}
 
 /**
  * How many feasible nodes are enough to choose from: all of up to 100, a share that shrinks from a half to a twentieth in
@@ -145,7 +151,7 @@ export class PodPlacer {
   ): NodeInfo[] {
     const all = cycle.cache.nodes;
     const nodes = only === undefined ? all : [...only].flatMap((name) => cycle.cache.node(name) ?? []);
-    const enough = enoughNodes(nodes.length);
+    const enough = Math.min(enoughNodes(nodes.length), hasPreferences(cycle.pod) ? Infinity : maxFeasibleWithoutPreferences);
     const feasible: NodeInfo[] = [];
     const ranking = filters.find(({ filter }) => filter.rank !== undefined)?.filter;
     let bestRank = 0;

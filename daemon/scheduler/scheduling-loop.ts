@@ -40,8 +40,8 @@ export interface SchedulingLoopOptions {
   readonly random: () => number;
 }
 
-/** Decisions may hold the event loop no longer than this at a time. */
-const sliceMs = 4;
+/** How long decisions may hold the event loop at a time: longer when the rest of the turn was very long, so that they are not starved. */
+const sliceMs = { least: 4, most: 16, shareOfTheRest: 1 / 12 };
 /** Decided but not yet bound: beyond this many, deciding waits for binding. */
 const maxBinding = 200;
 const readBackIntervalMs = 1000;
@@ -94,17 +94,18 @@ export class SchedulingLoop {
   #kick(): void {
     if (this.#running && !this.#scheduled && this.#binding < maxBinding) {
       this.#scheduled = true;
+      const since = performance.now();
       setImmediate(
         guarded(this.#logger, () => {
           this.#scheduled = false;
-          this.#slice();
+          this.#slice(performance.now() - since);
         }),
       );
     }
   }
 
-  #slice(): void {
-    const end = performance.now() + sliceMs;
+  #slice(waitedMs: number): void {
+    const end = performance.now() + Math.min(Math.max(waitedMs * sliceMs.shareOfTheRest, sliceMs.least), sliceMs.most);
     while (this.#running && !this.#isAsking && this.#binding < maxBinding) {
       const queued = this.queue.pop();
       if (queued === undefined) {

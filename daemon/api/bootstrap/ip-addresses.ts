@@ -16,6 +16,8 @@ const allocator = 'ipallocator.k8s.io';
 
 /** Services that come together are looked at together. */
 const gatherMs = 100;
+/** A look at all of them takes about a hundredth of the wait for it. */
+const gatherMsPerService = 1;
 /** What failed is tried again after this. */
 const repairMs = 60_000;
 const writesAtOnce = 16;
@@ -75,7 +77,7 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
           }),
         );
       }),
-      gatherMs,
+      Math.max(gatherMs, services.size * gatherMsPerService),
     ).unref();
   };
   const timer = every(repairMs, { logger }, check);

@@ -5,6 +5,9 @@ import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import { backgroundWork } from '../../lib/background-work.ts';
 import { joinRequestBatch } from './request-batch.ts';
 
+let now = 0;
+mock.method(performance, 'now', () => now);
+
 const upTo = (count: number) => Array.from({ length: count }, (_, index) => index);
 
 t.test('all requests begin in one turn, and a batch is flushed before the next begins', async (t) => {
@@ -22,11 +25,8 @@ t.test('all requests begin in one turn, and a batch is flushed before the next b
 });
 
 t.test('beside busy controllers, a burst is spread over 100 ms and keeps its order', async (t) => {
-  let now = 0;
-  mock.method(performance, 'now', () => now);
-  t.teardown(() => mock.restoreAll());
   const begun: number[] = [];
-  const requests = upTo(72).map((index) => joinRequestBatch().then(() => begun.push(index)));
+  const requests = upTo(120).map((index) => joinRequestBatch().then(() => begun.push(index)));
   const totals = [];
   while (begun.length < requests.length) {
     void backgroundWork.turn('controller');
@@ -34,6 +34,26 @@ t.test('beside busy controllers, a burst is spread over 100 ms and keeps its ord
     totals.push(begun.length);
     now += 25;
   }
-  t.same(totals, [8, 16, 24, 32, 72]);
-  t.same(begun, upTo(72));
+  t.same(totals, [8, 16, 24, 32, 120]);
+  t.same(begun, upTo(120));
+});
+
+t.test('fewer requests begin in a turn while they are slow', async (t) => {
+  let begun = 0;
+  let requestMs = 2;
+  const requests = upTo(48).map(async () => {
+    await joinRequestBatch();
+    begun++;
+    now += requestMs;
+  });
+  const counts = [];
+  while (begun < requests.length) {
+    const before = begun;
+    if (counts.length === 7) requestMs = 0.25;
+    void backgroundWork.turn('controller');
+    await nextTurn();
+    counts.push(begun - before);
+    now += 20;
+  }
+  t.same(counts, [8, 2, 2, 2, 2, 2, 2, 2, 8, 8, 8, 2]);
 });

@@ -9,10 +9,14 @@ import { backgroundWork } from '../../lib/background-work.ts';
 
 /** More make several request batches, so that the store works on one while this thread works on the next. */
 const largest = 16;
-/** How many begin in a turn while controllers are busy too. A get waits for a turn, so turns must stay short. */
-const perBusyTurn = 8;
-/** After this a request begins anyway: a backlog belongs in the queues of priority and fairness. */
-const maxWaitMs = 100;
+/**
+ * How many begin in a turn, and how long they should take for that. A get waits for a turn, so turns must stay short, and the same requests
+ * take several times as long while V8 marks the heap. `busy`: while controllers are busy too.
+ */
+const perTurn = { busy: { least: 2, most: 8, ms: 4 }, alone: { least: 8, most: Number.POSITIVE_INFINITY, ms: 12 } };
+/** After this a request begins anyway: a backlog belongs in the queues of priority and fairness. A short one can outwait V8's marking. */
+const maxWaitMs = { longBacklog: 100, shortBacklog: 500 };
+const longBacklog = 64;
 
 interface Waiting {
   readonly since: number;
@@ -20,6 +24,8 @@ interface Waiting {
 }
 
 const waiting: Waiting[] = [];
+/** What the beginning of a request took in the last turn. */
+let requestMs = 0;
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinRequestBatch(): Promise<void> {
@@ -29,14 +35,19 @@ export function joinRequestBatch(): Promise<void> {
 
 function beginTurn(): void {
   const now = performance.now();
-  const overdue = waiting.findLastIndex(({ since }) => now - since >= maxWaitMs) + 1;
-  const due = waiting.splice(0, backgroundWork.isRunning ? Math.max(perBusyTurn, overdue) : waiting.length);
+  const waitMs = waiting.length > longBacklog ? maxWaitMs.longBacklog : maxWaitMs.shortBacklog;
+  const overdue = waiting.findLastIndex(({ since }) => now - since >= waitMs) + 1;
+  const { least, most, ms } = backgroundWork.isRunning ? perTurn.busy : perTurn.alone;
+  const due = waiting.splice(0, Math.max(least, overdue, Math.min(most, ms / requestMs)));
   if (waiting.length > 0) setImmediate(beginTurn);
-  beginBatches(due);
+  const count = due.length;
+  beginBatches(due, () => {
+    requestMs = (performance.now() - now) / count;
+  });
 }
 
-function beginBatches(due: Waiting[]): void {
+function beginBatches(due: Waiting[], onBegun: () => void): void {
   for (const { begin } of due.splice(0, largest)) begin();
   // Twice, so that this batch's writes and responses are flushed first.
-  if (due.length > 0) afterMicrotasks(() => afterMicrotasks(() => beginBatches(due)));
+  afterMicrotasks(due.length === 0 ? onBegun : () => afterMicrotasks(() => beginBatches(due, onBegun)));
 }
