@@ -67,18 +67,25 @@ export function reportedPorts({ metadata }: Node): number[] {
   return text === undefined ? [] : Object.values(reportOf(text).ports).flat();
 }
 
+/** Each change of a Node has all Nodes looked at again. */
+const servingByNode = new WeakMap<Node, ServingNode>();
+
+function servingNodeOf(node: Node): ServingNode {
+  const text = node.metadata.annotations?.[reportAnnotation];
+  const serving = servingByNode.get(node) ?? {
+    name: node.metadata.name ?? '',
+    addresses: publicIpsOf(node),
+    ...(text !== undefined && { report: reportOf(text) }),
+  };
+  servingByNode.set(node, serving);
+  return serving;
+}
+
 /** The Ready ones of `nodes`, by name. */
 export function servingNodes(nodes: readonly Node[]): ServingNode[] {
   return nodes
     .filter(({ status }) => isConditionTrue(status?.conditions, 'Ready'))
-    .map((node) => {
-      const text = node.metadata.annotations?.[reportAnnotation];
-      return {
-        name: node.metadata.name ?? '',
-        addresses: publicIpsOf(node),
-        ...(text !== undefined && { report: reportOf(text) }),
-      };
-    })
+    .map(servingNodeOf)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 

@@ -4,6 +4,7 @@ import { every, type Periodic } from '../../lib/periodic.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { timeout } from '../status-errors.ts';
 import type { WatchCaches } from '../watchcache/watch-caches.ts';
+import { Publisher } from './publisher.ts';
 import { ResourceView } from './resource-view.ts';
 
 const bookmarkMs = 60_000;
@@ -12,6 +13,7 @@ const bookmarkMs = 60_000;
 export class NetworkViews {
   readonly #hub: WatchCaches;
   readonly #logger: Logger;
+  readonly #publisher: Publisher;
   readonly #views = new Map<ResourceDescriptor, { readonly view: ResourceView; wasUsed: boolean }>();
   #timer: Periodic | undefined;
   #isStopping = false;
@@ -19,6 +21,7 @@ export class NetworkViews {
   constructor(hub: WatchCaches, logger: Logger) {
     this.#hub = hub;
     this.#logger = logger;
+    this.#publisher = new Publisher(logger);
   }
 
   of(row: ResourceDescriptor): ResourceView {
@@ -27,7 +30,7 @@ export class NetworkViews {
     const view =
       running?.isStopped === false
         ? running
-        : new ResourceView(this.#hub, this.#hub.cacheOf(row), reducerOf(row.handle)!, this.#logger);
+        : new ResourceView(this.#hub, this.#hub.cacheOf(row), reducerOf(row.handle)!, this.#publisher, this.#logger);
     this.#views.set(row, { view, wasUsed: true });
     this.#timer ??= every(bookmarkMs, { logger: this.#logger }, () => this.#tend());
     return view;

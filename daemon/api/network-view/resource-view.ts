@@ -1,36 +1,33 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Delta, DeltaBatch, deltaOf } from '../../apimachinery/network-view/deltas.ts';
 import { bookmarkFrame, encodeBatch } from '../../apimachinery/network-view/frames.ts';
 import type { Reducer } from '../../apimachinery/network-view/reduce.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { inTimeSlices, nextTurn } from '../../lib/time-slices.ts';
-import { inBackground } from '../../lib/uncaught-errors.ts';
+import { inTimeSlices } from '../../lib/time-slices.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import type { WatchCaches } from '../watchcache/watch-caches.ts';
 import { type Batch, BatchLog, bytesOf } from './batch-log.ts';
+import type { Publishable, Publisher } from './publisher.ts';
 
 export interface ViewWatcher {
-  /** The log has grown. */
-  onBatch(): void;
+  readonly connection: object;
+  /** The log may have grown. */
+  onRound(): void;
   /** The view has stopped: the client has to watch again. */
   onEnd(): void;
 }
 
-/** A batch costs a write for each watcher, so the pause between batches grows with their number. */
-const pauseMsPerWatcher = 0.5;
-const maxPauseMs = 1000;
-const watchersPerTurn = 200;
 /** A client that is further behind lists again, which costs the server less. */
 const maxReplayedEvents = 10_000;
 
 /** The network view of one resource: each change is reduced and encoded once, for all watchers. It keeps no copy of the objects. */
-export class ResourceView {
+export class ResourceView implements Publishable {
   readonly log: BatchLog;
   readonly #hub: WatchCaches;
   readonly #cache: ResourceCache;
   readonly #reduce: Reducer;
+  readonly #publisher: Publisher;
   readonly #logger: Logger;
   readonly #watchers = new Set<ViewWatcher>();
   readonly #unsubscribe: readonly (() => void)[];
@@ -38,13 +35,11 @@ export class ResourceView {
   readonly #replays = new Mutex();
   #snapshot: Batch | undefined;
   #pending = new DeltaBatch();
-  /** Resolves once the next batch may begin. */
-  #paused: Promise<void> = Promise.resolve();
-  #isScheduled = false;
   #isEncoding = false;
   isStopped = false;
 
-  constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, logger: Logger) {
+  constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, publisher: Publisher, logger: Logger) {
+    this.#publisher = publisher;
     this.#hub = hub;
     this.#cache = cache;
     this.#reduce = reduce;
@@ -69,7 +64,11 @@ export class ResourceView {
   /** Returns the function that ends the watch. */
   watch(watcher: ViewWatcher): () => void {
     this.#watchers.add(watcher);
-    return () => this.#watchers.delete(watcher);
+    const unsubscribe = this.#publisher.subscribe(watcher.connection, watcher.onRound);
+    return () => {
+      this.#watchers.delete(watcher);
+      unsubscribe();
+    };
   }
 
   /** Returns the frames of a list that is as new as what watchers have; undefined if the view has stopped or the snapshot took too long. */
@@ -96,7 +95,22 @@ export class ResourceView {
 
   /** Tells the watchers the present revision, from which they can resume on any server. */
   bookmark(): void {
-    if (this.#hub.revision > this.log.revision) this.#schedule();
+    if (this.#hub.revision > this.log.revision) this.#publisher.request(this);
+  }
+
+  async logPending(): Promise<void> {
+    const [batch, { revision }] = [this.#pending, this.#hub];
+    if (this.isStopped || revision === this.log.revision) return;
+    this.#pending = new DeltaBatch();
+    this.#isEncoding = true;
+    try {
+      this.log.append({ revision, frames: await encodeBatch(batch.deltas(), revision) });
+    } catch (error) {
+      this.#logger.error({ err: error }, 'cannot encode the network view; its watches begin again');
+      this.stop();
+    }
+    this.#isEncoding = false;
+    this.#usableSnapshot();
   }
 
   stop(): void {
@@ -107,7 +121,7 @@ export class ResourceView {
 
   #onEvents(events: readonly CacheEvent[]): void {
     for (const event of events) this.#add(this.#pending, event);
-    if (this.#pending.size > 0) this.#schedule();
+    if (this.#pending.size > 0) this.#publisher.request(this);
   }
 
   #add(batch: DeltaBatch, { type, object, previous }: CacheEvent): void {
@@ -122,32 +136,6 @@ export class ResourceView {
       this.#logger.error({ key: stored.key, err: error }, 'an object is left out of the network view');
       return undefined;
     }
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    const published = this.#paused.then(nextTurn).then(() => this.#publish());
-    this.#paused = published.catch(() => this.stop());
-    inBackground(this.#logger, published);
-  }
-
-  async #publish(): Promise<void> {
-    const [batch, { revision }] = [this.#pending, this.#hub];
-    this.#pending = new DeltaBatch();
-    this.#isScheduled = false;
-    if (this.isStopped) return;
-    this.#isEncoding = true;
-    this.log.append({ revision, frames: await encodeBatch(batch.deltas(), revision) });
-    this.#isEncoding = false;
-    const pause = delay(Math.min(this.#watchers.size * pauseMsPerWatcher, maxPauseMs), undefined, { ref: false });
-    let count = 0;
-    for (const watcher of this.#watchers) {
-      watcher.onBatch();
-      if (++count % watchersPerTurn === 0) await nextTurn();
-    }
-    this.#usableSnapshot();
-    await pause;
   }
 
   /** A snapshot serves, with the batches after it, until those are larger than the snapshot. */

@@ -121,7 +121,7 @@ export async function serveViewWatch(
     if (settled !== undefined && settled > revision) stream.write(bookmarkFrame(settled));
     if (settled !== undefined || batches?.length) end();
   };
-  const leave = view.watch({ onBatch: send, onEnd: end });
+  const leave = view.watch({ connection: exchange.socket, onRound: send, onEnd: end });
   const deadline = setTimeout(end, timeoutMs).unref();
   exchange.onClose(watchStarted(info));
   exchange.onClose(release);

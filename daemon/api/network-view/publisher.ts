@@ -1,0 +1,67 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Logger } from '../../lib/logger.ts';
+import { nextTurn } from '../../lib/time-slices.ts';
+import { inBackground } from '../../lib/uncaught-errors.ts';
+
+/** A view with changes that are not in its log yet. */
+export interface Publishable {
+  /** Never rejects. */
+  logPending(): Promise<void>;
+}
+
+/** A round costs a write for each connection, so the pause between rounds grows with their number. */
+const pauseMsPerConnection = 0.25;
+const maxPauseMs = 1000;
+const connectionsPerTurn = 128;
+
+/** Sends the batches of all views in rounds. The watches on one connection get theirs in one write, which is most of the cost. */
+export class Publisher {
+  readonly #logger: Logger;
+  readonly #byConnection = new Map<object, Set<() => void>>();
+  readonly #changed = new Set<Publishable>();
+  #isRunning = false;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Calls `send` in each round. Returns the function that ends the calls. */
+  subscribe(connection: object, send: () => void): () => void {
+    const senders = this.#byConnection.get(connection) ?? new Set();
+    this.#byConnection.set(connection, senders.add(send));
+    return () => {
+      if (senders.delete(send) && senders.size === 0) this.#byConnection.delete(connection);
+    };
+  }
+
+  /** Puts the view into the next round, which begins at once after a quiet time. */
+  request(view: Publishable): void {
+    this.#changed.add(view);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    inBackground(this.#logger, this.#run());
+  }
+
+  async #run(): Promise<void> {
+    try {
+      while (this.#changed.size > 0) {
+        await nextTurn();
+        const pauseMs = Math.min(this.#byConnection.size * pauseMsPerConnection, maxPauseMs);
+        await Promise.all([this.#round(), delay(pauseMs, undefined, { ref: false })]);
+      }
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #round(): Promise<void> {
+    const views = [...this.#changed];
+    this.#changed.clear();
+    await Promise.all(views.map((view) => view.logPending()));
+    let count = 0;
+    for (const senders of this.#byConnection.values()) {
+      for (const send of senders) send();
+      if (++count % connectionsPerTurn === 0) await nextTurn();
+    }
+  }
+}
