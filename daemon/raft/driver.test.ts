@@ -67,6 +67,7 @@ async function single(disk: FakeDisk): Promise<{ driver: RaftDriver; events: Eve
     heartbeatInterval: 1000,
     electionTimeout: 10_000,
     keepEntries: 100,
+    proposalNumber: (data) => Number(Buffer.from(data.subarray(0, 8)).toString()) || 0,
     onApplied: () => {
       applied++;
       events.emit('applied');
@@ -157,18 +158,21 @@ t.test('a restarted member goes on where it was', async (t) => {
 });
 
 /** A follower of member 2, which does nothing by the clock. */
-async function follower(): Promise<{ driver: RaftDriver; hear: () => void; forwarded: string[] }> {
+async function follower(): Promise<{ driver: RaftDriver; hear: () => void; forwarded: string[]; reads: string[] }> {
   const disk = new FakeDisk();
   const members = [1, 2, 3].map((id) => ({ id, context: undefined }));
   await disk.appendLog(bootstrapEntries(members), { term: 1, vote: 0n, commit: 3 });
   const forwarded: string[] = [];
+  const reads: string[] = [];
   const driver = new RaftDriver({
     id: 1,
     disk,
     transport: {
       send: (messages) => {
-        for (const { type, entries } of messages)
+        for (const { type, entries, context } of messages) {
           if (type === 'propose') forwarded.push(...entries.map(({ data }) => Buffer.from(data).toString()));
+          if (type === 'readIndex') reads.push(context);
+        }
       },
       setPeers: () => {},
       stop: async () => {},
@@ -176,6 +180,7 @@ async function follower(): Promise<{ driver: RaftDriver; hear: () => void; forwa
     heartbeatInterval: 60_000,
     electionTimeout: 600_000,
     keepEntries: 100,
+    proposalNumber: (data) => Number(Buffer.from(data.subarray(0, 8)).toString()) || 0,
     onApplied: () => {},
     onReadable: () => {},
     onState: () => {},
@@ -183,7 +188,12 @@ async function follower(): Promise<{ driver: RaftDriver; hear: () => void; forwa
     describeChange: () => [],
     onFatal: (error) => t.fail(String(error)),
   });
-  return { driver, hear: () => driver.receive([message({ type: 'heartbeat', from: 2, to: 1, term: 2 })]), forwarded };
+  return {
+    driver,
+    hear: () => driver.receive([message({ type: 'heartbeat', from: 2, to: 1, term: 2 })]),
+    forwarded,
+    reads,
+  };
 }
 
 const settled = async (): Promise<void> => {
@@ -209,6 +219,52 @@ t.test('proposals wait while the leader is silent, and go to it when it is heard
   hear();
   await settled();
   t.same(forwarded, ['at once', 'later']);
+});
+
+t.test('after an election, only the proposals that the new leader lacks are repeated', async (t) => {
+  const { driver, hear, forwarded } = await follower();
+  hear();
+  await settled();
+  driver.propose(['1', '2', 'without a number'].map((text) => Buffer.from(text)));
+  await settled();
+  forwarded.length = 0;
+  const entries = [
+    { term: 2, index: 4, type: 'normal', data: Buffer.from('1') },
+    { term: 3, index: 5, type: 'normal', data: Buffer.alloc(0) },
+  ] as const;
+  driver.receive([message({ type: 'append', from: 3, to: 1, term: 3, index: 3, logTerm: 1, entries, commit: 3 })]);
+  await settled();
+  t.same(forwarded, [], 'not before the new leader has committed an entry');
+  driver.receive([message({ type: 'commit', from: 3, to: 1, term: 3, commit: 5 })]);
+  await settled();
+  t.same(forwarded, ['2']);
+});
+
+t.test('a proposal that a snapshot may hold is not repeated', async (t) => {
+  const { driver, hear, forwarded } = await follower();
+  hear();
+  await settled();
+  driver.propose([Buffer.from('1')]);
+  const snapshot = { metadata: { index: 9, term: 2, config: driver.config }, data: Buffer.alloc(0) };
+  const state = { install: async () => {}, discard: () => t.fail('the snapshot is needed') };
+  await driver.receiveSnapshot(message({ type: 'snapshot', from: 3, to: 1, term: 3, snapshot }), state);
+  await settled();
+  const entries = [{ term: 3, index: 10, type: 'normal', data: Buffer.alloc(0) }] as const;
+  driver.receive([message({ type: 'append', from: 3, to: 1, term: 3, index: 9, logTerm: 2, entries, commit: 10 })]);
+  await settled();
+  t.equal(driver.node.raft.log.applied, 10);
+  t.same(forwarded, ['1']);
+});
+
+t.test('a restarted member cannot take the answer to an earlier read for that to a new one', async (t) => {
+  const contexts = new Set<string>();
+  for (const { driver, hear, reads } of [await follower(), await follower()]) {
+    hear();
+    await settled();
+    driver.read([1]);
+    contexts.add(reads[0]);
+  }
+  t.equal(contexts.size, 2);
 });
 
 t.test('a single member has no timer, until its disk is full or another member is added', async (t) => {

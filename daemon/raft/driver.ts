@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { every, type Periodic } from '../lib/periodic.ts';
 import { Applier, type ApplierEvents } from './applier.ts';
 import type { ConfigChange } from './config-change.ts';
@@ -6,7 +6,7 @@ import { DiskBudget } from './disk-budget.ts';
 import { DiskLog, toDisk } from './disk-log.ts';
 import { hasCommittedInTerm } from './leader-reads.ts';
 import type { ConfigState, Entry, HardState, Message } from './message.ts';
-import { ProposalQueue } from './proposal-queue.ts';
+import { type ProposalNumber, ProposalQueue } from './proposal-queue.ts';
 import type { Role } from './raft.ts';
 import { RaftNode, type Ready } from './raft-node.ts';
 import { ReadRounds } from './read-rounds.ts';
@@ -32,7 +32,7 @@ export interface DriverOptions extends ApplierEvents {
   readonly heartbeatInterval: number;
   /** Milliseconds without a leader before an election. */
   readonly electionTimeout: number;
-  readonly reads?: 'quorum' | 'lease';
+  readonly proposalNumber: ProposalNumber;
   /** Entries kept on disk for followers that are behind, once they are applied. */
   readonly keepEntries: number;
   /** Linearizable reads asked for with these numbers may be answered from the local state now. */
@@ -114,12 +114,11 @@ export class RaftDriver implements PeerHandler {
       heartbeatTicks: 1,
       random: (limit) => randomInt(limit),
       applied: applier.index,
-      ...(options.reads === undefined ? {} : { reads: options.reads }),
     });
-    this.#proposals = new ProposalQueue(this.node);
+    this.#proposals = new ProposalQueue(this.node, options.proposalNumber);
     this.#budget = new DiskBudget(disk);
     this.#slowness = new Slowness(options.electionTimeout);
-    this.#reads = new ReadRounds(options.id, this.node, (reads) => options.onReadable(reads));
+    this.#reads = new ReadRounds(randomUUID(), this.node, (reads) => options.onReadable(reads));
     this.#lastTick = performance.now();
   }
 
@@ -195,7 +194,7 @@ export class RaftDriver implements PeerHandler {
     }
   }
 
-  /** Proposes commands; those that nobody can take now wait for a leader for a while. */
+  /** Proposes commands; those that nobody can take now wait for a leader for a while, and those that an election loses are repeated. */
   propose(datas: readonly Uint8Array[]): void {
     this.#guarded(() => {
       this.#proposals.add(datas, performance.now());
@@ -295,7 +294,7 @@ export class RaftDriver implements PeerHandler {
     });
   }
 
-  /** What is sent to a leader that is gone is lost, and whoever asked waits in vain: while it is silent, proposals stay here. */
+  /** What is sent to a leader that is gone is lost until the next election, if there is one: while it is silent, proposals stay here. */
   #proposeWaiting(now: number): void {
     const { leader } = this.node.raft;
     const heard = this.#heard.get(leader);
@@ -359,12 +358,12 @@ export class RaftDriver implements PeerHandler {
     for (let early = this.node.early(); early !== undefined && !this.#stopped; early = this.node.early()) {
       this.#options.transport?.send(early.messages);
       this.#apply(early.committed);
-      this.#reads.confirm(early.readStates, this.#applier.index);
+      this.#reads.confirm(early.readStates, this.#applier.index, performance.now());
     }
     while (!this.#stopped && this.node.hasReady()) {
       const ready = this.node.ready();
       this.#options.transport?.send(ready.messages);
-      this.#reads.confirm(ready.readStates, this.#applier.index);
+      this.#reads.confirm(ready.readStates, this.#applier.index, performance.now());
       if (ready.mustSync) {
         this.#write(ready);
         // The disk is at work; what is committed already need not wait for it.
@@ -410,6 +409,7 @@ export class RaftDriver implements PeerHandler {
     await arrived.snapshot.install(ready.hardState ?? this.node.raft.hardState());
     this.#log.restarted(index, term);
     this.#applier.restored(index, term, config);
+    this.#proposals.restored(term);
     if (ready.entries.length > 0) await this.#append(ready);
     this.#options.onConfig(config);
   }
@@ -432,6 +432,7 @@ export class RaftDriver implements PeerHandler {
   #apply(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.#applier.apply(this.node, entries);
+    if (this.#proposals.applied(entries)) this.#proposeWaiting(performance.now());
     this.#reads.answer(this.#applier.index);
   }
 

@@ -1,6 +1,7 @@
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { invariant } from './invariant.ts';
 import { type Message, transferContext } from './message.ts';
+import { jointVote } from './quorum.ts';
 import type { Raft } from './raft.ts';
 import { broadcastAppend } from './replication.ts';
 
@@ -44,6 +45,8 @@ export function handleVoteRequest(raft: Raft, received: Message): void {
   const upToDate = raft.log.isUpToDate(received.index, received.logTerm);
   if (!free || !upToDate) {
     raft.send({ type: response, to: received.from, reject: true });
+    // The sender cannot win, and may have ignored this member's request because it still heard the leader.
+    if (!upToDate && raft.role === 'preCandidate') raft.campaignSoon();
     if (!upToDate) raft.hupAsNonVoter();
     return;
   }
@@ -93,6 +96,11 @@ function countVote(raft: Raft, received: Message): void {
       raft.becomeFollower(raft.term, 0);
       return;
     default:
-      return;
+      if (raft.role === 'candidate' && received.reject && isSplitVote(raft)) raft.campaignSoon();
   }
+}
+
+/** Whether only the vote of the leader that has ended could still win this election. */
+function isSplitVote({ tracker, goneLeader }: Raft): boolean {
+  return jointVote(tracker.membership, (id) => id !== goneLeader && tracker.votes.get(id)) === 'lost';
 }

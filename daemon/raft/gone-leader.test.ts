@@ -10,11 +10,10 @@ import type { PeerHandler } from './transport.ts';
 const electionTicks = 10;
 
 /** Member 1 of three, which has heard from 2 that it leads term 1. */
-function follower(reads: 'quorum' | 'lease'): RaftNode {
+function follower(): RaftNode {
   const storage = new MemoryStorage();
   storage.setConfig({ voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false });
-  const node = new RaftNode({ id: 1, storage, electionTicks, heartbeatTicks: 1, random: (limit) => limit - 1, reads });
-  for (let tick = 0; tick < electionTicks; tick++) node.tick();
+  const node = new RaftNode({ id: 1, storage, electionTicks, heartbeatTicks: 1, random: (limit) => limit - 1 });
   node.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
   return node;
 }
@@ -28,7 +27,7 @@ function timeoutMs(node: RaftNode): number {
 }
 
 t.test('who sees its leader end stands for election soon, and votes', async (t) => {
-  const node = follower('quorum');
+  const node = follower();
   const question = message({ type: 'preVote', from: 3, to: 1, term: 2 });
   const answers = () => node.raft.outboxAfterSync.filter(({ type }) => type === 'preVoteResponse');
   node.step(question);
@@ -43,31 +42,72 @@ t.test('who sees its leader end stands for election soon, and votes', async (t) 
 });
 
 t.test('a leader that was taken for dead leads on with its next word', async (t) => {
-  const node = follower('quorum');
+  const node = follower();
   node.reportGone(2);
   node.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
   t.equal(node.raft.leader, 2);
   t.ok(timeoutMs(node) >= electionTicks);
 });
 
-t.test('a promise to a leader with a lease is kept', async (t) => {
-  const node = follower('lease');
+function answer(node: RaftNode, type: 'preVoteResponse' | 'voteResponse', term: number, reject: boolean): void {
+  while (node.hasReady()) {
+    node.ready();
+    node.advance();
+  }
+  node.step(message({ type, from: 3, to: 1, term, reject }));
+}
+
+/** Wins the pre-vote, and returns the ticks until the next pre-vote. */
+function ticksAfterVote(node: RaftNode, isRefused: boolean): number {
+  answer(node, 'preVoteResponse', node.raft.term + 1, false);
+  if (isRefused) answer(node, 'voteResponse', node.raft.term, true);
+  let ticks = 0;
+  for (; node.raft.role === 'candidate'; ticks++) node.tick();
+  return ticks;
+}
+
+t.test('a vote that splits after the end of the leader is repeated soon, a few times', async (t) => {
+  const node = follower();
   node.reportGone(2);
-  t.equal(node.raft.leader, 2);
-  t.ok(timeoutMs(node) >= electionTicks);
+  timeoutMs(node);
+  t.equal(ticksAfterVote(node, false), 19, 'an answer that is only slow is waited for');
+  t.same(
+    [1, 2, 3, 4].map(() => ticksAfterVote(node, true)),
+    [5, 5, 5, 19],
+  );
+
+  const another = follower();
+  another.reportGone(2);
+  another.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
+  timeoutMs(another);
+  t.equal(ticksAfterVote(another, true), 19, 'a leader that is only silent may still vote');
 });
+
+t.test(
+  'the member with the longer log asks again soon when the other has seen the end of the leader later',
+  async (t) => {
+    const node = follower();
+    const entries = [{ term: 1, index: 1, type: 'normal', data: new Uint8Array() }] as const;
+    node.step(message({ type: 'append', from: 2, to: 1, term: 1, entries }));
+    node.reportGone(2);
+    timeoutMs(node);
+    node.step(message({ type: 'preVote', from: 3, to: 1, term: 2 }));
+    for (let tick = 0; tick < 5; tick++) node.tick();
+    t.equal(node.raft.outboxAfterSync.filter(({ type, to }) => type === 'preVote' && to === 3).length, 2);
+  },
+);
 
 t.test(
   'among slow members it waits longer for a leader, votes as soon as ever, and goes on at once when the leader has ended',
   async (t) => {
-    const node = follower('quorum');
+    const node = follower();
     node.raft.electionStretch = 3;
     for (let tick = 0; tick < electionTicks; tick++) node.tick();
     node.step(message({ type: 'preVote', from: 3, to: 1, term: 2 }));
     t.match(node.raft.outboxAfterSync.at(-1), { type: 'preVoteResponse', to: 3, reject: false });
     t.ok(timeoutMs(node) >= 2 * electionTicks);
 
-    const another = follower('quorum');
+    const another = follower();
     another.raft.electionStretch = 3;
     another.reportGone(2);
     t.ok(timeoutMs(another) <= 5);

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** The answer of a member that does not lead. */
@@ -28,5 +29,26 @@ export async function askUntilAnswered(
     }
     if (performance.now() > end) throw failure;
     await delay(retryMs, undefined, signal === undefined ? {} : { signal });
+  }
+}
+
+/** Cancels the questions to a leader when its term ends, so that one whose machine hangs is not waited for. */
+export class TermEnd {
+  #term = 0;
+  #controller: AbortController | undefined;
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      setMaxListeners(0, this.#controller.signal);
+    }
+    return this.#controller.signal;
+  }
+
+  follow(term: number): void {
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#controller?.abort();
+    this.#controller = undefined;
   }
 }

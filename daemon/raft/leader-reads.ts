@@ -18,21 +18,17 @@ export function answerRead(raft: Raft, received: Message): void {
     respond(raft, received, raft.log.committed);
     return;
   }
-  if (raft.reads === 'lease' && raft.lease.isValid()) {
-    respond(raft, received, raft.log.committed);
-    return;
-  }
   raft.readIndex.add(raft.log.committed, received);
-  raft.readIndex.acknowledge(raft.id, received.context);
-  broadcastHeartbeat(raft, received.context);
+  raft.readIndex.acknowledge(raft.id, raft.readIndex.round);
+  broadcastHeartbeat(raft);
 }
 
-/** A follower has confirmed this leader for the read named in its heartbeat. */
+/** A follower has confirmed this leader for the round named in its heartbeat. */
 export function confirmRead(raft: Raft, received: Message): void {
   if (received.context === '') return;
-  const confirmed = raft.readIndex.acknowledge(received.from, received.context);
-  if (!raft.tracker.isQuorum(confirmed)) return;
-  for (const { request, index } of raft.readIndex.advance(received.context)) respond(raft, request, index);
+  raft.readIndex.acknowledge(received.from, Number(received.context));
+  const confirmed = raft.readIndex.takeConfirmed((members) => raft.tracker.isQuorum(members));
+  for (const { request, index } of confirmed) respond(raft, request, index);
 }
 
 function respond(raft: Raft, request: Message, index: number): void {

@@ -15,8 +15,8 @@ export type ProposalRefusal =
 
 export function stepLeader(raft: Raft, received: Message): void {
   if (received.type === 'propose') {
-    // Forwarded: whoever proposed it will see that it is not committed.
-    leaderPropose(raft, received);
+    // Forwarded: a refusal is not reported to whoever proposed it.
+    if (leaderPropose(raft, received) === 'transferring') raft.heldProposals.push(received);
     return;
   }
   if (received.type === 'readIndex') {
@@ -32,7 +32,6 @@ export function stepLeader(raft: Raft, received: Message): void {
     case 'heartbeatResponse':
       progress.recentActive = true;
       progress.paused = false;
-      raft.lease.confirm(received.from, received.index);
       // The whole window may have been lost; one message finds out.
       if (progress.state === 'replicate' && progress.inflights.full()) progress.inflights.freeFirst();
       if (progress.match < raft.log.lastIndex() || progress.state === 'probe') sendAppend(raft, received.from, true);
@@ -123,7 +122,6 @@ function handleTransfer(raft: Raft, progress: Progress, to: number): void {
 }
 
 function sendTimeoutNow(raft: Raft, to: number): void {
-  raft.lease.giveAway();
   raft.send({ type: 'timeoutNow', to });
 }
 

@@ -62,7 +62,7 @@ export interface Message {
   readonly type: MessageType;
   readonly to: number;
   readonly from: number;
-  /** 0 on a message that is not part of a term's conversation (a forwarded proposal or read). */
+  /** 0 on a message that is not part of a term's conversation (a read; a proposal that release 0.2.0 forwards). */
   readonly term: number;
   /** Append: the entry before the first one sent. Response: the last one matched, or the one rejected. Vote: the last one. */
   readonly index: number;
@@ -73,7 +73,7 @@ export interface Message {
   readonly reject: boolean;
   /** In a rejected append: the highest index at which the follower may agree. */
   readonly rejectHint: number;
-  /** A read's identity; or `transferContext` on a vote asked for by a leader that steps aside. */
+  /** A read's identity; a heartbeat's read round; or `transferContext` on a vote asked for by a leader that steps aside. */
   readonly context: string;
   readonly snapshot: Snapshot | undefined;
 }

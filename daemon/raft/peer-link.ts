@@ -208,9 +208,9 @@ export class PeerLink {
   }
 
   /** `notLeading` when the peer is not the leader. */
-  async ask(question: LeaderQuestion): Promise<number> {
+  async ask(question: LeaderQuestion, signal: AbortSignal): Promise<number> {
     const request = LeaderQuestion.encode(question).finish();
-    const response = await this.#session.call(`${transportPath}/Ask`, request, questionTimeout);
+    const response = await this.#session.call(`${transportPath}/Ask`, request, questionTimeout, signal);
     return Number(LeaderAnswer.decode(response).value);
   }
 

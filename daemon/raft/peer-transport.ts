@@ -68,7 +68,7 @@ export interface PeerOptions {
 export interface PeerServer extends PeerTransport {
   readonly address: { readonly host: string; readonly port: number };
   /** Asks another member what only the leader knows; `notLeading` when it is none. */
-  ask(to: number, question: LeaderQuestion): Promise<number>;
+  ask(to: number, question: LeaderQuestion, signal: AbortSignal): Promise<number>;
   /** The checksum of another member's keys up to a revision; fails when it cannot tell. */
   hashKv(of: number, revision: number): Promise<HashAnswer>;
   /** Shows and believes these certificates from now on; connections that are open stay. */
@@ -244,8 +244,8 @@ class GrpcPeerTransport implements PeerServer {
     handler()?.snapshotSent(to, delivered);
   }
 
-  ask(to: number, question: LeaderQuestion): Promise<number> {
-    return this.#link(to)?.ask(question) ?? Promise.resolve(notLeading);
+  ask(to: number, question: LeaderQuestion, signal: AbortSignal): Promise<number> {
+    return this.#link(to)?.ask(question, signal) ?? Promise.resolve(notLeading);
   }
 
   async hashKv(of: number, revision: number): Promise<HashAnswer> {

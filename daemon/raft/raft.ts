@@ -11,7 +11,6 @@ import { followerForward, stepFollower } from './follower.ts';
 import { broadcastHeartbeat } from './heartbeat.ts';
 import { invariant } from './invariant.ts';
 import { handOver, stepLeader } from './leader.ts';
-import { LeaderLease } from './lease.ts';
 import { RaftLog } from './log.ts';
 import { type ConfigState, type HardState, type Message, message, transferContext } from './message.ts';
 import { isVoter } from './quorum.ts';
@@ -45,8 +44,6 @@ export interface RaftOptions {
   readonly checkQuorum?: boolean;
   /** Ask whether an election could be won before a new term is begun. */
   readonly preVote?: boolean;
-  /** How reads are made linearizable: by a round of heartbeats, or by the leader's lease (which trusts the clocks; needs `checkQuorum`). */
-  readonly reads?: 'quorum' | 'lease';
   readonly disableProposalForwarding?: boolean;
 }
 
@@ -55,6 +52,9 @@ export interface RaftOptions {
  * end of the log. (If a candidate could lose that end in a crash, a late vote for it would count for a shorter log.)
  */
 const promises: ReadonlySet<string> = new Set(['appendResponse', 'vote', 'voteResponse', 'preVote', 'preVoteResponse']);
+
+/** Campaigns after a leader's end that do not wait for an election timeout. Where votes split so often, members need the wider spread. */
+const maxQuickCampaigns = 4;
 
 /**
  * The consensus state machine of one member. It reads its log from a `LogStorage` and speaks through `outbox` (may be sent at
@@ -71,7 +71,6 @@ export class Raft {
   readonly maxUncommittedBytes: number;
   readonly checkQuorum: boolean;
   readonly preVote: boolean;
-  readonly reads: 'quorum' | 'lease';
   readonly disableProposalForwarding: boolean;
   readonly #random: (limit: number) => number;
 
@@ -81,6 +80,8 @@ export class Raft {
   leader = 0;
   /** To whom leadership is being handed over; no proposals are taken meanwhile. */
   transferee = 0;
+  /** Forwarded during that transfer. If it fails, no new term makes their members repeat them, so this leader takes them then. */
+  heldProposals: Message[] = [];
   /** A leader takes no further membership change until this index is applied. */
   pendingConfigIndex = 0;
   uncommittedBytes = 0;
@@ -93,10 +94,10 @@ export class Raft {
   electionStretch = 1;
   heartbeatElapsed = 0;
   randomizedElectionTicks = 0;
+  /** The last leader, if its process has ended and no other is known yet. */
+  goneLeader = 0;
+  #quickCampaigns = 0;
 
-  /** How often `tick` was called: the leader's clock. */
-  ticks = 0;
-  readonly lease: LeaderLease;
   readIndex = new ReadIndexQueue();
   readStates: ReadState[] = [];
   /** Reads that came before this leader had committed an entry of its term. */
@@ -119,8 +120,6 @@ export class Raft {
     this.maxUncommittedBytes = options.maxUncommittedBytes ?? 256 * 1024 * 1024;
     this.checkQuorum = options.checkQuorum ?? true;
     this.preVote = options.preVote ?? true;
-    this.reads = options.reads ?? 'quorum';
-    invariant(this.reads === 'quorum' || this.checkQuorum, 'a lease needs the quorum check', {});
     this.disableProposalForwarding = options.disableProposalForwarding ?? false;
 
     const { hardState, config } = options.storage.initialState();
@@ -136,7 +135,6 @@ export class Raft {
     );
     this.log.commitTo(hardState.commit);
     if (options.applied !== undefined && options.applied > 0) this.log.appliedTo(options.applied);
-    this.lease = new LeaderLease(this);
     this.becomeFollower(this.term, 0);
   }
 
@@ -146,8 +144,9 @@ export class Raft {
 
   /** Sends at once, unless the message promises something that must be on disk first. */
   send(fields: Partial<Message> & Pick<Message, 'type' | 'to'>): void {
-    // Forwarded requests belong to no term; votes carry the term they are for, set by the sender.
-    const unbound = fields.type === 'propose' || fields.type === 'readIndex' || fields.type === 'readIndexResponse';
+    // Reads belong to no term; votes carry the term they are for, set by the sender. A forwarded proposal has the current term,
+    // so that no later leader takes it: `ProposalQueue` relies on that.
+    const unbound = fields.type === 'readIndex' || fields.type === 'readIndexResponse';
     const ready = message({ ...fields, from: this.id, term: fields.term ?? (unbound ? 0 : this.term) });
     const promise = promises.has(ready.type);
     if (promise) this.#promise(ready);
@@ -168,7 +167,7 @@ export class Raft {
   }
 
   tick(): void {
-    this.ticks++;
+    if (this.leader !== 0) this.goneLeader = 0;
     if (this.role === 'leader') this.#tickLeader();
     else {
       this.electionElapsed++;
@@ -189,6 +188,7 @@ export class Raft {
       // A transfer that has not happened within an election timeout will not.
       abortTransfer(this);
     }
+    if (this.transferee === 0) for (const held of this.heldProposals.splice(0)) stepLeader(this, held);
     if (this.heartbeatElapsed >= this.heartbeatTicks) {
       this.heartbeatElapsed = 0;
       broadcastHeartbeat(this);
@@ -210,9 +210,17 @@ export class Raft {
    * again, and stands for election itself in a moment. Should it be wrong, the next heartbeat puts things right.
    */
   memberGone(id: number): void {
-    // A leader with a lease answers reads because its followers have promised to elect nobody for a while.
-    if (this.role !== 'follower' || this.leader !== id || this.reads === 'lease') return;
+    if (this.role !== 'follower' || this.leader !== id) return;
     this.leader = 0;
+    this.goneLeader = id;
+    this.#quickCampaigns = maxQuickCampaigns;
+    this.campaignSoon();
+  }
+
+  /** Stands for election in a moment instead of after an election timeout, if the last leader's process is known to have ended. */
+  campaignSoon(): void {
+    if (this.goneLeader === 0 || this.#quickCampaigns === 0) return;
+    this.#quickCampaigns--;
     // Drawn, so that not all of them stand at once.
     const wait = 2 + this.#random(4);
     const due = Math.ceil(this.randomizedElectionTicks * this.electionStretch);
@@ -282,10 +290,8 @@ export class Raft {
     const { type } = received;
     if (type === 'vote' || type === 'preVote') {
       const forced = received.context === transferContext;
-      // A member that has just started may have heard a leader that still counts on it.
-      const mayHaveHeard = this.reads === 'lease' && this.ticks < this.electionTicks;
       const heard = this.role === 'leader' || (this.leader !== 0 && this.electionElapsed < this.electionTicks);
-      const hearsLeader = this.checkQuorum && (heard || mayHaveHeard);
+      const hearsLeader = this.checkQuorum && heard;
       // Someone cut off from the leader must not unseat it: whoever hears the leader does not listen.
       if (!forced && hearsLeader) return false;
     }
@@ -365,6 +371,7 @@ export class Raft {
     this.heartbeatElapsed = 0;
     this.randomizedElectionTicks = this.electionTicks + this.#random(this.electionTicks);
     this.transferee = 0;
+    this.heldProposals = [];
     this.tracker.votes = new Map();
     const last = this.log.lastIndex();
     for (const [id, progress] of this.tracker.progress) {
@@ -376,7 +383,6 @@ export class Raft {
     }
     this.pendingConfigIndex = 0;
     this.uncommittedBytes = 0;
-    this.lease.reset();
     this.readIndex = new ReadIndexQueue();
     this.earlyReads = [];
   }

@@ -9,41 +9,42 @@ export interface ReadState {
 interface PendingRead {
   readonly request: Message;
   readonly index: number;
-  readonly acknowledged: Set<number>;
+  readonly round: number;
 }
 
-/** Reads that wait for a quorum to confirm that the leader which took them still leads. */
+/**
+ * Reads that wait for a quorum to confirm that the leader which took them still leads. The leader numbers the rounds of its term
+ * itself: a reader's context can arrive twice, and a late answer to the first round would then confirm the second.
+ */
 export class ReadIndexQueue {
-  readonly #pending = new Map<string, PendingRead>();
-  /** Contexts in the order they were asked for: confirming one confirms those before it. */
-  #order: string[] = [];
+  readonly #pending: PendingRead[] = [];
+  /** The latest round that each member has answered. An answer counts for all earlier rounds too. */
+  readonly #answered = new Map<number, number>();
+  /** The latest round begun. */
+  round = 0;
 
+  get isEmpty(): boolean {
+    return this.#pending.length === 0;
+  }
+
+  /** Begins a round. */
   add(index: number, request: Message): void {
-    if (this.#pending.has(request.context)) return;
-    this.#pending.set(request.context, { request, index, acknowledged: new Set() });
-    this.#order.push(request.context);
+    this.#pending.push({ request, index, round: ++this.round });
   }
 
-  /** Who has confirmed this read so far, with `from`; empty when it is not pending. */
-  acknowledge(from: number, context: string): ReadonlySet<number> {
-    const read = this.#pending.get(context);
-    if (read === undefined) return new Set();
-    read.acknowledged.add(from);
-    return read.acknowledged;
+  acknowledge(from: number, round: number): void {
+    if (round > (this.#answered.get(from) ?? 0)) this.#answered.set(from, round);
   }
 
-  /** Takes out this read and all before it. */
-  advance(context: string): readonly { readonly request: Message; readonly index: number }[] {
-    const position = this.#order.indexOf(context);
-    if (position < 0) return [];
-    const confirmed = this.#order.slice(0, position + 1).map((each) => this.#pending.get(each)!);
-    for (const each of this.#order.slice(0, position + 1)) this.#pending.delete(each);
-    this.#order = this.#order.slice(position + 1);
-    return confirmed;
+  /** Takes out the reads whose round a quorum has answered. */
+  takeConfirmed(isQuorum: (members: ReadonlySet<number>) => boolean): readonly PendingRead[] {
+    const waiting = this.#pending.findIndex(({ round }) => !isQuorum(this.#whoAnswered(round)));
+    return this.#pending.splice(0, waiting < 0 ? this.#pending.length : waiting);
   }
 
-  /** The youngest pending read, which heartbeats carry so that a lost confirmation is asked for again. */
-  last(): string {
-    return this.#order.at(-1) ?? '';
+  #whoAnswered(round: number): ReadonlySet<number> {
+    const members = new Set<number>();
+    for (const [id, answered] of this.#answered) if (answered >= round) members.add(id);
+    return members;
   }
 }

@@ -22,15 +22,16 @@ interface Round {
  * busier the member, the more reads share a round.
  */
 export class ReadRounds {
-  readonly #id: number;
+  readonly #name: string;
   readonly #node: RaftNode;
   readonly #onReadable: (reads: readonly number[]) => void;
   #waiting: WaitingRead[] = [];
   readonly #rounds = new Map<string, Round>();
   #count = 0;
 
-  constructor(id: number, node: RaftNode, onReadable: (reads: readonly number[]) => void) {
-    this.#id = id;
+  /** `name` differs between members, and between the starts of one: a late answer to a round before a restart would be stale. */
+  constructor(name: string, node: RaftNode, onReadable: (reads: readonly number[]) => void) {
+    this.#name = name;
     this.#node = node;
     this.#onReadable = onReadable;
   }
@@ -61,20 +62,20 @@ export class ReadRounds {
   #begin(now: number): void {
     if (this.#waiting.length === 0) return;
     for (const { index } of this.#rounds.values()) if (index === undefined) return;
-    const context = `${this.#id}.${this.#count++}`;
+    const context = `${this.#name}.${this.#count++}`;
     if (!this.#node.readIndex(context)) return;
     this.#rounds.set(context, { reads: this.#waiting, asked: now, index: undefined });
     this.#waiting = [];
   }
 
-  confirm(states: readonly ReadState[], applied: number): void {
+  confirm(states: readonly ReadState[], applied: number, now: number): void {
     if (states.length === 0) return;
     for (const { index, context } of states) {
       const round = this.#rounds.get(context);
       if (round !== undefined) round.index = index;
     }
     this.answer(applied);
-    this.#begin(performance.now());
+    this.#begin(now);
   }
 
   /** Answers the reads that what is applied now suffices for. */

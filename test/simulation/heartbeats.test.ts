@@ -4,6 +4,7 @@ import { Invariants } from './invariants.ts';
 import { Member } from './member.ts';
 import { Network } from './network.ts';
 import { Random } from './random.ts';
+import { Requests } from './requests.ts';
 
 t.setTimeout(3_600_000);
 
@@ -25,8 +26,9 @@ t.test('hours of heartbeats over a network that loses some: one election, and no
     random,
     network,
     invariants: new Invariants(),
+    requests: new Requests(),
     variant: undefined,
-    reads: 'quorum',
+    oldRelease: 0,
     preVote: true,
     diskErrors: 0,
     diskLatency: 5,

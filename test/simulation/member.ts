@@ -1,12 +1,15 @@
 import { type ConfigChange, ConfigChangeError, encodeConfigChange } from '../../daemon/raft/config-change.ts';
 import { type ConfigState, type Entry, emptyConfig, type Message, type Snapshot } from '../../daemon/raft/message.ts';
+import { ProposalQueue } from '../../daemon/raft/proposal-queue.ts';
 import { RaftNode, type Ready } from '../../daemon/raft/raft-node.ts';
+import { ReadRounds } from '../../daemon/raft/read-rounds.ts';
 import { MemoryStorage } from '../../daemon/raft/storage.ts';
 import type { Clock } from './clock.ts';
 import { Disk } from './disk.ts';
 import type { Invariants } from './invariants.ts';
 import type { Network } from './network.ts';
 import type { Random } from './random.ts';
+import type { Requests } from './requests.ts';
 import { type Command, decodeCommand, encodeCommand, StateMachine } from './state-machine.ts';
 import type { Variant } from './variants.ts';
 
@@ -18,8 +21,10 @@ export interface Surroundings {
   readonly random: Random;
   readonly network: Network;
   readonly invariants: Invariants;
+  readonly requests: Requests;
   readonly variant: Variant | undefined;
-  readonly reads: 'quorum' | 'lease';
+  /** Chance that a member starts as release 0.2.0, which binds no proposal to a term and repeats none. */
+  readonly oldRelease: number;
   readonly preVote: boolean;
   /** Chance that an fsync fails. */
   diskErrors: number;
@@ -29,11 +34,6 @@ export interface Surroundings {
   readonly messageBytes: number;
   /** A member has just been elected. */
   elected(member: Member): void;
-}
-
-interface PendingRead {
-  readonly index: number;
-  readonly context: string;
 }
 
 /** One member: the state machine under test, driven as the real driver drives it, on a simulated disk, clock and network. */
@@ -48,10 +48,11 @@ export class Member {
   #machine = new StateMachine();
   #appliedTerm = 0;
   #incarnation = 0;
+  #isOld = false;
   #waitingWrites = new Map<number, (applied: boolean) => void>();
-  #waitingReads = new Map<string, { readonly key: string; readonly answer: (value: number) => void }>();
-  #confirmedReads: PendingRead[] = [];
-  #readCount = 0;
+  #waitingReads = new Map<number, () => void>();
+  #proposals!: ProposalQueue;
+  #reads!: ReadRounds;
 
   constructor(id: number, around: Surroundings) {
     this.id = id;
@@ -94,12 +95,16 @@ export class Member {
       maxInflightMessages: 8,
       maxMessageBytes: this.#around.messageBytes,
       maxCommittedBytes: 2000,
-      reads: this.#around.reads,
       preVote: this.#around.preVote,
     });
-    this.#around.variant?.breakNode?.(this.node);
+    const { random, oldRelease, variant } = this.#around;
+    this.#isOld = random.chance(oldRelease);
+    this.#proposals = new ProposalQueue(this.node, (data) => (this.#isOld ? 0 : decodeCommand(data).operation));
+    const name = `${this.id}.${this.#incarnation}`;
+    this.#reads = new ReadRounds(name, this.node, (operations) => this.#answerReads(operations));
+    variant?.breakNode?.(this.node, this.#proposals, this.#reads);
     // Clocks run apart by up to a tenth.
-    this.#tick(tickMilliseconds * (0.95 + this.#around.random.below(100) / 1000), this.#incarnation);
+    this.#tick(tickMilliseconds * (0.95 + random.below(100) / 1000), this.#incarnation);
     this.#pump();
   }
 
@@ -108,15 +113,18 @@ export class Member {
     this.node = undefined;
     this.#incarnation++;
     this.disk.crash(this.#around.random);
-    this.#waitingWrites = new Map();
-    this.#waitingReads = new Map();
-    this.#confirmedReads = [];
+    for (const waiting of [this.#waitingWrites, this.#waitingReads]) {
+      for (const operation of waiting.keys()) this.#around.requests.settle(operation);
+      waiting.clear();
+    }
   }
 
   #tick(period: number, incarnation: number): void {
     this.#around.clock.after(period, () => {
       if (incarnation !== this.#incarnation) return;
       this.node!.tick();
+      this.#proposals.propose(this.#around.clock.now);
+      this.#reads.retry(this.#around.clock.now);
       this.#pump();
       this.#tick(period, incarnation);
     });
@@ -128,25 +136,29 @@ export class Member {
     this.#pump();
   }
 
-  /** Proposes here; `answer` is called when it is applied here. False when it was refused. */
-  propose(command: Command, answer: (applied: boolean) => void): boolean {
-    if (this.node === undefined || this.node.propose([encodeCommand(command)]) !== undefined) return false;
+  /** Proposes here; `answer` is called when it is applied here. */
+  propose(command: Command, answer: (applied: boolean) => void): void {
+    const { clock, requests } = this.#around;
+    if (this.#isOld) requests.settle(command.operation);
     this.#waitingWrites.set(command.operation, answer);
+    this.#proposals.add([encodeCommand(command)], clock.now);
+    this.#proposals.propose(clock.now);
     this.#pump();
-    return true;
   }
 
-  read(key: string, answer: (value: number) => void): boolean {
-    if (this.node === undefined) return false;
-    if (this.#around.variant?.readLocally) {
-      answer(this.#machine.read(key));
-      return true;
-    }
-    const context = `${this.id}.${this.#incarnation}.${this.#readCount++}`;
-    this.#waitingReads.set(context, { key, answer });
-    this.node.readIndex(context);
+  read(operation: number, key: string, answer: (value: number) => void): void {
+    this.#waitingReads.set(operation, () => answer(this.#machine.read(key)));
+    if (this.#around.variant?.readLocally) this.#answerReads([operation]);
+    else this.#reads.ask([operation], this.#around.clock.now);
     this.#pump();
-    return true;
+  }
+
+  /** Begins a term, without waiting for an election timeout. */
+  campaignAgain(): void {
+    const { raft } = this.node!;
+    raft.becomeFollower(raft.term, 0);
+    raft.hup('transfer');
+    this.#pump();
   }
 
   /** Sees, or believes to see, that the process of another member has ended. */
@@ -186,8 +198,7 @@ export class Member {
     for (let early = this.node?.early(); early !== undefined; early = this.node?.early()) {
       this.#send(early.messages);
       this.#apply(early.committed);
-      this.#confirmedReads.push(...early.readStates);
-      this.#answerReads();
+      this.#reads.confirm(early.readStates, this.applied, this.#around.clock.now);
     }
     while (this.node?.hasReady()) {
       const ready = this.node.ready();
@@ -235,18 +246,25 @@ export class Member {
       this.applied = index;
       this.#appliedTerm = term;
       this.config = config;
+      this.#proposals.restored(term);
+      for (const operation of this.#waitingWrites.keys()) this.#around.requests.settle(operation);
     }
     this.#storage.append(ready.entries);
     if (ready.hardState !== undefined) this.#storage.setHardState(ready.hardState);
     if (!this.#around.variant?.answerBeforeSync) this.#send(ready.messagesAfterSync);
-    this.#confirmedReads.push(...ready.readStates);
-    this.#answerReads();
+    const { now } = this.#around.clock;
+    this.#reads.confirm(ready.readStates, this.applied, now);
     this.node!.advance();
+    this.#reads.answer(this.applied);
+    if (ready.softState === undefined) return;
+    this.#proposals.propose(now);
+    this.#reads.askAgain(now);
   }
 
   #send(messages: readonly Message[]): void {
     for (const message of messages) {
-      const sent = this.#around.network.send(message);
+      const isUnbound = message.type === 'propose' && (this.#isOld || this.#around.variant?.forwardUnbound);
+      const sent = this.#around.network.send(isUnbound ? { ...message, term: 0 } : message);
       if (!sent) this.node!.reportUnreachable(message.to);
       if (message.type === 'snapshot') {
         // The transport learns later whether it got through, and may be wrong about it.
@@ -268,6 +286,7 @@ export class Member {
       else if (entry.data.length > 0) {
         const command = decodeCommand(entry.data);
         const applied = this.#machine.apply(command);
+        this.#around.requests.applies(command.operation, entry.index, applied);
         this.#waitingWrites.get(command.operation)?.(applied);
         this.#waitingWrites.delete(command.operation);
       }
@@ -277,8 +296,9 @@ export class Member {
     if (entries.length > 0) {
       this.disk.write({ kind: 'apply', entries, config: this.config });
       this.node!.applied(entries);
+      if (this.#proposals.applied(entries)) this.#proposals.propose(this.#around.clock.now);
     }
-    this.#answerReads();
+    this.#reads.answer(this.applied);
   }
 
   #applyConfigChange(entry: Entry): void {
@@ -290,13 +310,10 @@ export class Member {
     }
   }
 
-  #answerReads(): void {
-    this.#confirmedReads = this.#confirmedReads.filter(({ index, context }) => {
-      if (index > this.applied) return true;
-      const waiting = this.#waitingReads.get(context);
-      this.#waitingReads.delete(context);
-      waiting?.answer(this.#machine.read(waiting.key));
-      return false;
-    });
+  #answerReads(operations: readonly number[]): void {
+    for (const operation of operations) {
+      this.#waitingReads.get(operation)!();
+      this.#waitingReads.delete(operation);
+    }
   }
 }

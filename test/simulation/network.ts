@@ -13,6 +13,8 @@ export interface NetworkFaults {
 /** Carries messages with latency; loses, repeats and reorders them; and cuts links, each direction for itself. */
 export class Network {
   readonly faults: NetworkFaults = { drop: 0, duplicate: 0, delay: 0 };
+  /** Whether a message may have been lost on its way. */
+  hasLost = false;
   readonly #cut = new Set<string>();
   readonly #clock: Clock;
   readonly #random: Random;
@@ -26,6 +28,7 @@ export class Network {
 
   cut(from: number, to: number): void {
     this.#cut.add(`${from}>${to}`);
+    this.hasLost = true;
   }
 
   heal(): void {
@@ -35,7 +38,10 @@ export class Network {
   /** False when the sender can tell that the message is lost. */
   send(message: Message): boolean {
     if (this.#cut.has(`${message.from}>${message.to}`)) return this.#random.chance(0.5);
-    if (this.#random.chance(this.faults.drop)) return true;
+    if (this.#random.chance(this.faults.drop)) {
+      this.hasLost = true;
+      return true;
+    }
     this.#carry(message);
     // A proposal that arrives twice would be two proposals: the transport promises at most once for those.
     if (message.type !== 'propose' && this.#random.chance(this.faults.duplicate)) this.#carry(message);

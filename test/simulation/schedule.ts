@@ -5,6 +5,7 @@ import { findNonLinearizable, type Operation } from './linearizability.ts';
 import { Member, type Surroundings } from './member.ts';
 import { Network } from './network.ts';
 import { Random } from './random.ts';
+import { Requests } from './requests.ts';
 import type { Variant } from './variants.ts';
 
 export interface ScheduleResult {
@@ -36,7 +37,7 @@ const membershipTrouble: readonly Misfortune[] = [
   'crash',
   'compact',
 ];
-const isolationTrouble: readonly Misfortune[] = ['isolateLeader', 'heal'];
+const electionTrouble: readonly Misfortune[] = ['crashLeader', 'crash', 'transfer', 'transfer'];
 const crashTrouble: readonly Misfortune[] = ['crash', 'crash', 'partition', 'partition', 'heal', 'heal'];
 
 /** What kinds of trouble a schedule is made of; a kind named twice comes twice as often. */
@@ -45,13 +46,15 @@ const focuses: readonly (readonly Misfortune[])[] = [
   ['crash', 'crash', 'crashLeader', 'crashLeader', 'blackout', 'partition', 'heal', 'heal', 'compact'],
   ['isolateLeader', 'isolateLeader', 'heal', 'transfer'],
   membershipTrouble,
+  electionTrouble,
   ['partition', 'partition', 'heal', 'heal', 'transfer', 'compact', 'crash'],
 ];
 
 const emphases: Readonly<Record<NonNullable<Variant['emphasis']>, readonly Misfortune[]>> = {
   membership: membershipTrouble,
   fragileLeaders: crashTrouble,
-  falseEnds: isolationTrouble,
+  elections: electionTrouble,
+  snapshots: ['compact', 'compact', 'compact', 'partition', 'heal', 'transfer'],
 };
 
 const keys = ['a', 'b'] as const;
@@ -59,6 +62,8 @@ const maxMembers = 7;
 /** Milliseconds of trouble, and the longest time a healed cluster may take to agree again. */
 const troubleTime = 10_000;
 const recoveryTime = 20_000;
+/** Milliseconds from that agreement to the last answer: longer than the network delays a message. */
+const answerTime = 3000;
 
 /** One cluster's life, entirely decided by its seed: trouble of every kind, then peace, in which it must recover. */
 export class Schedule {
@@ -69,7 +74,8 @@ export class Schedule {
   readonly #network: Network;
   readonly #members = new Map<number, Member>();
   readonly #around: Surroundings;
-  readonly #history: Operation[] = [];
+  readonly #requests = new Requests();
+  #answered = 0;
   #values = 0;
   #nextId: number;
   #trouble = true;
@@ -92,7 +98,7 @@ export class Schedule {
     const { emphasis } = variant ?? {};
     const fragile = emphasis === 'fragileLeaders';
     // Not drawn: what else a seed means does not depend on it.
-    this.#endsShow = emphasis === 'falseEnds' || (variant === undefined && seed % 3 === 0);
+    this.#endsShow = variant === undefined && seed % 3 === 0;
     const emphasized = emphasis && emphases[emphasis];
     this.#calm = random.pick([250, 600, 1500]);
     this.#focus = emphasized ?? random.pick(focuses);
@@ -102,8 +108,9 @@ export class Schedule {
       random,
       network: this.#network,
       invariants: this.#invariants,
+      requests: this.#requests,
       variant,
-      reads: variant?.reads ?? (random.chance(0.3) ? 'lease' : 'quorum'),
+      oldRelease: variant === undefined && seed % 4 === 0 ? 0.5 : 0,
       preVote: random.chance(0.7),
       diskErrors: random.pick([0, 0, 0.002]),
       diskLatency: random.pick([2, 10, 80]),
@@ -112,7 +119,7 @@ export class Schedule {
     };
     this.#fragile = fragile ? 0.7 : random.pick([0, 0, 0, 0.6]);
     Object.assign(this.#network.faults, {
-      drop: random.pick([0, 0.02, 0.2]),
+      drop: this.#focus === electionTrouble ? 0 : random.pick([0, 0.02, 0.2]),
       duplicate: random.pick([0, 0.05, 0.3]),
       delay: random.pick([0, 0.05, 0.2]),
     });
@@ -133,11 +140,12 @@ export class Schedule {
     this.#clock.after(700, () => this.#strike());
     this.#clock.runUntil(troubleTime);
     this.#recover();
-    this.#checkHistory();
+    this.#checkAnswers();
+    this.#checkHistory(this.#requests.history());
     return {
       seed: this.#seed,
-      operations: this.#history.length,
-      answered: this.#history.filter((operation) => operation.completed !== undefined).length,
+      operations: this.#values,
+      answered: this.#answered,
       elections: this.#lastTerm,
     };
   }
@@ -294,13 +302,17 @@ export class Schedule {
     const random = this.#random;
     const members = [...this.#members.values()];
     const leader = this.#leader();
-    const member = leader !== undefined && random.chance(0.6) ? leader : random.pick(members);
+    const member = leader !== undefined && random.chance(0.5) ? leader : random.pick(members);
+    if (member.node === undefined) {
+      this.#client();
+      return;
+    }
     const kind = random.pick(['read', 'read', 'write', 'write', 'swap'] as const);
     const key = random.pick(keys);
     const operation: Operation = {
       kind,
       key,
-      invoked: this.#clock.now,
+      invoked: this.#requests.moment(),
       completed: undefined,
       value: ++this.#values,
       expected: random.between(Math.max(0, this.#values - 6), this.#values - 1),
@@ -308,25 +320,18 @@ export class Schedule {
     };
     let over = false;
     const answer = (result: number | boolean) => {
+      this.#requests.settle(operation.value);
       if (over) return;
       over = true;
-      operation.completed = this.#clock.now;
+      this.#answered++;
+      operation.completed = this.#requests.moment();
       operation.result = result;
       this.#client();
     };
     const { value, expected } = operation;
-    const position = this.#history.push(operation);
-    const taken =
-      kind === 'read'
-        ? member.read(key, answer)
-        : member.propose({ operation: value, key, kind, value, expected }, answer);
-    if (!taken) {
-      // Refused before anything was done.
-      over = true;
-      this.#history.splice(position - 1, 1);
-      this.#client();
-      return;
-    }
+    this.#requests.add(operation, member.id, this.#clock.now);
+    if (kind === 'read') member.read(value, key, answer);
+    else member.propose({ operation: value, key, kind, value, expected }, answer);
     this.#clock.after(500, () => {
       if (over) return;
       over = true;
@@ -343,39 +348,59 @@ export class Schedule {
     for (const member of this.#members.values()) this.#restart(member);
     const nodes = () => [...this.#members.values()].map((member) => member.node!);
     this.#invariants.logsMatch(nodes());
-    this.#clock.runUntil(this.#clock.now + recoveryTime, () => this.#hasAgreed());
-    if (!this.#hasAgreed()) throw new SafetyViolation(`liveness: no agreement after ${recoveryTime} ms of peace`);
+    this.#clock.runUntil(this.#clock.now + recoveryTime, () => this.#agreedLeader() !== undefined);
+    if (this.#agreedLeader() === undefined)
+      throw new SafetyViolation(`liveness: no agreement after ${recoveryTime} ms of peace`);
     this.#invariants.logsMatch(nodes());
   }
 
-  /** A leader has committed in its term, and every member of its configuration has applied all that it has. */
-  #hasAgreed(): boolean {
+  /** The leader, once it has committed in its term and every member of its configuration has applied all that it has. */
+  #agreedLeader(): Member | undefined {
     let leader: Member | undefined;
     for (const member of this.#members.values()) {
       if (member.node === undefined) {
         // Its disk failed just before peace.
         member.start();
-        return false;
+        return undefined;
       }
       const { raft } = member.node;
       if (raft.role !== 'leader') continue;
       if (leader === undefined || raft.term > leader.node!.raft.term) leader = member;
     }
-    if (leader === undefined) return false;
+    if (leader === undefined) return undefined;
     const { raft } = leader.node!;
     this.#lastTerm = raft.term;
-    if (raft.log.term(leader.applied) !== raft.term || leader.applied !== raft.log.lastIndex()) return false;
+    if (raft.log.term(leader.applied) !== raft.term || leader.applied !== raft.log.lastIndex()) return undefined;
     const { voters, votersOutgoing, learners } = leader.config;
-    return [...voters, ...votersOutgoing, ...learners].every((id) => {
+    const hasAgreed = [...voters, ...votersOutgoing, ...learners].every((id) => {
       const member = this.#members.get(id)!;
       return member.applied === leader.applied && member.node?.raft.term === raft.term;
     });
+    return hasAgreed ? leader : undefined;
   }
 
-  #checkHistory(): void {
-    const key = findNonLinearizable(this.#history);
+  /**
+   * Every operation of a member that is still there gets its answer. A proposal that the network has lost, or that a leader of
+   * the old release has dropped, is repeated only after an election, so those schedules get one more.
+   */
+  #checkAnswers(): void {
+    const leader = this.#agreedLeader()!;
+    const unanswered = () => {
+      const { voters, votersOutgoing, learners } = leader.config;
+      return this.#requests.unanswered([...voters, ...votersOutgoing, ...learners], end);
+    };
+    const end = this.#clock.now + answerTime;
+    if (unanswered() === undefined) return;
+    if (this.#network.hasLost || this.#around.oldRelease > 0) leader.campaignAgain();
+    while (this.#clock.now < end && unanswered() !== undefined) this.#clock.runUntil(this.#clock.now + 100);
+    const missing = unanswered();
+    if (missing !== undefined) throw new SafetyViolation(`nothing lost: no answer to ${missing}`);
+  }
+
+  #checkHistory(history: readonly Operation[]): void {
+    const key = findNonLinearizable(history);
     if (key === undefined) return;
-    for (const operation of this.#history) if (operation.key === key) this.#say(JSON.stringify(operation));
+    for (const operation of history) if (operation.key === key) this.#say(JSON.stringify(operation));
     throw new SafetyViolation(`linearizability: no order explains what clients saw of register ${key}`);
   }
 }

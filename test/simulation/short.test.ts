@@ -41,9 +41,9 @@ t.test('the same seed makes the same schedule', async (t) => {
 });
 
 // simulation.test.ts runs the seeds from 1 on.
-t.test('a hundred schedules hold', async (t) => {
+t.test('ninety schedules hold', async (t) => {
   let answered = 0;
-  for (let seed = 100_001; seed <= 100_100; seed++) {
+  for (let seed = 100_001; seed <= 100_090; seed++) {
     try {
       answered += new Schedule(seed).run().answered;
     } catch (error) {

@@ -1,6 +1,8 @@
 import { message } from '../../daemon/raft/message.ts';
+import type { ProposalQueue } from '../../daemon/raft/proposal-queue.ts';
 import { majorityCommitted, majorityVote } from '../../daemon/raft/quorum.ts';
 import type { RaftNode } from '../../daemon/raft/raft-node.ts';
+import type { ReadRounds } from '../../daemon/raft/read-rounds.ts';
 
 /** One way to get it wrong, which the simulation must notice. */
 export interface Variant {
@@ -13,38 +15,61 @@ export interface Variant {
   readonly answerBeforeSync?: boolean;
   readonly forgetVote?: boolean;
   readonly readLocally?: boolean;
-  /** Forces the way reads are made linearizable. */
-  readonly reads?: 'lease';
+  readonly forwardUnbound?: boolean;
   /** The kind of trouble that brings it out, where trouble of every kind would take too long to. */
-  readonly emphasis?: 'membership' | 'fragileLeaders' | 'falseEnds';
-  breakNode?(node: RaftNode): void;
+  readonly emphasis?: 'membership' | 'fragileLeaders' | 'elections' | 'snapshots';
+  breakNode?(node: RaftNode, proposals: ProposalQueue, reads: ReadRounds): void;
 }
 
 export const variants: readonly Variant[] = [
   { name: 'acknowledges what is not synced, and the disk loses it', within: 400, skipSync: true },
   { name: 'sends its promises before they are synced', within: 400, answerBeforeSync: true },
-  { name: 'forgets its vote in a crash', within: 1500, forgetVote: true },
+  { name: 'forgets its vote in a crash', within: 1500, from: 300, forgetVote: true },
   { name: 'answers reads from its own state', within: 400, readLocally: true },
   {
-    name: 'believes in a lease it does not have',
+    name: 'never repeats a proposal',
     within: 400,
-    reads: 'lease',
-    breakNode: ({ raft }) => {
-      raft.lease.isValid = () => true;
+    breakNode: (_node, proposals) => {
+      proposals.applied = () => false;
     },
   },
   {
-    name: 'elects another leader on a rumour while the old one has its lease',
-    within: 1500,
-    reads: 'lease',
-    emphasis: 'falseEnds',
-    breakNode: ({ raft }) => {
-      const { memberGone } = raft;
-      raft.memberGone = (id) => {
-        Object.assign(raft, { reads: 'quorum' });
-        memberGone.call(raft, id);
-        Object.assign(raft, { reads: 'lease' });
+    name: 'repeats its proposals as soon as it hears of a later term',
+    within: 400,
+    breakNode: ({ raft }, proposals) => {
+      const propose = proposals.propose.bind(proposals);
+      proposals.propose = (now) => {
+        proposals.applied([{ term: raft.term, index: 0, type: 'normal', data: new Uint8Array() }]);
+        propose(now);
       };
+    },
+  },
+  { name: 'forwards a proposal that a later term can take', within: 400, forwardUnbound: true },
+  {
+    name: 'repeats a proposal that a snapshot may hold',
+    within: 400,
+    emphasis: 'snapshots',
+    breakNode: (_node, proposals) => {
+      proposals.restored = () => {};
+    },
+  },
+  {
+    name: 'drops forwarded proposals in a leadership transfer that fails',
+    within: 400,
+    emphasis: 'elections',
+    breakNode: (node) => {
+      const tick = node.tick.bind(node);
+      node.tick = () => {
+        node.raft.heldProposals = [];
+        tick();
+      };
+    },
+  },
+  {
+    name: 'never repeats a read',
+    within: 400,
+    breakNode: (_node, _proposals, reads) => {
+      reads.askAgain = () => {};
     },
   },
   {
@@ -67,7 +92,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'commits entries of earlier terms by counting',
     within: 6000,
-    from: 2200,
+    from: 200,
     emphasis: 'fragileLeaders',
     breakNode: ({ raft: { log } }) => {
       log.maybeCommit = (index) => {
@@ -155,7 +180,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'ignores the outgoing majority of a joint configuration',
     within: 6000,
-    from: 600,
+    from: 1580,
     emphasis: 'membership',
     breakNode: ({ raft: { tracker } }) => {
       tracker.committed = () =>

@@ -72,7 +72,6 @@ export interface EmbeddedStoreOptions {
   /** Milliseconds (default 100 and 1000). */
   readonly heartbeatInterval?: number;
   readonly electionTimeout?: number;
-  readonly reads?: 'quorum' | 'lease';
   /** Bytes on disk beyond which no writes are taken (default 2 GiB). */
   readonly quotaBytes?: number;
   readonly logger: Logger;
@@ -138,7 +137,6 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       clientUrls: options.clientUrls ?? [],
       heartbeatInterval: options.heartbeatInterval ?? 100,
       electionTimeout: options.electionTimeout ?? 1000,
-      reads: options.reads ?? 'quorum',
       autoCompaction: options.autoCompaction ?? 300,
       corruptionCheck: options.corruptionCheck ?? 3600,
       peer: peerListen && peerSetup(peerListen, options),

@@ -253,3 +253,20 @@ export function encodeCommand(
   command.set(request, head.length);
   return command;
 }
+
+/** Returns a reader of the `proposal` that `encodeCommand` wrote for this proposer. It gives 0 for any other command. */
+export function proposalNumberOf(proposer: bigint): (command: Uint8Array) => number {
+  const field = Buffer.alloc(9, 0x11);
+  field.writeBigUInt64LE(proposer, 1);
+  return (command) => {
+    if (command[0] !== 0x08) return 0;
+    let proposal = 0;
+    let at = 1;
+    for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 0x80) {
+      byte = command[at++] ?? 0;
+      proposal += (byte & 0x7f) * scale;
+    }
+    for (let offset = 0; offset < field.length; offset++) if (command[at + offset] !== field[offset]) return 0;
+    return proposal;
+  };
+}

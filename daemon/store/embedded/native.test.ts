@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/store.ts';
 import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
 import { encodeCommand, type NativeStore, openStore, type RequestKind } from './native.ts';
+import { proposalNumberOf } from './native-packing.ts';
 
 /** The addon as JavaScript sees it: packed answers, errors, promises, watchers, two threads. Its semantics have their tests in C++. */
 
@@ -496,4 +497,15 @@ t.test('dropping the caches frees them and loses nothing', async (test) => {
   await store.dropCaches();
   test.equal(store.stats().recordCacheBytes, 0);
   test.equal(store.get(bytes('k'))?.value.toString(), 'v');
+});
+
+t.test('a member finds the number of its own proposals, and of no others', async (t) => {
+  const proposer = 0x1234_5678_9abcn;
+  const numberOf = proposalNumberOf(proposer);
+  const request = Buffer.from('request');
+  for (const proposal of [1, 127, 128, 2 ** 32, 2 ** 50 + 1]) {
+    t.equal(numberOf(encodeCommand('put', request, { proposal, proposer })), proposal);
+    t.equal(numberOf(encodeCommand('put', request, { proposal, proposer: proposer + 2n ** 48n })), 0);
+  }
+  t.equal(numberOf(encodeCommand('leaseRevoke', request)), 0);
 });

@@ -14,7 +14,6 @@ export interface RaftThreadSetup {
   readonly clientUrls: readonly string[];
   readonly heartbeatInterval: number;
   readonly electionTimeout: number;
-  readonly reads: 'quorum' | 'lease';
   readonly autoCompaction: Retention;
   /** Seconds between two comparisons of what the members hold. */
   readonly corruptionCheck: number;

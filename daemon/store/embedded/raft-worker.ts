@@ -10,14 +10,14 @@ import { allowSlowLinks } from '../../lib/slow-links.ts';
 import { bootstrapEntries } from '../../raft/bootstrap.ts';
 import type { ConfigChange } from '../../raft/config-change.ts';
 import { RaftDriver } from '../../raft/driver.ts';
-import { askUntilAnswered, notLeading } from '../../raft/leader-question.ts';
+import { askUntilAnswered, notLeading, TermEnd } from '../../raft/leader-question.ts';
 import type { connectPeers, PeerServer } from '../../raft/peer-transport.ts';
 import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import { describeFailure } from './failure.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { encodeCommand, type NativeStore, openStore } from './native.ts';
-import { anyMine } from './native-packing.ts';
+import { anyMine, proposalNumberOf } from './native-packing.ts';
 import {
   type FromRaftThread,
   fsyncBounds,
@@ -61,6 +61,7 @@ async function run(): Promise<void> {
   let duties: LeaderDuties | undefined;
   let stopping = false;
   const life = new AbortController();
+  const termEnd = new TermEnd();
   let belonged = setup.knownPeers.length === 0;
   const aloneFlag = new Int32Array(setup.alone);
   const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
@@ -75,7 +76,7 @@ async function run(): Promise<void> {
   const askLeader = (question: LeaderQuestion): number | Promise<number> => {
     const leader = driver?.node.raft.leader ?? 0;
     if (leader === setup.memberId) return answerAsLeader(question);
-    return peers === undefined || leader === 0 || stopping ? notLeading : peers.ask(leader, question);
+    return peers === undefined || leader === 0 || stopping ? notLeading : peers.ask(leader, question, termEnd.signal);
   };
 
   const setPeers = () => {
@@ -111,7 +112,7 @@ async function run(): Promise<void> {
     ...(peers === undefined ? {} : { transport: peers }),
     heartbeatInterval: setup.heartbeatInterval,
     electionTimeout: setup.electionTimeout,
-    reads: setup.reads,
+    proposalNumber: proposalNumberOf(BigInt(setup.memberId)),
     keepEntries: setup.peer === undefined ? 500 : 5000,
     onApplied: (results) => {
       // What other members proposed nobody here waits for.
@@ -120,6 +121,7 @@ async function run(): Promise<void> {
     onReadable: (reads) => tell({ type: 'readable', reads }),
     onState: (state) => {
       duties?.follow(state);
+      termEnd.follow(state.term);
       const { voters, votersOutgoing } = state.config;
       const alone = voters.length === 1 && voters[0] === setup.memberId && votersOutgoing.length === 0;
       Atomics.store(aloneFlag, 0, alone && state.leading ? 1 : 0);
