@@ -1,12 +1,16 @@
+import { spawn } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
+import { on } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import { fileURLToPath } from 'node:url';
+import t, { type Test } from 'tap';
 import { rankServers } from '../../../daemon/cluster/join/server-ranking.ts';
 import { writePair } from '../../../daemon/cluster/pki/pki.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNodes, eventually, kubectls, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import type { Credentials, Report, Target } from './steady-clients.ts';
 
 /** From one server to three, and on without the one that led. */
 requireRoot();
@@ -121,10 +125,52 @@ const kubectlOnAgent = (...args: string[]): Promise<string> =>
     ...args,
   ]);
 
+/** A client certificate from one of the first server's CAs, below `pki`. */
+async function credentials(name: string, directory: string): Promise<Credentials> {
+  const ca = join(first.dataDir, directory, 'ca.crt');
+  const issuer = {
+    cert: readFileSync(ca, 'utf8'),
+    key: readFileSync(join(first.dataDir, directory, 'ca.key'), 'utf8'),
+  };
+  const request = { commonName: name, organizations: ['system:masters'], usages: ['client'] as const, days: 1 };
+  writePair(first.directory, name, await issue(issuer, request, new Date()));
+  return { ca, cert: join(first.directory, `${name}.crt`), key: join(first.directory, `${name}.key`) };
+}
+
+/** Resolves when steady-clients.ts is calling these servers, with a function that stops it. */
+async function startSteadyClients(t: Test, servers: readonly TestNode[]): Promise<() => Promise<Report>> {
+  const api = await credentials('steady-api', 'pki');
+  const store = onEtcd ? undefined : await credentials('steady-store', 'pki/etcd');
+  const targets: Target[] = servers.map(({ namespace: { address } }) => ({ address, api, store }));
+  const program = fileURLToPath(new URL('steady-clients.ts', import.meta.url));
+  const command = first.namespace.enter([process.execPath, '--import=tsx', program, JSON.stringify(targets)]);
+  const child = spawn(...command, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+  t.teardown(() => void child.kill());
+  const messages = on(child, 'message', { close: ['close'] });
+  const next = async () => {
+    const { done, value } = await messages.next();
+    if (done) throw new Error('the clients have ended');
+    return value[0];
+  };
+  await next();
+  return () => {
+    if (child.connected) child.send('stop');
+    return next();
+  };
+}
+
 /** It is also the server that the agent was talking to. */
-await t.test('after kill -9 of the leader writes go on and controllers run elsewhere', async () => {
+await t.test('after kill -9 of the leader writes go on and controllers run elsewhere', async (t) => {
   await kubectlOnAgent('get', 'node', agent.name);
+  const stopClients = await startSteadyClients(t, [first, third]);
   await second.kill();
+  const { failures, created, puts } = await stopClients();
+  t.same(failures, [], 'no write, read or lease renewal at another server fails');
+  for (const { acknowledged, applied } of puts) t.equal(applied, acknowledged, 'each put is applied once');
+  t.equal(
+    (await third.kubectl(['get', 'configmaps', '-l', 'steady', '-o', 'name'])).match(/steady-/g)?.length,
+    created,
+  );
   await eventually('kubectl on the agent goes on', () => kubectlOnAgent('get', 'node', agent.name));
   await eventually('a new leader', async () =>
     (await members(first)).some((m) => m.isLeader && m.name !== second.name),
