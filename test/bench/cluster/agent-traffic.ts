@@ -81,6 +81,8 @@ export const registration: readonly AgentRequest[] = [
 export const periodic: readonly AgentRequest[] = [
   every(10, write('PUT', `${leases}/{node}`)),
   every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
+  // After another client has changed the Node.
+  every(300, get('kubelet', ownNode)),
 ];
 
 /** For the node's first pod in a namespace. */
