@@ -243,6 +243,21 @@ t.test(
   },
 );
 
+t.test('in a large cluster, only a pod with preferences is rated on as many nodes as upstream', async (t) => {
+  const cache = new SchedulerCache();
+  for (let n = 0; n < 1000; n++) cache.setNode({ metadata: { name: `n${n}` }, status: { allocatable: { pods: '1' } } });
+  const placer = new PodPlacer({ plugins: defaultPlugins, nominated: new NominatedPods(), random: Math.random });
+  const rated = (spec) => {
+    const pod = podInfoOf({
+      metadata: { name: 'web', namespace: 'default', uid: 'web' },
+      spec: { containers: [], ...spec },
+    });
+    return placer.place({ pod, cache, listers, client }).feasible;
+  };
+  t.equal(rated({}), 150);
+  t.equal(rated({ affinity: { nodeAffinity: {} } }), 420);
+});
+
 t.test('how many nodes are enough', async (t) => {
   t.equal(enoughNodes(0), 0);
   t.equal(enoughNodes(50), 50);

@@ -151,7 +151,10 @@ export class PodPlacer {
   ): NodeInfo[] {
     const all = cycle.cache.nodes;
     const nodes = only === undefined ? all : [...only].flatMap((name) => cycle.cache.node(name) ?? []);
-    const enough = Math.min(enoughNodes(nodes.length), hasPreferences(cycle.pod) ? Infinity : maxFeasibleWithoutPreferences);
+    const enough = Math.min(
+      enoughNodes(nodes.length),
+      hasPreferences(cycle.pod) ? Infinity : maxFeasibleWithoutPreferences,
+    );
     const feasible: NodeInfo[] = [];
     const ranking = filters.find(({ filter }) => filter.rank !== undefined)?.filter;
     let bestRank = 0;

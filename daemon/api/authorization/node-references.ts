@@ -4,6 +4,7 @@ import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimach
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
 import { operationOf } from '../../apimachinery/volume-operation.ts';
+import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
 /** Secrets that a node needs to mount a volume, as `secrets namespace/name`. */
@@ -22,10 +23,16 @@ function secretsOf({ spec }: PersistentVolume): string[] {
 /** Where the objects are that nodes have to do with; by plural. */
 export type CacheOf = (group: string, resource: string) => ResourceCache;
 
+/** Node, then reference, then the number of its pods that hold it. */
+type Counts = Map<string, Map<string, number>>;
+
 /** Which objects a node has to do with: those its pods refer to, the volumes behind their claims, and what names the node. */
 export class NodeReferences {
-  /** Node, then reference, then the number of its pods that hold it. */
-  readonly #byNode = new Map<string, Map<string, number>>();
+  /** Resolves when the pods that were there at first are counted. */
+  readonly loaded: Promise<void>;
+  #byNode: Counts;
+  /** Where changes are counted. It takes the place of `#byNode` once it has all pods; until then a count may be negative. */
+  #latest: Counts = new Map();
   readonly #cacheOf: CacheOf;
   readonly #pods: ResourceCache;
 
@@ -33,8 +40,9 @@ export class NodeReferences {
     this.#cacheOf = cacheOf;
     this.#pods = cacheOf('', 'pods');
     this.#pods.subscribe((events) => this.#onPods(events));
-    this.#pods.onReset(() => this.#load());
-    this.#load();
+    this.#pods.onReset(() => void this.#load());
+    this.loaded = this.#load();
+    this.#byNode = this.#latest;
   }
 
   has(node: string, resource: string, namespace: string, name: string, subresource = ''): boolean {
@@ -84,9 +92,11 @@ export class NodeReferences {
     return false;
   }
 
-  #load(): void {
-    this.#byNode.clear();
-    for (const { object } of this.#pods.list('')) this.#count(object as Pod, 1);
+  async #load(): Promise<void> {
+    const counts: Counts = new Map();
+    this.#latest = counts;
+    await inTimeSlicesIfLong(this.#pods.list(''), (stored) => count(counts, stored.borrow() as Pod, 1));
+    if (this.#latest === counts) this.#byNode = counts;
   }
 
   #onPods(events: readonly CacheEvent[]): void {
@@ -94,23 +104,23 @@ export class NodeReferences {
       const old = event.previous?.object as Pod | undefined;
       const pod = event.type === 'DELETED' ? undefined : (event.object.object as Pod);
       if (old !== undefined && pod !== undefined && hasSameReferences(pod, old)) continue;
-      if (old !== undefined) this.#count(old, -1);
-      if (pod !== undefined) this.#count(pod, 1);
+      if (old !== undefined) count(this.#latest, old, -1);
+      if (pod !== undefined) count(this.#latest, pod, 1);
     }
   }
+}
 
-  #count(pod: Pod, by: 1 | -1): void {
-    const node = pod.spec?.nodeName;
-    if (!node) return;
-    let references = this.#byNode.get(node);
-    if (references === undefined) {
-      references = new Map();
-      this.#byNode.set(node, references);
-    }
-    for (const reference of referencesOf(pod)) {
-      const count = (references.get(reference) ?? 0) + by;
-      if (count > 0) references.set(reference, count);
-      else references.delete(reference);
-    }
+function count(counts: Counts, pod: Pod, by: 1 | -1): void {
+  const node = pod.spec?.nodeName;
+  if (!node) return;
+  let references = counts.get(node);
+  if (references === undefined) {
+    references = new Map();
+    counts.set(node, references);
+  }
+  for (const reference of referencesOf(pod)) {
+    const holders = (references.get(reference) ?? 0) + by;
+    if (holders === 0) references.delete(reference);
+    else references.set(reference, holders);
   }
 }

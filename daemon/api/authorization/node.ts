@@ -113,10 +113,13 @@ const checks: Readonly<Record<string, Check>> = {
  * those that a pod bound to the node needs, and of nodes, pods, leases and slices only their own.
  */
 export class NodeAuthorizer implements Authorizer {
+  /** Resolves when it knows the pods that were there at first. */
+  readonly loaded: Promise<void>;
   readonly #references: NodeReferences;
 
   constructor(cacheOf: CacheOf) {
     this.#references = new NodeReferences(cacheOf);
+    this.loaded = this.#references.loaded;
   }
 
   authorize(attributes: Attributes): Decision | undefined {

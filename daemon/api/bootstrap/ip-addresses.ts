@@ -4,9 +4,11 @@ import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { every } from '../../lib/periodic.ts';
+import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { Registry } from '../registry/registry.ts';
 import { clusterIpsOf } from '../resources/service-allocation.ts';
+import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import { selfWrite } from './bootstrap.ts';
 
 const group = 'networking.k8s.io';
@@ -16,7 +18,7 @@ const allocator = 'ipallocator.k8s.io';
 
 /** Services that come together are looked at together. */
 const gatherMs = 100;
-/** A look at all of them takes about a hundredth of the wait for it. */
+/** Each check looks at all Services, so many are checked less often. */
 const gatherMsPerService = 1;
 /** What failed is tried again after this. */
 const repairMs = 60_000;
@@ -51,10 +53,7 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
   const settle = async (): Promise<void> => {
     // The address of a service that cannot be read would look unused.
     if (!registry.store.isLeader() || services.unreadableIn('') !== undefined) return;
-    const repairs = repairsOf(
-      services.list('').map(({ object }) => object as Service),
-      addresses.list('').map(({ object }) => object as IPAddress),
-    );
+    const repairs = repairsOf(...(await Promise.all([decodedIn<Service>(services), decodedIn<IPAddress>(addresses)])));
     const errors: unknown[] = [];
     const note = (error: unknown): void => {
       if (!isOthersWork(error)) errors.push(error);
@@ -90,6 +89,10 @@ export function maintainIpAddresses(registry: Registry, logger: Logger): () => v
     clearTimeout(gathering);
     for (const stop of stops) stop();
   };
+}
+
+function decodedIn<T>(cache: ResourceCache): Promise<T[]> {
+  return flatMapInTimeSlices(cache.list(''), ({ object }) => [object as T]);
 }
 
 /** The caches did not show it yet, or someone was there first: it is looked at again when they show it. */

@@ -26,7 +26,7 @@ export interface Auth {
 }
 
 /** Authentication and authorization. */
-export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop }: ApiContext): Auth {
+export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop }: ApiContext): Promise<Auth> {
   const { logger } = options;
   const cacheOf = cachesOf(registry);
   const rbacGroup = 'rbac.authorization.k8s.io';
@@ -36,12 +36,10 @@ export function createAuth({ registry }: ApiNeeds<'registry'>, { options, onStop
     clusterRoles: cacheOf(rbacGroup, 'clusterroles'),
     clusterRoleBindings: cacheOf(rbacGroup, 'clusterrolebindings'),
   });
+  const node = new NodeAuthorizer(cacheOf);
+  await node.loaded;
   const access = options.access ?? {};
-  const authorizer = authorizersOf(
-    access,
-    { node: new NodeAuthorizer(cacheOf), rbac, ingress: ingressCertificates(registry) },
-    { logger, onStop },
-  );
+  const authorizer = authorizersOf(access, { node, rbac, ingress: ingressCertificates(registry) }, { logger, onStop });
 
   const { issuer } = options.serviceAccount;
   const tokens = new ServiceAccountTokens(options.serviceAccount, {

@@ -7,6 +7,7 @@ import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { runningTime } from '../../lib/running-time.ts';
+import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { type Assessment, assessNode, type NodeHealth, readinessOf } from './node-health.ts';
@@ -79,7 +80,7 @@ class NodeLifecycle {
     const all = this.#nodes.lister.list();
     const uids = new Set(all.map((node) => node.metadata.uid));
     for (const uid of this.#health.keys()) if (!uids.has(uid)) this.#health.delete(uid);
-    this.#noteMembers(all);
+    await this.#noteMembers(all);
     const checked: Node[] = [];
     for (let node of all) {
       try {
@@ -95,13 +96,15 @@ class NodeLifecycle {
   }
 
   /** Tells in events which nodes have come and gone since the last check; at first all have come. */
-  #noteMembers(all: readonly Node[]): void {
+  async #noteMembers(all: readonly Node[]): Promise<void> {
     const before = this.#members;
     this.#members = new Map(all.map((node) => [node.metadata.name ?? '', node]));
     const tell = (node: Node, reason: string, what: string): void =>
       this.#context.event(nodes, node, 'Normal', reason, `Node ${node.metadata.name} event: ${what}`);
-    for (const [name, node] of this.#members)
-      if (!before.has(name)) tell(node, 'RegisteredNode', `Registered Node ${name} in Controller`);
+    const added = [...this.#members].filter(([name]) => !before.has(name));
+    await inTimeSlicesIfLong(added, ([name, node]) =>
+      tell(node, 'RegisteredNode', `Registered Node ${name} in Controller`),
+    );
     for (const [name, node] of before)
       if (!this.#members.has(name)) tell(node, 'RemovingNode', `Removing Node ${name} from Controller`);
   }

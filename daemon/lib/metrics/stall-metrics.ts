@@ -22,14 +22,16 @@ interface Stall {
 const nameOf = (source: Source): string =>
   typeof source === 'string' ? source : String(source.bindings()['component'] ?? 'unknown');
 
-/** Names the source that took most of a turn. */
+/** Names the source that took the most time, unless most of the turn went to work that named none. */
 function mainSource(turnMs: number, spentMs: ReadonlyMap<Source, number>): string {
-  const byName = new Map([['unknown', turnMs]]);
+  const byName = new Map<string, number>();
+  let namedMs = 0;
   for (const [source, ms] of spentMs) {
     const name = nameOf(source);
     byName.set(name, (byName.get(name) ?? 0) + ms);
-    byName.set('unknown', byName.get('unknown')! - ms);
+    namedMs += ms;
   }
+  if (namedMs < turnMs / 2) return 'unknown';
   return [...byName].reduce((longest, one) => (one[1] > longest[1] ? one : longest))[0];
 }
 

@@ -1,0 +1,33 @@
+import t from 'tap';
+import { MemoryStore } from '../../store/memory-store.ts';
+import { clusterStatus } from './status.ts';
+
+const podOf = (n: number) => ({
+  metadata: { name: `p${n}`, namespace: 'default', creationTimestamp: '2020-01-01T00:00:00Z' },
+  spec: { nodeName: 'n1', containers: [] },
+  status: { phase: 'Running', conditions: [{ type: 'Ready', status: n === 599 ? 'False' : 'True' }] },
+});
+
+t.test('the status reads long lists in pages, and counts all of them', async (t) => {
+  const lists = {
+    '/api/v1/pods': Array.from({ length: 600 }, (_, n) => podOf(n)),
+    '/api/v1/nodes': [{ metadata: { name: 'n1' }, status: { allocatable: { pods: '600' } } }],
+  };
+  let longestPage = 0;
+  const caller = {
+    identity: { groups: [] },
+    stream: () => Promise.reject(new Error('not ready')),
+    async json({ path, query }) {
+      const all = lists[path] ?? [];
+      const from = Number(query.continue ?? 0);
+      const to = from + Number(query.limit ?? all.length);
+      const items = all.slice(from, to);
+      longestPage = Math.max(longestPage, items.length);
+      return { value: { items, metadata: { continue: to < all.length ? String(to) : '' } } };
+    },
+  };
+  const status = await clusterStatus(caller, {}, { store: new MemoryStore() }, 'v1');
+  t.equal(longestPage, 250);
+  t.match(status, { podsTotal: 600, podsReady: 599, unhealthyPods: [{ name: 'p599', reason: 'NotReady' }] });
+  t.ok(status.nodes[0].problems.some(({ type }) => type === 'TooManyPods'));
+});
