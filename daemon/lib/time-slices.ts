@@ -66,6 +66,11 @@ export async function inTimeSlicesIfLong<T>(items: readonly T[], visit: (item: T
   else for (const item of items) visit(item);
 }
 
+/** For a loop that awaits. Undefined: the list is short enough to be visited at once. */
+export function timeSlicesIfLong(items: readonly unknown[]): TimeSlices | undefined {
+  return items.length > longList ? new TimeSlices() : undefined;
+}
+
 let waiting: (() => void)[] = [];
 let isWorking = false;
 

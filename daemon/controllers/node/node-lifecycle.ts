@@ -7,7 +7,7 @@ import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { runningTime } from '../../lib/running-time.ts';
-import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
+import { inTimeSlicesIfLong, timeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { type Assessment, assessNode, type NodeHealth, readinessOf } from './node-health.ts';
@@ -82,7 +82,9 @@ class NodeLifecycle {
     for (const uid of this.#health.keys()) if (!uids.has(uid)) this.#health.delete(uid);
     await this.#noteMembers(all);
     const checked: Node[] = [];
+    const slices = timeSlicesIfLong(all);
     for (let node of all) {
+      if (slices?.isOver()) await slices.yield();
       try {
         node = await this.#checkHeartbeat(node);
         if (readinessOf(node) === 'Unknown') await this.#markPodsNotReady(node);

@@ -1,6 +1,7 @@
 import type { Node, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { timeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { readinessOf } from './node-health.ts';
@@ -26,7 +27,9 @@ export class NoExecuteTainter {
   async pass(all: readonly Node[]): Promise<void> {
     const { allDown, rateOf } = evictionRates(all, this.#context.settings.evictionLimits);
     this.#inherited ??= new Set(all.map(({ metadata }) => metadata.name));
+    const slices = timeSlicesIfLong(all);
     for (const node of all) {
+      if (slices?.isOver()) await slices.yield();
       const rate = rateOf(zoneOf(node));
       const isTainted = noExecuteTaints(node, 'True', this.#context.now()) !== undefined;
       if (rate > 0 || !isTainted) this.#inherited.delete(node.metadata.name);
