@@ -10,6 +10,17 @@ const NAMESPACE = 'kube-node-lease';
 const DURATION_SECONDS = 40;
 const RENEW_MS = 10_000;
 const RETRY_MS = 1000;
+/**
+ * Nodes renew at multiples of this on their clocks. Renewals that arrive together share a server's wake-ups and its fsync, which halves
+ * their cost. A longer step would make bursts that hold up other requests in a large cluster.
+ */
+export const renewalStepMs = 250;
+
+/** Returns the time until a node's next renewal. `share`, from 0 to 1, picks the node's step within the interval. */
+export function untilRenewalMs(share: number, nowMs: number): number {
+  const offsetMs = Math.floor((share * RENEW_MS) / renewalStepMs) * renewalStepMs;
+  return RENEW_MS - ((nowMs + offsetMs) % RENEW_MS);
+}
 
 /** Renews the node's Lease every 10 s: the sign of life that the node lifecycle controller goes by. */
 export class NodeLease {
@@ -17,6 +28,8 @@ export class NodeLease {
   readonly #name: string;
   readonly #nodeUid: () => string | undefined;
   readonly #logger: Logger;
+  /** Fixed, so that nodes which retry together after an outage spread out again. */
+  readonly #share = Math.random();
   #lease: Lease | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
@@ -41,7 +54,7 @@ export class NodeLease {
 
   #run(): void {
     this.#current = this.renew().then(
-      () => this.#again(RENEW_MS),
+      () => this.#again(untilRenewalMs(this.#share, Date.now())),
       (err: unknown) => {
         this.#lease = undefined;
         if (!this.#stopped) this.#logger.warn({ err }, "cannot renew the node's lease");

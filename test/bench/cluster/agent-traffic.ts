@@ -2,6 +2,7 @@
 import { networkViewType } from '../../../daemon/apimachinery/network-view/frames.ts';
 import { defaultPing, rarePing } from '../../../daemon/client/http2-liveness.ts';
 import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
+import { renewalStepMs } from '../../../daemon/kubelet/node/node-lease.ts';
 import * as bodies from './agent-bodies.ts';
 
 export interface AgentRequest {
@@ -14,6 +15,8 @@ export interface AgentRequest {
   readonly isBare?: boolean;
   readonly body?: object;
   readonly everyMs?: number;
+  /** It is sent at a multiple of this on the clock. */
+  readonly stepMs?: number;
 }
 
 const get = (as: AgentLeafName, path: string): AgentRequest => ({ as, method: 'GET', path });
@@ -79,7 +82,7 @@ export const registration: readonly AgentRequest[] = [
 ];
 
 export const periodic: readonly AgentRequest[] = [
-  every(10, write('PUT', `${leases}/{node}`)),
+  { ...every(10, write('PUT', `${leases}/{node}`)), stepMs: renewalStepMs },
   every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
   // After another client has changed the Node.
   every(300, get('kubelet', ownNode)),

@@ -25,6 +25,8 @@ type request struct {
 	// In place of Body: see encodeProtobuf.
 	Protobuf map[string]any
 	EveryMs  milliseconds
+	// If set, a periodic request is sent at a multiple of this on the clock.
+	StepMs milliseconds
 }
 
 // trafficTable is agent-traffic.ts or kubernetes-traffic.ts.
@@ -87,7 +89,11 @@ func joinAgent(i int) {
 		a.send(row)
 	}
 	for _, row := range traffic.Periodic {
-		every(row.EveryMs, nil, func() { a.send(row) })
+		if row.StepMs > 0 {
+			onClock(row.EveryMs, milliseconds(rand.Intn(int(row.EveryMs/row.StepMs)))*row.StepMs, func() { a.send(row) })
+		} else {
+			every(row.EveryMs, nil, func() { a.send(row) })
+		}
 	}
 	var synced sync.WaitGroup
 	for _, row := range traffic.Watches {
@@ -110,6 +116,15 @@ func (a *agent) informer(row request, more ...string) *informer {
 // every calls f at an interval, from a random point of the first one, until stop is closed.
 func every(interval milliseconds, stop <-chan struct{}, f func()) {
 	repeat(time.Duration(rand.Int63n(int64(interval.duration()))), interval.duration(), stop, f)
+}
+
+// onClock calls f whenever the time plus offset is a multiple of interval.
+func onClock(interval, offset milliseconds, f func()) {
+	now := milliseconds(time.Now().UnixMilli())
+	time.AfterFunc((interval - (now+offset)%interval).duration(), func() {
+		f()
+		onClock(interval, offset, f)
+	})
 }
 
 // repeat holds no goroutine between the calls of f.
