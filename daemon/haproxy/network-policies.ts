@@ -1,7 +1,8 @@
 import { networkInterfaces } from 'node:os';
+import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
-import { endpointslices, namespaces, networkpolicies, pods, services } from '../apimachinery/types/resources.ts';
+import { endpointslices, namespaces, networkpolicies, nodes, pods, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Logger } from '../lib/logger.ts';
 import { LazyWatches } from './lazy-watches.ts';
@@ -10,7 +11,7 @@ import { onChange, serviceOf } from './referenced-objects.ts';
 import type { Problem, Route, Upstream } from './routing.ts';
 
 export interface NetworkPoliciesOptions {
-  /** Reads Services and EndpointSlices. */
+  /** Reads Services, EndpointSlices and Nodes. */
   readonly client: ApiClient;
   /** Reads NetworkPolicies, pods and namespaces. */
   readonly policyClient: ApiClient;
@@ -20,6 +21,11 @@ export interface NetworkPoliciesOptions {
 
 const selectable = ({ metadata, status }: Pod): string =>
   JSON.stringify([metadata.labels, status?.podIPs, status?.phase]);
+
+const addressesOf = (node: Node): string[] => [
+  ...internalIpsOf(node),
+  ...(node.status?.addresses ?? []).map(({ address }) => address),
+];
 
 /** The names that a route's owner has chosen freely: an ExternalName, and the host of an authentication service. */
 export const externalsOf = ({ action: { to, externalAuth } }: Route): NonNullable<Upstream['external']>[] =>
@@ -39,11 +45,10 @@ export class NetworkPolicies {
   async enforce(
     routes: readonly Route[],
     addresses: ReadonlyMap<string, readonly string[]>,
-    nodes: readonly Node[],
   ): Promise<{ routes: readonly Route[]; problems: Problem[] }> {
     if (addresses.size === 0) await this.#watches.unwatch();
     else if ((await this.#list(this.#options.policyClient, networkpolicies))?.length !== 0)
-      return withinPolicies(routes, addresses, await this.#network(nodes));
+      return withinPolicies(routes, addresses, await this.#network());
     return { routes, problems: [] };
   }
 
@@ -51,26 +56,27 @@ export class NetworkPolicies {
     return this.#watches.stop();
   }
 
-  async #network(nodes: readonly Node[]): Promise<ClusterNetwork | undefined> {
+  async #network(): Promise<ClusterNetwork | undefined> {
     const { client, policyClient } = this.#options;
-    const [policies, allPods, allNamespaces, allServices, slices] = await Promise.all([
+    const [policies, allPods, allNamespaces, allServices, slices, allNodes] = await Promise.all([
       this.#list(policyClient, networkpolicies),
       this.#list(policyClient, pods, (a, b) => selectable(a) === selectable(b)),
       this.#list(policyClient, namespaces),
       this.#list(client, services),
       this.#list(client, endpointslices),
+      this.#list(client, nodes, (a, b) => addressesOf(a).join() === addressesOf(b).join()),
     ]);
-    if (!policies || !allPods || !allNamespaces || !allServices || !slices) return undefined;
+    if (!policies || !allPods || !allNamespaces || !allServices || !slices || !allNodes) return undefined;
     const labels = new Map(allNamespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
-    const ofNodes = [...Object.values(networkInterfaces()).flat(), ...nodes.flatMap(({ status }) => status?.addresses)];
+    const ofHost = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+    const ofNodes = new Set([...ofHost, ...allNodes.flatMap(addressesOf)]);
     return {
       policies,
       pods: allPods,
       services: allServices,
       slicesOf: (key) => slices.filter((slice) => serviceOf(slice) === key),
       labelsOf: (namespace) => labels.get(namespace) ?? {},
-      isNodeAddress: (address) =>
-        ofNodes.some((one) => one?.address === address) || allPods.some(({ status }) => status?.hostIP === address),
+      isNodeAddress: (address) => ofNodes.has(address),
     };
   }
 

@@ -235,11 +235,7 @@ export class Router {
     const names = new Set(routing.routes.flatMap(externalNamesOf));
     await this.#names.follow(names);
     this.#addresses = new Map([...names].map((name) => [name, this.#names.get(name).addresses]));
-    const { routes, problems } = await this.#policies.enforce(
-      routing.routes,
-      this.#addresses,
-      this.#nodes.lister.list(),
-    );
+    const { routes, problems } = await this.#policies.enforce(routing.routes, this.#addresses);
     return { ...routing, routes, problems: [...routing.problems, ...problems] };
   }
 

@@ -1,9 +1,8 @@
-// The network view: the fields that a node's proxy, DNS, routes and NetworkPolicies use of the whole cluster's objects.
+// The network view: the fields that a node's proxy, DNS, routes, NetworkPolicies and HAProxy use of the whole cluster's objects.
 // A change to the kept fields needs a new version in `networkViewType`, because agents and servers of two releases meet.
 import { isPodTerminal } from '../conditions.ts';
 import type { KubernetesObject, Resource } from '../resource.ts';
-import { servedPortsOf } from '../served-ports.ts';
-import type { Namespace, Node, Pod, Service } from '../types/core-v1.ts';
+import type { Container, Namespace, Node, Pod, Service } from '../types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../types/discovery-v1.ts';
 import type { ObjectMeta } from '../types/meta-v1.ts';
 
@@ -15,30 +14,35 @@ const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration'
 const identityOf = ({ name, namespace, uid, labels }: ObjectMeta): ObjectMeta => ({ name, namespace, uid, labels });
 
 function metadataOf(metadata: ObjectMeta, keepsAnnotation: (name: string) => boolean): ObjectMeta {
-  const { creationTimestamp, deletionTimestamp } = metadata;
-  const kept = Object.entries(metadata.annotations ?? {}).filter(([name]) => keepsAnnotation(name));
-  const annotations = kept.length === 0 ? undefined : Object.fromEntries(kept);
-  return { ...identityOf(metadata), annotations, creationTimestamp, deletionTimestamp };
+  const { resourceVersion: _version, managedFields: _fields, annotations = {}, ...rest } = metadata;
+  const kept = Object.entries(annotations).filter(([name]) => keepsAnnotation(name));
+  return { ...rest, annotations: kept.length === 0 ? undefined : Object.fromEntries(kept) };
 }
 
 const isNotLastApplied = (name: string): boolean => name !== lastAppliedAnnotation;
 
-/** Keeps a pod that has, or will get, an address of its own. Its named ports, with those of sidecars, stand in one container. */
+/** Keeps the ports that a policy can name, and host ports. */
+function reduceContainers(containers: readonly Container[] = []): Container[] {
+  return containers.flatMap(({ ports: all = [], restartPolicy }) => {
+    const ports = all.filter(({ name, hostPort }) => name || hostPort);
+    return ports.length === 0 ? [] : { name: '', ports, restartPolicy };
+  });
+}
+
+/** Keeps a pod that has, or will get, an address of its own. */
 function reducePod(pod: Pod): Pod | undefined {
   const { metadata, spec, status } = pod;
   if (!spec?.nodeName || spec.hostNetwork === true) return undefined;
-  const ports = servedPortsOf(pod).flatMap(({ name, protocol, containerPort }) =>
-    name === undefined ? [] : { name, protocol, containerPort },
-  );
-  const podIPs = status?.podIPs ?? [];
+  const podIPs = status?.podIPs ?? (status?.podIP ? [{ ip: status.podIP }] : undefined);
+  const initContainers = reduceContainers(spec.initContainers);
   return {
     metadata: identityOf(metadata),
-    spec: { nodeName: spec.nodeName, containers: ports.length === 0 ? [] : [{ name: '', ports }] },
-    status: isPodTerminal(pod)
-      ? { phase: status?.phase }
-      : podIPs.length > 1
-        ? { podIPs }
-        : { podIP: podIPs[0]?.ip ?? status?.podIP },
+    spec: {
+      nodeName: spec.nodeName,
+      containers: reduceContainers(spec.containers),
+      ...(initContainers.length > 0 && { initContainers }),
+    },
+    status: isPodTerminal(pod) ? { phase: status?.phase } : { podIPs },
   };
 }
 
