@@ -12,7 +12,7 @@ import (
 )
 
 // What all agents have seen. A request is retried after a lost connection, 429 or 5xx.
-var watchEvents, watchBytes, closedWatches, relists, retries atomic.Int64
+var watchEvents, watchBytes, viewBytes, closedWatches, relists, retries atomic.Int64
 
 // agentClient is one identity of one agent. Like daemon/client/http2-pool.ts, it has one connection.
 type agentClient struct {

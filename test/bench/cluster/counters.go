@@ -29,7 +29,7 @@ func counters() map[string]float64 {
 		"loadCpuSeconds": readStat("/proc/self").cpuSeconds, "idleCpuSeconds": (numberIn("/proc/stat", 4) + numberIn("/proc/stat", 5)) / ticksPerSecond,
 		// For a core.
 		"apiWaitSeconds": numberIn(apiThread+"/schedstat", 1) / 1e9,
-		"watchEvents":    float64(watchEvents.Load()), "watchBytes": float64(watchBytes.Load()), "relists": float64(relists.Load()), "retries": float64(retries.Load()),
+		"watchEvents":    float64(watchEvents.Load()), "watchBytes": float64(watchBytes.Load()), "viewBytes": float64(viewBytes.Load()), "relists": float64(relists.Load()), "retries": float64(retries.Load()),
 	}
 }
 

@@ -166,6 +166,7 @@ func (i *informer) viewFrames(onBatch func(revision int64)) func([]byte) {
 	var filled, missing int
 	var payload []byte
 	return func(data []byte) {
+		viewBytes.Add(int64(len(data)))
 		for len(data) > 0 {
 			if filled < len(header) {
 				count := copy(header[filled:], data)

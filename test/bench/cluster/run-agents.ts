@@ -30,7 +30,7 @@ export interface AgentLoad extends SetUp {
 type Figures<Name extends string> = Readonly<Record<Name, number>>;
 
 export type AgentPhase = Phase &
-  Figures<'nodes' | 'pods' | 'unhealthyNodes' | 'watchEvents' | 'watchBytes' | 'relists' | 'retries'> &
+  Figures<'nodes' | 'pods' | 'unhealthyNodes' | 'watchEvents' | 'watchBytes' | 'viewBytes' | 'relists' | 'retries'> &
   Figures<`${'leader' | 'api' | 'store' | 'load' | 'idle'}CpuSeconds` | 'apiWaitSeconds'> & {
     readonly lagSeconds: Figures<'endpointslices' | 'pods' | 'networkpolicies'>;
     readonly agentsOfServers: readonly number[];

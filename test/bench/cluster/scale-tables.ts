@@ -51,8 +51,8 @@ const comparedRows: Rows = {
   'longest lag of a policy, s': peak(({ lagSeconds }) => lagSeconds.networkpolicies),
   'CPU ms for each node joined': ({ nodes }, { added }) => msForEach(nodes, 'cpuSeconds', added.nodes),
   'CPU ms for each pod started': ({ up }, { added }) => msForEach(up, 'cpuSeconds', added.pods),
-  'up, MiB sent to watches': ({ up }) => (up?.finished ? up.watchBytes / 2 ** 20 : undefined),
   'peak MiB': peak(({ peakMiB }) => peakMiB),
+  'up, MiB sent to watches': ({ up }) => (up?.finished ? up.watchBytes / 2 ** 20 : undefined),
 };
 
 const loadRows: Rows = {
@@ -70,7 +70,8 @@ const loadRows: Rows = {
   failed: total('failures'),
 };
 
-const apiThreadRows: Rows = {
+const balsaRows: Rows = {
+  'up, MiB of those in the network view': ({ up }) => (up?.finished ? up.viewBytes / 2 ** 20 : undefined),
   'up, API thread': ({ up }) => percent(cores(up, 'apiCpuSeconds')),
   'up, API thread waiting for a core': ({ up }) => percent(cores(up, 'apiWaitSeconds')),
   'idle, API thread': ({ idle }) => percent(cores(idle, 'apiCpuSeconds')),
@@ -157,7 +158,7 @@ export const columnsOf = (steps: readonly Step[], suffix = ''): Column[] =>
   steps.map((step) => [`${figure(step.nodes)}${suffix}`, step]);
 
 export const printLadder = (columns: readonly Column[]): void =>
-  printTable('Balsa, nodes', { ...comparedRows, ...apiThreadRows, ...loadRows }, columns);
+  printTable('Balsa, nodes', { ...comparedRows, ...balsaRows, ...loadRows }, columns);
 
 export const printKubernetesLadder = (versions: string, steps: readonly Step[]): void =>
   printTable(`${versions}, nodes`, { ...comparedRows, ...loadRows }, columnsOf(steps));
