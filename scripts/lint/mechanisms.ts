@@ -84,7 +84,7 @@ const mechanisms: readonly Mechanism[] = [
     copy: /from 'node:http2'|'application\/grpc'/,
     use: 'GrpcSession of daemon/transport/grpc/client.ts, or an ApiClient',
     // The pool multiplexes an ApiClient's watches.
-    allowed: ['daemon/transport/', 'daemon/client/http2-pool.ts'],
+    allowed: ['daemon/transport/', 'daemon/client/http2-pool.ts', 'daemon/client/http2-liveness.ts'],
   },
   {
     copy: /grpc\.enable_http_proxy|name_override': 'balsa-control'/,
