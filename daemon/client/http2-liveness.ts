@@ -17,6 +17,8 @@ export const defaultPing: PingTimes = { every: 5000, timeout: 10_000 };
 export const rarePing: PingTimes = { ...defaultPing, idleEvery: 75_000 };
 
 const checksPerInterval = 5;
+/** Node sends no ping after a GOAWAY. A server answers each request within a minute. */
+const closingTimeoutMs = 75_000;
 
 /** Pings a connection on which nothing arrives, and calls `onDead` if still nothing does. */
 export function watchLiveness(
@@ -41,7 +43,9 @@ export function watchLiveness(
       [bytesRead, silentMs, pingedAtMs] = [session.socket.bytesRead, 0, undefined];
     }
     silentMs += checkMs;
-    if (pingedAtMs !== undefined) {
+    if (session.closed) {
+      if (silentMs >= closingTimeoutMs) options.onDead();
+    } else if (pingedAtMs !== undefined) {
       if (silentMs - pingedAtMs >= timeout) options.onDead();
     } else if (silentMs >= (options.isWaiting() ? everyMs : idleEvery)) {
       pingedAtMs = silentMs;

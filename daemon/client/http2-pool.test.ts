@@ -24,6 +24,23 @@ async function named(t: { teardown(handler: () => void): unknown }, name: string
   return server;
 }
 
+t.test('a slow request outlasts the timeout of pings on a connection that takes no new requests', async (t) => {
+  const server = await named(t, 'slow');
+  const tls = { cert: 'first' };
+  const pool = new Http2Pool({
+    servers: [`http://127.0.0.1:${portOf(server)}`],
+    tls,
+    ping: { every: 10, timeout: 1000 },
+  });
+  t.teardown(() => pool.close());
+  const slow = pool.request({ method: 'GET', path: '/wait', headers: {} });
+  const [, response] = await once(server, 'request');
+  tls.cert = 'renewed';
+  await textOf((await pool.request({ method: 'GET', path: '/', headers: {} })).stream);
+  setTimeout(() => response.end('done'), 1500);
+  t.equal(await textOf((await slow).stream), 'done');
+});
+
 t.test('a server behind a link that is cut is left for the next, and nothing breaks', async (t) => {
   const [near, far] = [await named(t, 'near'), await named(t, 'far')];
   const sockets: Socket[] = [];

@@ -37,7 +37,7 @@ async function setUp(t) {
 }
 
 t.test('connections go to the server that the node uses, and end when that is not ready', async (t) => {
-  const { used, other, tell, open } = await setUp(t);
+  const { used, other, clock, tell, open } = await setUp(t);
   const first = await open();
   t.equal(first.server, used);
   tell(used, false);
@@ -49,7 +49,7 @@ t.test('connections go to the server that the node uses, and end when that is no
   t.ok([used, other].includes((await open()).server), 'a server that says it is not ready may have become so');
   t.notOk(second.socket.destroyed, 'while no other is ready, connections stay');
   tell(used, true);
-  await once(second.socket, 'close');
+  await until(() => clock.advance(500) ?? second.socket.destroyed);
 });
 
 t.test('a server that hangs loses its connections, and gets no new ones', async (t) => {

@@ -98,7 +98,8 @@ class Upstreams {
 
   async #check(server: string): Promise<void> {
     const { choice, logger } = this.#options;
-    if (!choice.isFailing(server) && (await choice.answers(server))) return;
+    // While its tunnel is dialled again, a server cannot be pinged.
+    if (!choice.isFailing(server) && (!choice.isReached(server) || (await choice.answers(server)))) return;
     const other = choice.order().find((each) => choice.alternativesTo(server).includes(each));
     if (other === undefined || !(await choice.answers(other)) || !choice.isFailing(server)) return;
     logger.info({ server }, 'an API server is not ready: connections go to others');

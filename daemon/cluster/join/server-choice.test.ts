@@ -124,3 +124,20 @@ t.test('an unready server is left at once, a lagging one gradually, and neither 
   settle();
   t.same(moves, [], 'cut off with its server, an agent stays');
 });
+
+t.test('after a lost quorum, the first server that is ready again does not get every agent', async (t) => {
+  const { clock, moves, tell, settle, shares } = startCluster([a, b, c]);
+  const all = (status) => [a, b, c].forEach((server) => void tell(server, { isLeader: server === a, ...status }));
+  all({ isReady: false });
+  clock.advance(30_000);
+  tell(a, { isLeader: true });
+  clock.advance(1000);
+  all({});
+  settle();
+  t.same(moves, []);
+
+  all({ isReady: false });
+  tell(a, { isLeader: true });
+  clock.advance(3000);
+  t.same(shares(a, b, c), [12, 0, 0], 'unless the others stay unready');
+});

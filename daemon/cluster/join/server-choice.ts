@@ -33,6 +33,8 @@ export const moveMsPerNode = 50;
 /** The same for what costs a server a handshake or a list. */
 const jitterLimits = { msPerNode: 5, maxMs: 10_000 };
 const answerWithinMs = 3000;
+/** After a lost quorum, the servers report their readiness up to a second apart. The first must not get every node. */
+const recoveryMs = 2500;
 
 /**
  * Decides which server a node uses. The node leaves one that fails at once, and moves to a better one after a random delay.
@@ -49,6 +51,8 @@ export class ServerChoice implements ServerPicker {
   readonly #links = new Map<string, ServerLink | undefined>();
   /** Those that have not answered since a failure, the earliest failure first. */
   readonly #failed = new Set<string>();
+  /** When each server last went from unready to ready. */
+  readonly #recoveredAt = new Map<string, number>();
   readonly #onChange = new Set<() => void>();
   readonly #onDeparture = new Set<(server: string, departure: Departure) => void>();
   readonly #unsubscribe: () => void;
@@ -109,6 +113,8 @@ export class ServerChoice implements ServerPicker {
 
   /** `link` is undefined if the server is not reached. */
   learn(server: string, link: ServerLink | undefined): void {
+    if (link?.status.isReady && this.#links.get(server)?.status.isReady === false)
+      this.#recoveredAt.set(server, this.#clock.elapsed());
     this.#links.set(server, link);
     if (link !== undefined) this.#failed.delete(server);
     this.#nodes = link?.status.nodes ?? this.#nodes;
@@ -136,7 +142,9 @@ export class ServerChoice implements ServerPicker {
 
   /** The other servers that are said to be ready. An idle tunnel can be dead for some seconds without anyone knowing. */
   alternativesTo(server: string): string[] {
-    return this.servers.filter((other) => other !== server && this.#isUsable(other));
+    return this.servers.filter(
+      (other) => other !== server && this.#isUsable(other) && this.#recoveryLeftMs(other) === 0,
+    );
   }
 
   /** Calls back when the server in use, or the state of any, may have changed. Returns the function that unsubscribes. */
@@ -164,6 +172,10 @@ export class ServerChoice implements ServerPicker {
 
   #isUsable(server: string): boolean {
     return this.servers.includes(server) && this.isReached(server) && !this.isFailing(server);
+  }
+
+  #recoveryLeftMs(server: string): number {
+    return Math.max(0, (this.#recoveredAt.get(server) ?? -Infinity) + recoveryMs - this.#clock.elapsed());
   }
 
   #markFailed(server: string): void {
@@ -210,7 +222,7 @@ export class ServerChoice implements ServerPicker {
       this.#use(to, isUrgent ? 'lost' : 'left');
       this.#reconsider();
     };
-    const delayMs = isUrgent ? 0 : holdMs + this.#random() * this.#nodes * moveMsPerNode;
+    const delayMs = isUrgent ? this.#recoveryLeftMs(to) : holdMs + this.#random() * this.#nodes * moveMsPerNode;
     const cancel = this.#clock.after(
       delayMs,
       guarded(this.#options.logger, () => this.#confirm(to, finish)),

@@ -60,6 +60,7 @@ export function followServers(options: FollowOptions): { stop(): Promise<void> }
   const { signal } = stopping;
   const applying = new Mutex();
   let slices = new Map<string | undefined, EndpointSlice>();
+  let events = 0;
   let applied: string | undefined;
   let last = { step: '', expectsNextUntil: 0 };
   const pause = (ms: number): Promise<unknown> => delay(ms, undefined, { signal, ref: false }).catch(() => undefined);
@@ -92,8 +93,10 @@ export function followServers(options: FollowOptions): { stop(): Promise<void> }
       .catch((err: unknown) => logger.warn({ err }, 'cannot take over the list of API servers'));
   };
   const list = async (): Promise<string> => {
+    const eventsBefore = events;
     const { items, metadata } = await client.list(endpointslices, selection);
-    slices = new Map(items.map((slice) => [slice.metadata?.name, slice]));
+    // An event that has overtaken the list may be newer, and is not sent again.
+    if (events === eventsBefore) slices = new Map(items.map((slice) => [slice.metadata?.name, slice]));
     applySoon();
     return metadata?.resourceVersion ?? '';
   };
@@ -106,10 +109,14 @@ export function followServers(options: FollowOptions): { stop(): Promise<void> }
     watch: (resourceVersion) =>
       client.watch(endpointslices, { ...selection, resourceVersion, allowWatchBookmarks: true, signal }),
     onSet(slice) {
+      events++;
       slices.set(slice.metadata?.name, slice);
       applySoon();
     },
-    onDelete: (slice) => void slices.delete(slice.metadata?.name),
+    onDelete(slice) {
+      events++;
+      slices.delete(slice.metadata?.name);
+    },
     onError,
     backoff: { initialMs: 500, maxMs: retryMs / 2 },
     jitter: Math.random,
