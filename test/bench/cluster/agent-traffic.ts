@@ -113,6 +113,6 @@ export const rootCaWatch: AgentRequest = bare(named(`${podNamespace}/configmaps`
 export const pingMs = defaultPing.every;
 /** Of the connections other than the kubelet's. */
 export const rarePingMs = rarePing.idleEvery;
-export const tunnelPingMs = 50_000;
+export const tunnelPingMs = 55_000;
 export const keepAliveMs = 5000;
 export const connectTimeoutMs = 13_000;
