@@ -21,8 +21,6 @@ function setUp() {
 t.test('a turn of the event loop has one slice, however much waits', async (t) => {
   const { started, add } = setUp();
   const all = add('busy', 800, 0.125);
-  // The first task starts alone.
-  await nextTurn();
   const perTurn = new Set();
   while (started.length < 700) {
     const before = started.length;
@@ -36,7 +34,6 @@ t.test('a turn of the event loop has one slice, however much waits', async (t) =
 t.test('the slice grows with the rest of the turn, up to a limit', async (t) => {
   const { time, started, add } = setUp();
   const all = add('busy', 800, 0.125);
-  await nextTurn();
   for (const [restMs, tasks] of [
     [60, 80],
     [1000, 192],
@@ -51,6 +48,9 @@ t.test('the slice grows with the rest of the turn, up to a limit', async (t) => 
 
 t.test('long tasks do not start together', async (t) => {
   const { started, add } = setUp();
+  await add('busy', 1, 10);
+  await nextTurn();
+  started.length = 0;
   const all = add('busy', 16, 10);
   for (let turn = 1; turn <= 16; turn++) {
     await nextTurn();
