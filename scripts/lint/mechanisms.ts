@@ -94,8 +94,8 @@ const mechanisms: readonly Mechanism[] = [
   {
     copy: /[=!]== 'BOOKMARK'/,
     use: 'an informer, or daemon/client/list-and-watch.ts',
-    // The API is the other end of a watch.
-    allowed: ['daemon/client/list-and-watch.ts', 'daemon/api/'],
+    // The API is the other end of a watch. The view's reader passes bookmarks on to an informer.
+    allowed: ['daemon/client/list-and-watch.ts', 'daemon/api/', 'daemon/client/network-view-reader.ts'],
   },
   // Memory
   {
