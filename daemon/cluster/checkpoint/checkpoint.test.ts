@@ -142,6 +142,16 @@ t.test('heartbeats and restarts write nothing', async (t) => {
   t.notOk(isBehind(runDir));
 });
 
+t.test('an object that changed while the node was off is read again', async (t) => {
+  const { api, run, open } = world(t);
+  api.seed(pods, runningPod('web', withSecret('password')));
+  api.seed(secrets, { metadata: named('password'), data: { a: 'b2xk' } });
+  await (await run()).stop();
+  await api.patch(secrets, named('password'), { data: { a: 'bmV3' } }, { type: 'merge' });
+  await run();
+  t.match(await (await open()).get(secrets, named('password')), { data: { a: 'bmV3' } });
+});
+
 t.test('one change among many Services rewrites one shard', async (t) => {
   const { api, run, disk, open, runDir } = world(t);
   api.seed(services, ...Array.from({ length: 2000 }, (_, i) => ({ metadata: named(`s${i}`), spec: {} })));

@@ -60,6 +60,8 @@ export class CheckpointWriter implements Recorder {
   readonly #collections = new Map<string, Collection>();
   /** `text` is held only until it is written. */
   readonly #objects = new Map<string, { entry: ObjectEntry; text?: string | undefined }>();
+  /** Objects of the last run's checkpoint that may have changed since. The kubelet reads an object again only when it changes. */
+  readonly #inherited = new Set<string>();
   #files: CheckpointFiles | undefined;
   #written: CheckpointContents | undefined;
   #isStarted = false;
@@ -104,6 +106,7 @@ export class CheckpointWriter implements Recorder {
 
   addObject(key: string, object: KubernetesObject | undefined): void {
     if (this.#files === undefined) return;
+    this.#inherited.delete(key);
     const text = object && JSON.stringify(withoutBookkeeping(object));
     const known = this.#objects.get(key);
     const file = text === undefined ? undefined : this.#files.nameOf(text);
@@ -188,6 +191,7 @@ export class CheckpointWriter implements Recorder {
       for (const name of filesOf(index)) await files.verify(name);
       this.#written = { collections: index.collections, objects: index.objects };
       for (const [key, entry] of Object.entries(index.objects)) this.#objects.set(key, { entry });
+      for (const key of this.#objects.keys()) if (!key.startsWith('token ')) this.#inherited.add(key);
     } catch (err) {
       logger.warn({ err }, 'replacing a checkpoint that cannot be read');
     }
@@ -264,6 +268,10 @@ export class CheckpointWriter implements Recorder {
     this.#schedule();
   }
 
+  #isKnown(key: string): boolean {
+    return this.#objects.has(key) && !this.#inherited.has(key);
+  }
+
   /** The kubelet reads the Secret of an environment variable only when the container starts, which may have been before `start`. */
   async #fetchMissing(): Promise<void> {
     const { client, signal, logger } = this.#options;
@@ -271,7 +279,7 @@ export class CheckpointWriter implements Recorder {
     this.#isFetching = true;
     this.#cancelFetch?.();
     for (const [key, fetch] of this.#needed()) {
-      if (this.#objects.has(key) || signal.aborted) continue;
+      if (this.#isKnown(key) || signal.aborted) continue;
       try {
         await fetch(client());
       } catch (err) {
@@ -280,7 +288,7 @@ export class CheckpointWriter implements Recorder {
       }
     }
     this.#isFetching = false;
-    if (!signal.aborted && [...this.#needed().keys()].some((key) => !this.#objects.has(key)))
+    if (!signal.aborted && [...this.#needed().keys()].some((key) => !this.#isKnown(key)))
       this.#cancelFetch = this.#clock.after(
         retryMs,
         guarded(this.#options.logger, () => this.#fetchMissing()),
