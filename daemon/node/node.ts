@@ -21,6 +21,7 @@ import { version } from '../lib/version.ts';
 import { componentReport, measureComponents } from './component-health.ts';
 import { type NodeEnv, type NodeParts, nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
+import { countBuffersWithHeap } from './external-memory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 import type { StartedNode } from './follow-address.ts';
 import { keepK3sDefaults } from './k3s-files.ts';
@@ -132,7 +133,10 @@ export async function startNode(
     }
   };
   const env = await start();
-  if (isServer) limitYoungGeneration();
+  if (isServer) {
+    limitYoungGeneration();
+    countBuffersWithHeap();
+  }
   const seconds = Number(process.hrtime.bigint() - startedAt) / 1e9;
   const awaited = readyConditions.find(({ part }) => config.role.includes('agent') && isDisabled(config, part));
   const [state, further] = awaited ? ['has started', `; it is Ready ${awaited.condition}`] : ['is Ready', ''];

@@ -135,13 +135,15 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     ca: options.tls.clientCa,
     ...publicTlsOptions(options.tlsMinVersion),
   });
+  const protocols = [...(options.onTunnel ? tunnelAlpns : []), 'h2', 'http/1.1'];
   const tls = guardListeners(
     logger,
     createTlsServer({
       ...context(),
       requestCert: true,
       rejectUnauthorized: false,
-      ALPNProtocols: [...(options.onTunnel ? tunnelAlpns : []), 'h2', 'http/1.1'],
+      // Node copies `ALPNProtocols` for each connection into its buffer pool, and each copy can keep 64 KiB of the pool alive.
+      ALPNCallback: ({ protocols: offered }) => protocols.find((protocol) => offered.includes(protocol)),
       ...socketOptions,
     }),
   );

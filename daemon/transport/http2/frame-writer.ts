@@ -3,7 +3,8 @@ import { frameFlag, frameHeaderBytes, frameType, maxFrameBytes } from './frames.
 
 const smallestBuffer = 2048;
 const largestKeptBuffer = 512 * 1024;
-const keptOfEachSize = 16;
+/** Of each size: this many buffers, or more up to this many bytes. A write to every node borrows hundreds in one turn. */
+const kept = { buffers: 16, bytes: 4 * 2 ** 20 };
 /** Bytes that may wait for the socket before data has to wait in its streams. */
 const maxGatheredBytes = largestKeptBuffer - 2 * maxFrameBytes;
 const nothing = Buffer.alloc(0);
@@ -21,8 +22,8 @@ function borrow(bytes: number): Buffer {
 }
 
 function giveBack(buffer: Buffer): void {
-  const kept = spare.get(buffer.length);
-  if (kept !== undefined && kept.length < keptOfEachSize) kept.push(buffer);
+  const same = spare.get(buffer.length);
+  if (same !== undefined && same.length < Math.max(kept.buffers, kept.bytes / buffer.length)) same.push(buffer);
 }
 
 /**
