@@ -22,7 +22,7 @@ import { takeBearerProtocol } from '../http/websocket.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
 import { attempts } from './access-metrics.ts';
-import { joinRequestBatch } from './request-batch.ts';
+import { isThreadContended, joinRequestBatch } from './request-batch.ts';
 import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
 import { type IsServed, inflightRequests, observeRequest, observeTermination, sourceOf } from './request-metrics.ts';
 
@@ -78,9 +78,6 @@ export class HandlerChain {
   async handle(exchange: Exchange): Promise<void> {
     const started = performance.now();
     const info = parseRequest(exchange.method, exchange.url);
-    // A batch starts after the controllers' slice, which takes far longer than a get.
-    await (info?.verb === 'get' && backgroundWork.isRunning ? undefined : joinRequestBatch());
-    workFor('authentication');
     const { isServed } = this.#options;
     const warnings: string[] = [];
     let audited: AuditedRequest | undefined;
@@ -98,7 +95,7 @@ export class HandlerChain {
         return audited;
       });
     } catch (error) {
-      if (error instanceof Rejected) {
+      if (error === rejected) {
         observeTermination(info!, 429, isServed);
         sendTooManyRequests(exchange);
       } else sendError(exchange, this.#failureOf(error, exchange), warnings);
@@ -148,6 +145,7 @@ export class HandlerChain {
     const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
     const bodyHandled = readOnlyVerbs.has(info.verb) ? undefined : budgetBody(exchange, identity.name);
     try {
+      if (info.verb !== 'get' || !isThreadContended()) await joinRequestBatch();
       workFor(sourceOf(info, this.#options.isServed));
       const attributes = attributesOf(identity, info);
       const preparing = authorizer.prepare(attributes);
@@ -179,11 +177,13 @@ export class HandlerChain {
     });
     let entered: Awaited<typeof seat>;
     if (seat instanceof Promise) {
+      // Each pod that the scheduler binds costs its node several requests: binding faster than those are served ends in a storm of retries.
+      if (identity.groups.includes('system:nodes')) backgroundWork.holdBack();
       const queued = performance.now();
       entered = await seat;
       exchange.waitedMs += performance.now() - queued;
     } else entered = seat;
-    if (typeof entered === 'string') throw new Rejected();
+    if (typeof entered === 'string') throw rejected;
     const inflight = readOnlyVerbs.has(info.verb) ? inflightRequests.readOnly : inflightRequests.mutating;
     inflight.inc();
     return () => {
@@ -206,8 +206,8 @@ export class HandlerChain {
   }
 }
 
-/** There is more to do than the server can, and the request's queue is full or slow. */
-class Rejected extends Error {}
+/** The request's queue is full or slow. One error serves all: a stack trace would be a third of what a rejection costs. */
+const rejected = new Error('too many requests');
 
 function sendTooManyRequests(exchange: Exchange): void {
   const headers = { ...commonHeaders(exchange), 'Retry-After': '1' };

@@ -24,19 +24,22 @@ t.test('all requests begin in one turn, and a batch is flushed before the next b
   await Promise.all(requests);
 });
 
-t.test('beside busy controllers, a burst is spread over 100 ms and keeps its order', async (t) => {
-  const begun: number[] = [];
-  const requests = upTo(120).map((index) => joinRequestBatch().then(() => begun.push(index)));
-  const totals = [];
-  while (begun.length < requests.length) {
-    void backgroundWork.turn('controller');
-    await nextTurn();
-    totals.push(begun.length);
-    now += 25;
-  }
-  t.same(totals, [8, 16, 24, 32, 120]);
-  t.same(begun, upTo(120));
-});
+t.test(
+  'beside busy controllers, a long backlog gets larger turns, never begins all at once, and keeps its order',
+  async (t) => {
+    const begun: number[] = [];
+    const requests = upTo(160).map((index) => joinRequestBatch().then(() => begun.push(index)));
+    const totals = [];
+    while (begun.length < requests.length) {
+      void backgroundWork.turn('controller');
+      await nextTurn();
+      totals.push(begun.length);
+      now += 25;
+    }
+    t.same(totals, [64, 128, 136, 144, 152, 160]);
+    t.same(begun, upTo(160));
+  },
+);
 
 t.test('fewer requests begin in a turn while they are slow', async (t) => {
   let begun = 0;

@@ -13,32 +13,33 @@ const largest = 16;
  * How many begin in a turn, and how long they should take for that. A get waits for a turn, so turns must stay short, and the same requests
  * take several times as long while V8 marks the heap. `busy`: while controllers are busy too.
  */
-const perTurn = { busy: { least: 2, most: 8, ms: 4 }, alone: { least: 8, most: Number.POSITIVE_INFINITY, ms: 12 } };
-/** After this a request begins anyway: a backlog belongs in the queues of priority and fairness. A short one can outwait V8's marking. */
-const maxWaitMs = { longBacklog: 100, shortBacklog: 500 };
+const perTurn = {
+  busy: { least: 2, most: 8, ms: 4 },
+  alone: { least: 8, most: Number.POSITIVE_INFINITY, ms: 12 },
+  backlog: { least: 4, most: 64, ms: 24 },
+};
+/** From this length on, clients get more of the thread than the controllers, which would otherwise give them ever more work. */
 const longBacklog = 64;
 
-interface Waiting {
-  readonly since: number;
-  readonly begin: () => void;
-}
-
-const waiting: Waiting[] = [];
+/** Clients' requests wait here with a seat, so a longer backlog stays in the queues of priority and fairness. */
+const waiting: (() => void)[] = [];
 /** What the beginning of a request took in the last turn. */
 let requestMs = 0;
+
+/** Whether a request that joins now may wait for longer than a get takes. */
+export const isThreadContended = (): boolean => backgroundWork.isRunning || waiting.length > longBacklog;
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinRequestBatch(): Promise<void> {
   if (waiting.length === 0) setImmediate(beginTurn);
-  return new Promise((begin) => waiting.push({ since: performance.now(), begin }));
+  return new Promise((begin) => waiting.push(begin));
 }
 
 function beginTurn(): void {
   const now = performance.now();
-  const waitMs = waiting.length > longBacklog ? maxWaitMs.longBacklog : maxWaitMs.shortBacklog;
-  const overdue = waiting.findLastIndex(({ since }) => now - since >= waitMs) + 1;
-  const { least, most, ms } = backgroundWork.isRunning ? perTurn.busy : perTurn.alone;
-  const due = waiting.splice(0, Math.max(least, overdue, Math.min(most, ms / requestMs)));
+  const load = waiting.length > longBacklog ? 'backlog' : backgroundWork.isRunning ? 'busy' : 'alone';
+  const { least, most, ms } = perTurn[load];
+  const due = waiting.splice(0, Math.max(least, Math.min(most, ms / requestMs)));
   if (waiting.length > 0) setImmediate(beginTurn);
   const count = due.length;
   beginBatches(due, () => {
@@ -46,8 +47,8 @@ function beginTurn(): void {
   });
 }
 
-function beginBatches(due: Waiting[], onBegun: () => void): void {
-  for (const { begin } of due.splice(0, largest)) begin();
+function beginBatches(due: (() => void)[], onBegun: () => void): void {
+  for (const begin of due.splice(0, largest)) begin();
   // Twice, so that this batch's writes and responses are flushed first.
   afterMicrotasks(due.length === 0 ? onBegun : () => afterMicrotasks(() => beginBatches(due, onBegun)));
 }

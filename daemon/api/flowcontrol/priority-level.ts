@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
+import { BoundedCache, cacheBytes } from '../../lib/bounded-cache.ts';
 import type { Asking, Flow } from './flow.ts';
 
 /** The seats of one server, shared by its priority levels. */
@@ -209,7 +210,15 @@ export function sharesOf({ spec }: PriorityLevelConfiguration): number {
     : (spec.limited?.nominalConcurrencyShares ?? 30);
 }
 
+const hashes = new BoundedCache<number>(cacheBytes.small);
+
 /** 48 bits of a digest: enough for a hand of eight out of 64 queues. */
 function hashOf(schema: string, distinguisher: string): number {
-  return createHash('sha256').update(`${schema},${distinguisher}`).digest().readUIntBE(0, 6);
+  const flow = `${schema},${distinguisher}`;
+  let hash = hashes.get(flow);
+  if (hash === undefined) {
+    hash = createHash('sha256').update(flow).digest().readUIntBE(0, 6);
+    hashes.set(flow, hash, 0);
+  }
+  return hash;
 }
