@@ -101,7 +101,7 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     const data = { ...hostRecordData(hostOwners(read.ours, recorded)), ingresses: formatArrivals(arrivals) };
     // Without a record, an address in a status would count as one from before an upgrade.
     if (recorded.arrivals === undefined && arrivals.size > 0) return writeHostRecord(client, read.record, data);
-    const serving = servingNodes(nodeInformer.lister.list());
+    const serving = served.size === 0 ? [] : servingNodes(nodeInformer.lister.list());
     const before = wanted;
     wanted = new Map(
       read.ours

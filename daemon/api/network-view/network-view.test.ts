@@ -8,6 +8,7 @@ import { keyOf } from '../../apimachinery/object-key.ts';
 import {
   endpointslices,
   namespaces,
+  networkpolicies,
   nodes,
   pods,
   serviceaccounts,
@@ -28,7 +29,7 @@ const [store, authority] = [new MemoryStore(), newCa('test')];
 const servers = [await startTestingServer({ store, authority }), await startTestingServer({ store, authority })];
 t.teardown(() => Promise.all(servers.map((server) => server.stop())));
 const admin = servers[0].api.clientFor({ name: 'admin', groups: ['system:masters'] });
-const resources = [pods, services, endpointslices, nodes, namespaces];
+const resources = [pods, services, endpointslices, nodes, namespaces, networkpolicies];
 const namespace = 'default';
 
 function connect(t, { api, ca, admin }, pair = admin) {
@@ -112,6 +113,7 @@ const bodies = new Map([
   [services, { spec: { ports: [{ port: 80 }] } }],
   [endpointslices, { addressType: 'IPv4', endpoints: [] }],
   [nodes, {}],
+  [networkpolicies, { spec: { podSelector: {} } }],
 ]);
 const name = fc.constantFrom('a', 'b');
 const written = fc.constantFrom(...bodies.keys());
@@ -168,7 +170,7 @@ t.test("each node's state equals that of plain lists, across cuts and moves betw
   }
   t.same(
     agents.map(({ lists }) => lists.length),
-    [5, 5, 5],
+    [6, 6, 6],
     'every watch resumed without a list',
   );
 });

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from '../../lib/logger.ts';
+import { workFor } from '../../lib/thread-turns.ts';
 import { nextTurn } from '../../lib/time-slices.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 
@@ -12,7 +12,7 @@ export interface Publishable {
 /** A round costs a write for each connection, so the pause between rounds grows with their number. */
 const pauseMsPerConnection = 0.25;
 const maxPauseMs = 1000;
-const connectionsPerTurn = 128;
+const connectionsPerTurn = 256;
 
 /** Sends the batches of all views in rounds. The watches on one connection get theirs in one write, which is most of the cost. */
 export class Publisher {
@@ -20,6 +20,7 @@ export class Publisher {
   readonly #byConnection = new Map<object, Set<() => void>>();
   readonly #changed = new Set<Publishable>();
   #isRunning = false;
+  #endPause: (() => void) | undefined;
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -34,9 +35,10 @@ export class Publisher {
     };
   }
 
-  /** Puts the view into the next round, which begins at once after a quiet time. */
-  request(view: Publishable): void {
+  /** Puts the view into the next round, which begins at once after a quiet time. An urgent change ends the pause. */
+  request(view: Publishable, isUrgent = false): void {
     this.#changed.add(view);
+    if (isUrgent) this.#endPause?.();
     if (this.#isRunning) return;
     this.#isRunning = true;
     inBackground(this.#logger, this.#run());
@@ -46,12 +48,18 @@ export class Publisher {
     try {
       while (this.#changed.size > 0) {
         await nextTurn();
-        const pauseMs = Math.min(this.#byConnection.size * pauseMsPerConnection, maxPauseMs);
-        await Promise.all([this.#round(), delay(pauseMs, undefined, { ref: false })]);
+        await Promise.all([this.#round(), this.#pause()]);
       }
     } finally {
       this.#isRunning = false;
     }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#endPause = resolve;
+      setTimeout(resolve, Math.min(this.#byConnection.size * pauseMsPerConnection, maxPauseMs)).unref();
+    });
   }
 
   async #round(): Promise<void> {
@@ -60,6 +68,7 @@ export class Publisher {
     await Promise.all(views.map((view) => view.logPending()));
     let count = 0;
     for (const senders of this.#byConnection.values()) {
+      workFor('network view');
       for (const send of senders) send();
       if (++count % connectionsPerTurn === 0) await nextTurn();
     }

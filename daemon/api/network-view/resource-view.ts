@@ -1,6 +1,6 @@
 import { type Delta, DeltaBatch, deltaOf } from '../../apimachinery/network-view/deltas.ts';
 import { bookmarkFrame, encodeBatch } from '../../apimachinery/network-view/frames.ts';
-import type { Reducer } from '../../apimachinery/network-view/reduce.ts';
+import { mayIsolate, type Reducer } from '../../apimachinery/network-view/reduce.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { inTimeSlices } from '../../lib/time-slices.ts';
@@ -120,12 +120,17 @@ export class ResourceView implements Publishable {
   }
 
   #onEvents(events: readonly CacheEvent[]): void {
-    for (const event of events) this.#add(this.#pending, event);
-    if (this.#pending.size > 0) this.#publisher.request(this);
+    let isUrgent = false;
+    for (const event of events) if (this.#add(this.#pending, event)) isUrgent = true;
+    if (this.#pending.size > 0) this.#publisher.request(this, isUrgent);
   }
 
-  #add(batch: DeltaBatch, { type, object, previous }: CacheEvent): void {
-    batch.add(object.key, previous && this.#reduced(previous), type === 'DELETED' ? undefined : this.#reduced(object));
+  /** Returns whether the change is urgent. */
+  #add(batch: DeltaBatch, { type, object, previous }: CacheEvent): boolean {
+    const before = previous && this.#reduced(previous);
+    const after = type === 'DELETED' ? undefined : this.#reduced(object);
+    batch.add(object.key, before, after);
+    return mayIsolate(this.#cache.row.handle, before, after);
   }
 
   /** An object of the wrong shape, which another program has put into the store, is left out. */

@@ -5,6 +5,7 @@ import type { KubernetesObject, Resource } from '../resource.ts';
 import type { Container, Namespace, Node, Pod, Service } from '../types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../types/discovery-v1.ts';
 import type { ObjectMeta } from '../types/meta-v1.ts';
+import type { NetworkPolicy } from '../types/networking-v1.ts';
 
 /** Returns the object as the view has it, or undefined if the object is not in the view. */
 export type Reducer = (object: KubernetesObject) => KubernetesObject | undefined;
@@ -84,6 +85,8 @@ const reduceNode = ({ metadata, spec, status }: Node): Node => ({
 
 const reduceNamespace = ({ metadata }: Namespace): KubernetesObject => ({ metadata: identityOf(metadata) });
 
+const reducePolicy = ({ metadata, spec }: NetworkPolicy): NetworkPolicy => ({ metadata: identityOf(metadata), spec });
+
 const reducers: ReadonlyMap<string, (object: never) => KubernetesObject | undefined> = new Map(
   Object.entries({
     '/v1/pods': reducePod,
@@ -91,9 +94,18 @@ const reducers: ReadonlyMap<string, (object: never) => KubernetesObject | undefi
     '/v1/nodes': reduceNode,
     '/v1/namespaces': reduceNamespace,
     'discovery.k8s.io/v1/endpointslices': reduceSlice,
+    'networking.k8s.io/v1/networkpolicies': reducePolicy,
   }),
 );
 
 /** Undefined: the resource has no network view. */
 export const reducerOf = ({ group, version, resource }: Resource): Reducer | undefined =>
   reducers.get(`${group}/${version}/${resource}`) as Reducer | undefined;
+
+const isolationOf = ({ spec }: NetworkPolicy): string => JSON.stringify([spec?.podSelector, spec?.policyTypes]);
+
+/** Whether a change may isolate further pods. It must not wait for a batch, because those pods may be about to start. */
+export const mayIsolate = ({ kind }: Resource, before?: KubernetesObject, after?: KubernetesObject): boolean =>
+  kind === 'NetworkPolicy' &&
+  after !== undefined &&
+  (before === undefined || isolationOf(before as NetworkPolicy) !== isolationOf(after as NetworkPolicy));

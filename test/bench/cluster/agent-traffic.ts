@@ -62,7 +62,7 @@ export const watches: readonly AgentRequest[] = [
   ),
   get('coredns', named(`${namespaces}/kube-system/configmaps`, 'coredns-custom')),
   get('balsa-network', named(`${namespaces}/kube-system/configmaps`, 'balsa-network-encryption')),
-  get('balsa-network', `${networking}/networkpolicies`),
+  view('balsa-network', `${networking}/networkpolicies`),
   view('balsa-network', namespaces),
   get('balsa-ingress', `${networking}/ingresses`),
   get('balsa-ingress', `${networking}/ingressclasses`),
