@@ -13,6 +13,8 @@ export interface Publishable {
 const pauseMsPerConnection = 0.25;
 const maxPauseMs = 1000;
 const connectionsPerTurn = 256;
+/** A long round takes in later changes this often. Its last connections would otherwise be two rounds behind. */
+const refreshMs = 200;
 
 /** Sends the batches of all views in rounds. The watches on one connection get theirs in one write, which is most of the cost. */
 export class Publisher {
@@ -65,12 +67,20 @@ export class Publisher {
   async #round(): Promise<void> {
     const views = [...this.#changed];
     this.#changed.clear();
-    await Promise.all(views.map((view) => view.logPending()));
+    await logAll(views);
+    let loggedAt = performance.now();
     let count = 0;
     for (const senders of this.#byConnection.values()) {
       workFor('network view');
       for (const send of senders) send();
-      if (++count % connectionsPerTurn === 0) await nextTurn();
+      if (++count % connectionsPerTurn !== 0) continue;
+      await nextTurn();
+      if (performance.now() - loggedAt < refreshMs) continue;
+      // These views stay changed, for the connections that this round has passed.
+      await logAll([...this.#changed]);
+      loggedAt = performance.now();
     }
   }
 }
+
+const logAll = (views: readonly Publishable[]): Promise<unknown> => Promise.all(views.map((view) => view.logPending()));
