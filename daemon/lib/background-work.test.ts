@@ -46,20 +46,6 @@ t.test('the slice grows with the rest of the turn, up to a limit', async (t) => 
   await all;
 });
 
-t.test('while it is held back, it gets its shortest slice every 100 ms', async (t) => {
-  const { work, time, started, add } = setUp();
-  const all = add('busy', 400, 0.125);
-  const totals = [];
-  for (let turn = 0; turn < 4; turn++) {
-    work.holdBack();
-    time.now += 60;
-    await nextTurn();
-    totals.push(started.length);
-  }
-  t.same(totals, [0, 32, 32, 64]);
-  await all;
-});
-
 t.test('long tasks do not start together', async (t) => {
   const { started, add } = setUp();
   await add('busy', 1, 10);

@@ -29,7 +29,6 @@ export class BackgroundWork {
   #floorMs = 0;
   #isRunning = false;
   #skipsNextSlice = false;
-  #isHeldBack = false;
   #sample = performance.eventLoopUtilization();
   #sampledAt = 0;
   #isSaturated = false;
@@ -51,12 +50,6 @@ export class BackgroundWork {
   /** Keeps this turn of the event loop short, for what needs many turns. */
   skipSlice(): void {
     this.#skipsNextSlice = true;
-  }
-
-  /** Leaves background work only its shortest slice in 100 ms, for as long as this is called in each turn. */
-  holdBack(): void {
-    this.#skipsNextSlice = true;
-    this.#isHeldBack = true;
   }
 
   /** Whether a slice is running or due. */
@@ -83,8 +76,7 @@ export class BackgroundWork {
       const isSkipped = this.#skipsNextSlice && now - since < maxSkippedMs;
       this.#skipsNextSlice = false;
       if (isSkipped) return this.#runInNextTurn(since);
-      const share = this.#isHeldBack ? 0 : (now - since) * sliceMs.shareOfTheRest;
-      this.#isHeldBack = false;
+      const share = (now - since) * sliceMs.shareOfTheRest;
       this.#run(now, now + Math.min(Math.max(share, sliceMs.least), sliceMs.most));
     });
   }

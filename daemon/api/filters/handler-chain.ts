@@ -2,7 +2,6 @@ import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { backgroundWork } from '../../lib/background-work.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { workFor } from '../../lib/thread-turns.ts';
@@ -177,8 +176,6 @@ export class HandlerChain {
     });
     let entered: Awaited<typeof seat>;
     if (seat instanceof Promise) {
-      // Each pod that the scheduler binds costs its node several requests: binding faster than those are served ends in a storm of retries.
-      if (identity.groups.includes('system:nodes')) backgroundWork.holdBack();
       const queued = performance.now();
       entered = await seat;
       exchange.waitedMs += performance.now() - queued;

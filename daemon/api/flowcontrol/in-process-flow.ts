@@ -35,6 +35,8 @@ export class InProcessFlow {
     const { group, version, resource, subresource, namespace, name } = target;
     const about = { group, version, resource, subresource, namespace, name, rest: '', legacyWatch: false };
     const info: RequestInfo = { verb, path: '', query: noQuery, resource: about };
+    // Each bound pod costs its node several requests. Binding faster than those are served ends in a storm of retries.
+    if (subresource === 'binding') await this.#fairness.untilNodesAreServed();
     for (let retry = 0; ; retry++) {
       await this.turn();
       const flow = this.#fairness.classify(identity, info);

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from '../../apimachinery/types/flowcontrol-v1.ts';
 import { CachePerOwner, cacheBytes } from '../../lib/bounded-cache.ts';
@@ -8,6 +9,9 @@ import { type Asking, distinguisherOf, type Flow, type FlowCounts, newCounts, ty
 import { schemaMatches } from './flow-matching.ts';
 import { flowControlMetrics } from './metrics.ts';
 import { PriorityLevel, type SeatPool, type Serving, sharesOf, type Waiting } from './priority-level.ts';
+
+const nodesLevel = 'system';
+const nodesWait = { pollMs: 50, polls: 100 };
 
 /**
  * Who is served when there is more to do than the server can at once (KEP-1040): requests are sorted by FlowSchemas into priority
@@ -26,6 +30,8 @@ export class PriorityAndFairness {
   /** Requests in any queue. */
   #waiting = 0;
   readonly #stops: readonly (() => void)[];
+
+  #nodesServed: Promise<void> | undefined;
 
   /** `limit`: seats in all. `queueWaitMs`: how long a request waits at most. */
   constructor(options: {
@@ -52,6 +58,17 @@ export class PriorityAndFairness {
   stop(): void {
     for (const stop of this.#stops) stop();
     flowControlMetrics.delete(this);
+  }
+
+  /** Resolves once no node's request is queued, or after some seconds. Undefined: none is queued now. */
+  untilNodesAreServed(): Promise<void> | undefined {
+    const isQueueing = (): boolean => this.#levels.some(({ name, waiting }) => name === nodesLevel && waiting > 0);
+    const poll = async (): Promise<void> => {
+      for (let polls = 0; polls < nodesWait.polls && isQueueing(); polls++) await delay(nodesWait.pollMs);
+      this.#nodesServed = undefined;
+    };
+    if (isQueueing()) this.#nodesServed ??= poll();
+    return this.#nodesServed;
   }
 
   get levels(): readonly PriorityLevel[] {
