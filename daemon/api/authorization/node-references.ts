@@ -104,8 +104,10 @@ export class NodeReferences {
       const old = event.previous?.object as Pod | undefined;
       const pod = event.type === 'DELETED' ? undefined : (event.object.object as Pod);
       if (old !== undefined && pod !== undefined && hasSameReferences(pod, old)) continue;
-      if (old !== undefined) count(this.#latest, old, -1);
-      if (pod !== undefined) count(this.#latest, pod, 1);
+      for (const counts of new Set([this.#latest, this.#byNode])) {
+        if (old !== undefined) count(counts, old, -1);
+        if (pod !== undefined) count(counts, pod, 1);
+      }
     }
   }
 }
