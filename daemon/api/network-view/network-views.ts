@@ -8,6 +8,8 @@ import { Publisher } from './publisher.ts';
 import { ResourceView } from './resource-view.ts';
 
 const bookmarkMs = 60_000;
+/** A thousand writes a second take under a tenth of the thread. */
+const pauseMsPerConnection = 1;
 
 /** The views that agents use. A view starts with the first request for it, and stops a minute or two after the last. */
 export class NetworkViews {
@@ -21,7 +23,7 @@ export class NetworkViews {
   constructor(hub: WatchCaches, logger: Logger) {
     this.#hub = hub;
     this.#logger = logger;
-    this.#publisher = new Publisher(logger);
+    this.#publisher = new Publisher(pauseMsPerConnection, logger);
   }
 
   of(row: ResourceDescriptor): ResourceView {

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from '../../lib/logger.ts';
 import { workFor } from '../../lib/thread-turns.ts';
 import { nextTurn } from '../../lib/time-slices.ts';
@@ -9,8 +10,6 @@ export interface Publishable {
   logPending(): Promise<void>;
 }
 
-/** A round costs a write for each connection, so the pause between rounds grows with their number. */
-const pauseMsPerConnection = 0.25;
 const maxPauseMs = 1000;
 const connectionsPerTurn = 256;
 /** A long round takes in later changes this often. Its last connections would otherwise be two rounds behind. */
@@ -18,13 +17,15 @@ const refreshMs = 200;
 
 /** Sends the batches of all views in rounds. The watches on one connection get theirs in one write, which is most of the cost. */
 export class Publisher {
+  readonly #pauseMsPerConnection: number;
   readonly #logger: Logger;
   readonly #byConnection = new Map<object, Set<() => void>>();
   readonly #changed = new Set<Publishable>();
   #isRunning = false;
-  #endPause: (() => void) | undefined;
 
-  constructor(logger: Logger) {
+  /** A round costs a write for each connection, so the pause between rounds grows with their number. */
+  constructor(pauseMsPerConnection: number, logger: Logger) {
+    this.#pauseMsPerConnection = pauseMsPerConnection;
     this.#logger = logger;
   }
 
@@ -37,10 +38,9 @@ export class Publisher {
     };
   }
 
-  /** Puts the view into the next round, which begins at once after a quiet time. An urgent change ends the pause. */
-  request(view: Publishable, isUrgent = false): void {
+  /** Puts the view into the next round, which begins at once after a quiet time. */
+  request(view: Publishable): void {
     this.#changed.add(view);
-    if (isUrgent) this.#endPause?.();
     if (this.#isRunning) return;
     this.#isRunning = true;
     inBackground(this.#logger, this.#run());
@@ -50,18 +50,12 @@ export class Publisher {
     try {
       while (this.#changed.size > 0) {
         await nextTurn();
-        await Promise.all([this.#round(), this.#pause()]);
+        const pauseMs = Math.min(this.#byConnection.size * this.#pauseMsPerConnection, maxPauseMs);
+        await Promise.all([this.#round(), delay(pauseMs, undefined, { ref: false })]);
       }
     } finally {
       this.#isRunning = false;
     }
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#endPause = resolve;
-      setTimeout(resolve, Math.min(this.#byConnection.size * pauseMsPerConnection, maxPauseMs)).unref();
-    });
   }
 
   async #round(): Promise<void> {

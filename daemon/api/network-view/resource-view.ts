@@ -8,7 +8,7 @@ import type { StoredObject } from '../registry/stored-object.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 import type { WatchCaches } from '../watchcache/watch-caches.ts';
 import { type Batch, BatchLog, bytesOf } from './batch-log.ts';
-import type { Publishable, Publisher } from './publisher.ts';
+import { type Publishable, Publisher } from './publisher.ts';
 
 export interface ViewWatcher {
   readonly connection: object;
@@ -28,10 +28,13 @@ export class ResourceView implements Publishable {
   readonly #cache: ResourceCache;
   readonly #reduce: Reducer;
   readonly #publisher: Publisher;
+  /** Sends urgent changes to this view's watchers, beside the rounds of all views and without a pause. */
+  readonly #urgentPublisher: Publisher;
   readonly #logger: Logger;
   readonly #watchers = new Set<ViewWatcher>();
   readonly #unsubscribe: readonly (() => void)[];
   readonly #snapshots = new Mutex();
+  readonly #appends = new Mutex();
   readonly #replays = new Mutex();
   #snapshot: Batch | undefined;
   #pending = new DeltaBatch();
@@ -40,6 +43,7 @@ export class ResourceView implements Publishable {
 
   constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, publisher: Publisher, logger: Logger) {
     this.#publisher = publisher;
+    this.#urgentPublisher = new Publisher(0, logger);
     this.#hub = hub;
     this.#cache = cache;
     this.#reduce = reduce;
@@ -64,10 +68,14 @@ export class ResourceView implements Publishable {
   /** Returns the function that ends the watch. */
   watch(watcher: ViewWatcher): () => void {
     this.#watchers.add(watcher);
-    const unsubscribe = this.#publisher.subscribe(watcher.connection, watcher.onRound);
+    const publishers = [
+      this.#publisher,
+      ...(this.#cache.row.handle.kind === 'NetworkPolicy' ? [this.#urgentPublisher] : []),
+    ];
+    const subscriptions = publishers.map((publisher) => publisher.subscribe(watcher.connection, watcher.onRound));
     return () => {
       this.#watchers.delete(watcher);
-      unsubscribe();
+      for (const unsubscribe of subscriptions) unsubscribe();
     };
   }
 
@@ -98,7 +106,11 @@ export class ResourceView implements Publishable {
     if (this.#hub.revision > this.log.revision) this.#publisher.request(this);
   }
 
-  async logPending(): Promise<void> {
+  logPending(): Promise<void> {
+    return this.#appends.run(() => this.#appendPending());
+  }
+
+  async #appendPending(): Promise<void> {
     const [batch, { revision }] = [this.#pending, this.#hub];
     if (this.isStopped || revision === this.log.revision) return;
     this.#pending = new DeltaBatch();
@@ -122,7 +134,7 @@ export class ResourceView implements Publishable {
   #onEvents(events: readonly CacheEvent[]): void {
     let isUrgent = false;
     for (const event of events) if (this.#add(this.#pending, event)) isUrgent = true;
-    if (this.#pending.size > 0) this.#publisher.request(this, isUrgent);
+    if (this.#pending.size > 0) (isUrgent ? this.#urgentPublisher : this.#publisher).request(this);
   }
 
   /** Returns whether the change is urgent. */

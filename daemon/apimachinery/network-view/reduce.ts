@@ -104,8 +104,9 @@ export const reducerOf = ({ group, version, resource }: Resource): Reducer | und
 
 const isolationOf = ({ spec }: NetworkPolicy): string => JSON.stringify([spec?.podSelector, spec?.policyTypes]);
 
-/** Whether a change may isolate further pods. It must not wait for a batch, because those pods may be about to start. */
+/** Whether a policy comes, goes or selects other pods. That must not wait for a batch, because those pods may be about to start. */
 export const mayIsolate = ({ kind }: Resource, before?: KubernetesObject, after?: KubernetesObject): boolean =>
   kind === 'NetworkPolicy' &&
-  after !== undefined &&
-  (before === undefined || isolationOf(before as NetworkPolicy) !== isolationOf(after as NetworkPolicy));
+  (before === undefined ||
+    after === undefined ||
+    isolationOf(before as NetworkPolicy) !== isolationOf(after as NetworkPolicy));
