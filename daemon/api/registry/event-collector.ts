@@ -1,6 +1,7 @@
 import { fairSurplus } from '../../lib/fair-surplus.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
+import { flatMapInTimeSlices, nextTurn } from '../../lib/time-slices.ts';
 import { selfIdentity } from '../bootstrap/bootstrap.ts';
 import { formatMebibytes } from '../memory-budget.ts';
 import { objectOverheadBytes } from '../watchcache/cache-usage.ts';
@@ -22,11 +23,17 @@ export function startEventCollector(registry: Registry, logger: Logger): () => P
 
   async function collect(): Promise<void> {
     if (!isDue()) return;
+    const excessBytes = cache.storedBytes - maxBytes * (1 - slackShare);
+    const events = await flatMapInTimeSlices(cache.list(''), (event) => [
+      { event, revision: event.revision, namespace: event.namespace, bytes: event.size + objectOverheadBytes },
+    ]);
+    events.sort((one, other) => one.revision - other.revision);
+    await nextTurn();
     const surplus = fairSurplus(
-      cache.list('').toSorted((one, other) => one.revision - other.revision),
-      cache.storedBytes - maxBytes * (1 - slackShare),
+      events,
+      excessBytes,
       ({ namespace }) => namespace,
-      ({ size }) => size + objectOverheadBytes,
+      ({ bytes }) => bytes,
     );
     logger.warn(
       { count: surplus.length, mostlyIn: surplus[0]?.namespace },
@@ -35,7 +42,7 @@ export function startEventCollector(registry: Registry, logger: Logger): () => P
     let revision = 0;
     while (surplus.length > 0 && mayDelete()) {
       // An Event that was updated meanwhile stays.
-      const removals = surplus.splice(0, deletesAtOnce).map((event) => registry.objects.remove(event, asServer));
+      const removals = surplus.splice(0, deletesAtOnce).map(({ event }) => registry.objects.remove(event, asServer));
       for (const result of await Promise.all(removals))
         if ('revision' in result) revision = Math.max(revision, result.revision);
     }
