@@ -18,6 +18,7 @@ import { budgetBody } from '../http/large-body.ts';
 import type { ResourceHandler } from '../http/resource-handler.ts';
 import { commonHeaders, sendError, sendText } from '../http/response.ts';
 import { takeBearerProtocol } from '../http/websocket.ts';
+import { asksForNetworkView } from '../network-view/view-responses.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
 import { attempts } from './access-metrics.ts';
@@ -141,10 +142,12 @@ export class HandlerChain {
         ? caller
         : await impersonate(caller, credentials, authorizer);
     if (identity !== caller) audited?.impersonates(identity);
-    const leave = isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
+    // A node that waits to resume such a watch has outdated rules, and resuming costs less than a get.
+    const resumesView = info.verb === 'watch' && asksForNetworkView({ exchange, info });
+    const leave = resumesView || isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
     const bodyHandled = readOnlyVerbs.has(info.verb) ? undefined : budgetBody(exchange, identity.name);
     try {
-      if (info.verb !== 'get' || !isThreadContended()) await joinRequestBatch();
+      if (!resumesView && (info.verb !== 'get' || !isThreadContended())) await joinRequestBatch();
       workFor(sourceOf(info, this.#options.isServed));
       const attributes = attributesOf(identity, info);
       const preparing = authorizer.prepare(attributes);

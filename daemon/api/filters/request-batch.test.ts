@@ -60,3 +60,15 @@ t.test('fewer requests begin in a turn while they are slow', async (t) => {
   }
   t.same(counts, [8, 2, 2, 2, 2, 2, 2, 2, 8, 8, 8, 2]);
 });
+
+t.test('a turn ends after the batch that overruns it, as when V8 begins to mark the heap', async (t) => {
+  let begun = 0;
+  const requests = upTo(200).map(async () => {
+    await joinRequestBatch();
+    begun++;
+    now += 5;
+  });
+  await nextTurn();
+  t.equal(begun, 16);
+  await Promise.all(requests);
+});

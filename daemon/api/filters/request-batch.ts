@@ -25,30 +25,43 @@ const longBacklog = 64;
 const waiting: (() => void)[] = [];
 /** What the beginning of a request took in the last turn. */
 let requestMs = 0;
+let isScheduled = false;
 
 /** Whether a request that joins now may wait for longer than a get takes. */
 export const isThreadContended = (): boolean => backgroundWork.isRunning || waiting.length > longBacklog;
 
 /** Resolves when the caller may begin; callers do so in their order. */
 export function joinRequestBatch(): Promise<void> {
-  if (waiting.length === 0) setImmediate(beginTurn);
+  schedule();
   return new Promise((begin) => waiting.push(begin));
+}
+
+function schedule(): void {
+  if (!isScheduled) setImmediate(beginTurn);
+  isScheduled = true;
 }
 
 function beginTurn(): void {
   const now = performance.now();
   const load = waiting.length > longBacklog ? 'backlog' : backgroundWork.isRunning ? 'busy' : 'alone';
   const { least, most, ms } = perTurn[load];
-  const due = waiting.splice(0, Math.max(least, Math.min(most, ms / requestMs)));
-  if (waiting.length > 0) setImmediate(beginTurn);
-  const count = due.length;
-  beginBatches(due, () => {
-    requestMs = (performance.now() - now) / count;
-  });
-}
-
-function beginBatches(due: (() => void)[], onBegun: () => void): void {
-  for (const begin of due.splice(0, largest)) begin();
-  // Twice, so that this batch's writes and responses are flushed first.
-  afterMicrotasks(due.length === 0 ? onBegun : () => afterMicrotasks(() => beginBatches(due, onBegun)));
+  const due = Math.min(waiting.length, Math.floor(Math.max(least, Math.min(most, ms / requestMs))));
+  isScheduled = false;
+  if (waiting.length > due) schedule();
+  if (due === 0) return;
+  let begun = 0;
+  const beginBatch = (): void => {
+    const batch = waiting.splice(0, Math.min(due - begun, largest));
+    begun += batch.length;
+    for (const begin of batch) begin();
+    afterMicrotasks(() => {
+      const spentMs = performance.now() - now;
+      requestMs = spentMs / begun;
+      if (begun === due) return;
+      // Once more, so that this batch's writes and responses are flushed first.
+      if (spentMs < ms) afterMicrotasks(beginBatch);
+      else schedule();
+    });
+  };
+  beginBatch();
 }

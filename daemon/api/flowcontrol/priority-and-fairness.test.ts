@@ -1,6 +1,7 @@
 import { request } from 'node:https';
 import t from 'tap';
-import { configmaps as configmapResource } from '../../apimachinery/types/resources.ts';
+import { configmaps as configmapResource, pods } from '../../apimachinery/types/resources.ts';
+import { until } from '../../lib/testing/eventually.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -159,4 +160,34 @@ t.test('an in-process client waits in the queue of its level like any other', as
   const flow = 'priority_level="narrow",flow_schema="narrow"';
   t.match(text, `apiserver_flowcontrol_request_wait_duration_seconds_count{${flow},execute="true"} 5`);
   t.match(text, `apiserver_flowcontrol_request_wait_duration_seconds_bucket{le="0",${flow},execute="true"} 1`);
+});
+
+t.test("a binding waits while nodes' requests queue, and other requests do not", async (t) => {
+  const small = await startTestingServer({ settings: { maxRequestsInflight: 10 } });
+  t.teardown(() => small.stop());
+  const admin = new TestingHttp(small);
+  t.teardown(() => admin.close());
+  const node = small.clientCertificate('system:node:a', ['system:nodes']);
+  const headers = { 'content-type': 'application/json', 'content-length': 100 };
+  const unfinished = Array.from({ length: 20 }, () => {
+    const url = `${small.api.url}/api/v1/namespaces/default/events`;
+    const sent = request(url, { method: 'POST', ca: small.ca, ...node, headers, agent: false }).on('error', () => {});
+    sent.write('{');
+    return sent;
+  });
+  const isQueueing = async () => {
+    const { text } = await admin.get('/metrics');
+    return /^apiserver_flowcontrol_current_inqueue_requests\{.*"system".*\} [1-9]/m.test(text);
+  };
+  await until(isQueueing);
+  const client = small.api.clientFor({ name: 'scheduler', groups: ['system:masters'] });
+  const key = { namespace: 'default', name: 'absent' };
+  const order = [];
+  const binding = { metadata: key, target: { kind: 'Node', name: 'a' } };
+  const bound = client.createSubresource(pods, key, 'binding', binding).catch(({ code }) => order.push(code));
+  for (const name of ['a', 'b', 'c']) await client.create(configmapResource, { metadata: { ...key, name } });
+  order.push('others');
+  for (const sent of unfinished) sent.destroy();
+  await bound;
+  t.same(order, ['others', 404]);
 });

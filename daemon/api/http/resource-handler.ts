@@ -110,10 +110,10 @@ export class ResourceHandler {
         if (this.#history === undefined) throw badRequest('history is off on this server: see --history-retention');
         return this.#history.serve(context, row);
       case 'list':
-        if (asksForNetworkView(context, row)) return serveViewList(this.#api.registry, context, row);
+        if (asksForNetworkView(context)) return serveViewList(this.#api.registry, context, row);
         return this.#list(context, row);
       case 'watch':
-        if (asksForNetworkView(context, row)) return serveViewWatch(this.#api.registry, context, row);
+        if (asksForNetworkView(context)) return serveViewWatch(this.#api.registry, context, row);
         return serveWatch(this.#api, context, row);
       case 'create':
         // The name in the path of a custom resource counts for nothing: that in the body does.

@@ -13,7 +13,7 @@ export interface Publishable {
 const maxPauseMs = 1000;
 const connectionsPerTurn = 256;
 /** A long round takes in later changes this often. Its last connections would otherwise be two rounds behind. */
-const refreshMs = 200;
+const refreshMs = 500;
 
 /** Sends the batches of all views in rounds. The watches on one connection get theirs in one write, which is most of the cost. */
 export class Publisher {

@@ -39,6 +39,7 @@ export class ResourceView implements Publishable {
   #snapshot: Batch | undefined;
   #pending = new DeltaBatch();
   #isEncoding = false;
+  #owesBookmark = false;
   isStopped = false;
 
   constructor(hub: WatchCaches, cache: ResourceCache, reduce: Reducer, publisher: Publisher, logger: Logger) {
@@ -103,7 +104,8 @@ export class ResourceView implements Publishable {
 
   /** Tells the watchers the present revision, from which they can resume on any server. */
   bookmark(): void {
-    if (this.#hub.revision > this.log.revision) this.#publisher.request(this);
+    this.#owesBookmark = this.#hub.revision > this.log.revision;
+    if (this.#owesBookmark) this.#publisher.request(this);
   }
 
   logPending(): Promise<void> {
@@ -112,7 +114,8 @@ export class ResourceView implements Publishable {
 
   async #appendPending(): Promise<void> {
     const [batch, { revision }] = [this.#pending, this.#hub];
-    if (this.isStopped || revision === this.log.revision) return;
+    if (this.isStopped || revision === this.log.revision || (batch.size === 0 && !this.#owesBookmark)) return;
+    this.#owesBookmark = false;
     this.#pending = new DeltaBatch();
     this.#isEncoding = true;
     try {

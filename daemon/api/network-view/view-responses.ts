@@ -1,4 +1,4 @@
-// Lists and watches in the network view. They are ordinary requests to authentication, authorization, flow control and audit.
+// Lists and watches in the network view. They are ordinary requests to authentication, authorization and audit.
 import { bookmarkFrame, networkViewType } from '../../apimachinery/network-view/frames.ts';
 import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
 import { watchStarted } from '../filters/request-metrics.ts';
@@ -28,13 +28,16 @@ const unsupportedParameters = [
 ];
 
 /** Whether the request prefers the view, and is one that an informer makes: for all objects, a list of any version or a watch from one. */
-export function asksForNetworkView({ exchange, info, request }: HandlerContext, row: ResourceDescriptor): boolean {
+export function asksForNetworkView({ exchange, info }: Pick<HandlerContext, 'exchange' | 'info'>): boolean {
+  const request = info.resource;
   const version = info.query.get('resourceVersion');
   return (
     exchange.headers.accept?.split(',', 1)[0] === networkViewType &&
-    reducerOf(row.handle) !== undefined &&
+    request !== undefined &&
+    reducerOf(request) !== undefined &&
     request.namespace === '' &&
     request.name === '' &&
+    request.subresource === '' &&
     unsupportedParameters.every((name) => !info.query.get(name)) &&
     (info.verb === 'list' ? version === '0' : Number(version) > 0)
   );

@@ -99,7 +99,11 @@ const reducers: ReadonlyMap<string, (object: never) => KubernetesObject | undefi
 );
 
 /** Undefined: the resource has no network view. */
-export const reducerOf = ({ group, version, resource }: Resource): Reducer | undefined =>
+export const reducerOf = ({
+  group,
+  version,
+  resource,
+}: Pick<Resource, 'group' | 'version' | 'resource'>): Reducer | undefined =>
   reducers.get(`${group}/${version}/${resource}`) as Reducer | undefined;
 
 const isolationOf = ({ spec }: NetworkPolicy): string => JSON.stringify([spec?.podSelector, spec?.policyTypes]);
