@@ -14,7 +14,7 @@ const RETRY_MS = 1000;
  * Nodes renew at multiples of this on their clocks. Renewals that arrive together share a server's wake-ups and its fsync, which halves
  * their cost. A longer step would make bursts that hold up other requests in a large cluster.
  */
-export const renewalStepMs = 250;
+export const renewalStepMs = 1000;
 
 /** Returns the time until a node's next renewal. `share`, from 0 to 1, picks the node's step within the interval. */
 export function untilRenewalMs(share: number, nowMs: number): number {
