@@ -309,6 +309,8 @@ await t.test('every command that it suggests runs, and each that changes somethi
 
 const timeless = (text: string): string =>
   text
+    // A policy counts as a change only if the examples before it took over 30 s.
+    .replace(/^ {2}\| networkpolicy\/\S+ was created .*\n {2}\| without that change.*\n/m, '')
     .replace(/\w+ ago/g, 'ago')
     .replace(/\(\d{4}-\S+\)/g, '')
     .replace(/--to \d+/g, '');
