@@ -137,7 +137,7 @@ export class NativeWatchHub {
     if (this.#closed) return;
     const buffer = this.#raw.drain();
     if (buffer === undefined) return;
-    // The hub wakes this thread again by itself when more is left.
+    // The hub wakes this thread again by itself when more is left, so other work gets its turn in between.
     this.#deliver(buffer);
   }
 

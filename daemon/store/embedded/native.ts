@@ -15,7 +15,6 @@ import {
   rangeHeader,
 } from './native-packing.ts';
 import { NativeWatchHub, type RawWatchHub } from './native-watch.ts';
-import { pacedWakeUps } from './paced-wake-ups.ts';
 
 export type { AppliedCommand, HardState, MetaWrite } from './native-packing.ts';
 export { encodeCommand, type PackedRange, type RequestKind } from './native-packing.ts';
@@ -445,7 +444,7 @@ export class NativeStore {
   /** One per thread; its watchers call back on the thread that made it. */
   /** `run` calls each delivery of events, and so can catch what a watcher throws. */
   createWatchHub(run: (deliver: () => void) => void = (deliver) => deliver()): NativeWatchHub {
-    return new NativeWatchHub((onReady) => guard(() => this.#raw.createWatchHub(pacedWakeUps(() => run(onReady)))));
+    return new NativeWatchHub((onReady) => guard(() => this.#raw.createWatchHub(() => run(onReady))));
   }
 
   // --- Maintenance
