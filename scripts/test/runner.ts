@@ -68,7 +68,9 @@ async function execute(run: Run): Promise<RunResult> {
       const fileStart = performance.now();
       const stack = stackOf(run, file);
       const common = { ...programsOf(run, stack, shipped), cwd: projectRoot, timeoutMs };
-      const outcome = await runTestProcess({ ...common, args: argumentsOf(file), lowPriority: run.background });
+      const args = argumentsOf(file);
+      const scripts = [...new Set([file, ...args.slice(-1)])];
+      const outcome = await runTestProcess({ ...common, args, scripts, lowPriority: run.background });
       const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)}${stack === 'shipped' ? ', shipped stack' : ''})`;
       console.log([line, ...outcome.details].join('\n'));
       files.push({ file, ...outcome });

@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { projectRoot } from '../lib/project-files.ts';
 import { runTestProcess } from './test-process.ts';
@@ -31,4 +33,22 @@ t.test('a process that ends badly has failed, whatever it counted', async (t) =>
 t.test('a process that hangs is killed after the timeout that it has set', async (t) => {
   const hanging = 'process.send({ setTimeout: 1 }); setInterval(() => {}, 1000)';
   t.match(await run(hanging, { timeoutMs: 0, graceMs: 1 }), { failed: 1, details: [/after its timeout/] });
+});
+
+t.test("a test's directory outlives its teardown, and goes when the process has ended", async (t) => {
+  const cwd = t.testdir({
+    'a.test.mjs': `
+      import { writeFileSync } from 'node:fs';
+      import t from 'tap';
+      t.testdir();
+      t.test('a server', async (t) => {
+        const directory = t.testdir();
+        t.teardown(() => writeFileSync(directory + '/last-words', ''));
+        t.pass();
+      });`,
+    '.tap': { fixtures: { '.-b.test.mjs-running': {} } },
+  });
+  const outcome = await run('', { args: ['a.test.mjs'], scripts: ['a.test.mjs'], cwd });
+  t.strictSame(outcome, { passed: 1, failed: 0, details: [] });
+  t.strictSame(readdirSync(join(cwd, '.tap/fixtures')), ['.-b.test.mjs-running']);
 });

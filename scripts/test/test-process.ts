@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { keepFixtures, removeFixtures } from './fixtures.ts';
 
 export interface Outcome {
   readonly passed: number;
@@ -13,6 +14,8 @@ export interface Outcome {
 export interface TestProcess {
   readonly node: string;
   readonly args: readonly string[];
+  /** The test file, compiled and not: their `t.testdir()`s are removed at the end. */
+  readonly scripts?: readonly string[];
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
   /** Until the file sets another with `t.setTimeout`. */
@@ -40,7 +43,7 @@ function failedAssertions(tap: string): string[] {
 export async function runTestProcess(test: TestProcess): Promise<Outcome> {
   const { node, args, cwd, timeoutMs, graceMs = 10_000 } = test;
   // With TAP_CHILD_ID, tap leaves the counting to a parent.
-  const env = { ...test.env, TAP_TIMEOUT: String(timeoutMs / 1000), TAP_CHILD_ID: undefined };
+  const env = { ...test.env, ...keepFixtures, TAP_TIMEOUT: String(timeoutMs / 1000), TAP_CHILD_ID: undefined };
   const child = spawn(node, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
   if (test.lowPriority && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   let tap = '';
@@ -69,6 +72,7 @@ export async function runTestProcess(test: TestProcess): Promise<Outcome> {
   await Promise.race([closed, delay(graceMs, undefined, { ref: false })]);
   child.stdout!.destroy();
   child.stderr!.destroy();
+  for (const script of test.scripts ?? []) await removeFixtures(cwd, script);
 
   const summary = [...tap.matchAll(/^# \{ total: \d+(.*)\}/gm)].at(-1)?.[1];
   const count = (word: string): number => Number(new RegExp(`${word}: (\\d+)`).exec(summary ?? '')?.[1] ?? 0);
