@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { precompile } from './precompile.ts';
+import { schedule } from './schedule.ts';
 import { shippedStack } from './shipped-stack.ts';
 import { type Run, type Stack, stackOf } from './suites.ts';
 import { type Outcome, runTestProcess } from './test-process.ts';
@@ -30,13 +32,27 @@ function seedOfSources(): number {
   return hash.digest().readInt32BE();
 }
 
+/** Returns a new directory, which is removed when the run ends. */
+function scratchDirectory(prefix: string): string {
+  const directory = mkdtempSync(prefix);
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  return directory;
+}
+
+let compileCache: string | undefined;
+
+/** The archive's Node.js can keep what it compiles, which saves a third of the work of starting balsad or balsactl. */
+async function shippedVariables(): Promise<NodeJS.ProcessEnv> {
+  compileCache ??= scratchDirectory(join(tmpdir(), 'balsa-compiled-'));
+  return { ...(await shippedStack()), NODE_COMPILE_CACHE: compileCache };
+}
+
 /** Returns Node's arguments for each file of `run`. */
 async function nodeArguments(run: Run): Promise<(file: string) => string[]> {
   const seed = '--import=./scripts/property-seed.mjs';
   if (run.precompiled) {
     mkdirSync(join(projectRoot, 'build'), { recursive: true });
-    const outdir = mkdtempSync(join(projectRoot, 'build/tests-'));
-    process.on('exit', () => rmSync(outdir, { recursive: true, force: true }));
+    const outdir = scratchDirectory(join(projectRoot, 'build/tests-'));
     try {
       const compiled = await precompile(projectRoot, run.files, outdir);
       return (file) => ['--enable-source-maps', seed, compiled(file)];
@@ -59,7 +75,7 @@ function programsOf(run: Run, stack: Stack, shipped: NodeJS.ProcessEnv): { node:
 async function execute(run: Run): Promise<RunResult> {
   console.log(`== ${run.name}`);
   const start = performance.now();
-  const shipped = run.files.some((file) => stackOf(run, file) === 'shipped') ? await shippedStack() : {};
+  const shipped = run.files.some((file) => stackOf(run, file) === 'shipped') ? await shippedVariables() : {};
   const argumentsOf = await nodeArguments(run);
   const queue = run.files.values();
   const files: FileResult[] = [];
@@ -86,15 +102,7 @@ export async function runTests(runs: readonly Run[]): Promise<number> {
   const seed = `BALSA_TEST_SEED=${process.env['BALSA_TEST_SEED']}`;
   console.log(`property tests draw from ${seed}`);
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
-  const started: Promise<RunResult>[] = [];
-  let background: Promise<unknown> = Promise.resolve();
-  for (const run of runs) {
-    const result = run.background ? background.then(() => execute(run)) : execute(run);
-    started.push(result);
-    if (run.background) background = result;
-    else await result;
-  }
-  const results = await Promise.all(started);
+  const results = await schedule(runs, execute);
 
   // .ci/run moves all from this line on to the end of its own output.
   console.log('== summary');

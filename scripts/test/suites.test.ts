@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { projectFiles } from '../lib/project-files.ts';
+import { schedule } from './schedule.ts';
 import { needsAllPrograms, planRuns, stackOf } from './suites.ts';
 
 const files = projectFiles();
@@ -51,4 +53,23 @@ t.test("CI's integration tests run on the shipped stack, and npm test on the hos
 t.test('nothing is left out silently', async (t) => {
   t.throws(() => planRuns([], [...files, 'test/new/a.test.ts']), /in no suite: test\/new\/a\.test\.ts/);
   t.throws(() => planRuns(['unti'], files), /no such file or suite: unti; the suites are .*unit, /);
+});
+
+t.test('only suites that are meant to run together do', async (t) => {
+  const together = async (...wanted: string[]) => {
+    const running = new Set<string>();
+    const seen = await schedule(planRuns(wanted, files), async ({ name, background }) => {
+      if (background) return [];
+      const names = [...running.add(name)];
+      await setImmediate();
+      running.delete(name);
+      return names;
+    });
+    return seen.filter((names) => names.length > 1);
+  };
+  t.strictSame(await together('quick', 'slow', 'ci-stacks'), [
+    ['heavy-nodes', 'heavy-without-nodes'],
+    ['upgrade', 'host-stack'],
+  ]);
+  t.strictSame(await together('busy', 'heavy-without-nodes', 'host-stack'), []);
 });

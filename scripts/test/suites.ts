@@ -10,6 +10,8 @@ export interface Run {
   readonly jobs?: number;
   /** Runs at low priority beside the suites that follow, after earlier such suites: for tests that only compute, beside tests that mostly wait. */
   readonly background?: boolean;
+  /** The suite just before it, with which it starts together. What follows waits for both. */
+  readonly beside?: string;
   /** Compiles the sources once for all files, instead of loading them through tsx in each. */
   readonly precompiled?: boolean;
   /** For all its files. Default: see `stackOf`. */
@@ -28,12 +30,13 @@ type Suite = Omit<Run, 'files'> & {
 /** How the names begin of the integration tests that no other runs beside. */
 const alone = [
   // These use the host's own cgroups, or watch its disk and memory.
-  ...['kubelet', 'recorded-node'],
-  // These keep both cores busy.
-  ...['ageing', 'chaos', 'proxy-ipvs', 'replicated-', 'small-heap', 'why-mistakes'],
+  'kubelet',
   // These expect a timeout to pass, or not to.
-  ...['console', 'data-plane', 'plugins', 'stalled-api'],
+  ...['data-plane', 'plugins', 'replicated-store', 'stalled-api'],
 ];
+
+const integrationTests = (beginnings: readonly string[]): RegExp =>
+  new RegExp(`^test/integration/[^/]+/(${beginnings.join('|')})`);
 
 const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
@@ -46,11 +49,11 @@ const suites: readonly Suite[] = [
     precompiled: true,
   },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
-  { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'] },
+  { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'], jobs: 2 },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   { name: 'tour', match: /^test\/integration\/installation\/tour\./, groups: ['quick', 'integration'] },
-  { name: 'lint', match: /^test\/lint\//, groups: ['slow'] },
-  { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'] },
+  { name: 'lint', match: /^test\/lint\//, groups: ['slow'], background: true },
+  { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'], background: true },
   { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], background: true },
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
   {
@@ -61,7 +64,21 @@ const suites: readonly Suite[] = [
   },
   // These spend most of their time waiting for elections, leases and certificates to expire.
   { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 3 },
-  { name: 'alone', match: new RegExp(`^test/integration/[^/]+/(${alone.join('|')})`), groups: ['slow', 'integration'] },
+  // One at a time, since they keep both cores busy or drive a browser. The background suites end about when these do.
+  {
+    name: 'busy',
+    match: integrationTests(['ageing', 'chaos', 'console', 'why-mistakes']),
+    groups: ['slow', 'integration'],
+  },
+  // Too heavy to run beside tests with short timeouts, but they wait for minutes themselves. Only the first suite's use the host's cgroups.
+  { name: 'heavy-nodes', match: integrationTests(['recorded-node', 'small-heap']), groups: ['slow', 'integration'] },
+  {
+    name: 'heavy-without-nodes',
+    match: integrationTests(['proxy-ipvs', 'replicated-faults']),
+    groups: ['slow', 'integration'],
+    beside: 'heavy-nodes',
+  },
+  { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
   { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 3 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Hours in all: `npm run test:stacks` runs them one by one.
@@ -78,7 +95,8 @@ const hostSelection: Run & Pick<Suite, 'groups'> = {
   ],
   groups: ['ci-stacks'],
   stack: 'host',
-  jobs: 3,
+  jobs: 2,
+  beside: 'upgrade',
 };
 
 /** The integration tests, except those of installations that use the host's programs, the emulated one of IPVS, and the power cuts, which use both. */
