@@ -35,6 +35,8 @@ interface Changes {
   readonly ips: Set<string>;
 }
 
+type SlicesByIp = ReadonlyMap<string, ReadonlySet<EndpointSlice>>;
+
 const noChanges = (): Changes => ({ namespaces: new Set(), services: new Set(), ips: new Set() });
 const keyOf = ({ metadata }: Pick<Service, 'metadata'>): string => `${metadata?.namespace}/${metadata?.name}`;
 const [proxyKey, aliasKey] = [keyOf({ metadata: proxyServiceKey }), keyOf({ metadata: traefikKey })];
@@ -56,7 +58,6 @@ export class ZoneWriter {
     this.#slices = options.informers.informer(endpointslices);
     this.#services.addIndex('dns-ip', clusterIpsOf);
     this.#slices.addIndex('dns-service', (slice) => [serviceKeyOf(slice) ?? []].flat());
-    this.#slices.addIndex('dns-ip', (slice) => [...new Set(slice.endpoints?.flatMap(({ addresses }) => addresses))]);
     this.#follow(this.#namespaces, (changes, both) => {
       for (const { metadata } of both) changes.namespaces.add(metadata?.name ?? '');
     });
@@ -96,8 +97,9 @@ export class ZoneWriter {
         const [namespace = '', name = ''] = key.split('/');
         write(serviceFile(namespace, name), this.#serviceFile(key));
       });
+      const slicesByIp = await this.#slicesWith(changes.ips);
       await inTimeSlices([...byReverseFile(changes.ips)], ([file, ips]) =>
-        write(file, this.#reverseFile(isFull ? undefined : directory.read(file), ips)),
+        write(file, this.#reverseFile(isFull ? undefined : directory.read(file), ips, slicesByIp)),
       );
       this.#serial = Math.max(this.#serial + 1, Math.floor(Date.now() / 1000));
       // Last: with it the responder begins to say that other names do not exist.
@@ -150,11 +152,21 @@ export class ZoneWriter {
     return standsInForTraefik(proxy) ? { ...proxy, metadata: traefikKey } : undefined;
   }
 
-  #reverseFile(present: Buffer | undefined, ips: readonly string[]): Buffer | undefined {
+  /** One pass over all endpoints. An index of their addresses would take 250 bytes for each pod of the cluster. */
+  async #slicesWith(ips: ReadonlySet<string>): Promise<SlicesByIp> {
+    const found = new Map<string, Set<EndpointSlice>>();
+    await inTimeSlices(ips.size === 0 ? [] : this.#slices.lister.list(), (slice) => {
+      for (const { addresses } of slice.endpoints ?? [])
+        for (const ip of addresses) if (ips.has(ip)) found.set(ip, (found.get(ip) ?? new Set()).add(slice));
+    });
+    return found;
+  }
+
+  #reverseFile(present: Buffer | undefined, ips: readonly string[], slicesByIp: SlicesByIp): Buffer | undefined {
     const blocks = blocksOf(present ?? Buffer.alloc(0));
     for (const ip of ips) {
       const owners = this.#services.lister.byIndex('dns-ip', ip);
-      const records = reverseRecords(ip, owners, this.#slices.lister.byIndex('dns-ip', ip), this.#options.domain);
+      const records = reverseRecords(ip, owners, [...(slicesByIp.get(ip) ?? [])], this.#options.domain);
       const name = wireName(reverseNameOf(ip).name);
       if (records === undefined) blocks.delete(name);
       else blocks.set(name, encodeZoneFile([records]));
