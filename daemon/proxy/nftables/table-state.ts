@@ -4,10 +4,10 @@ import { type Element, elementsOf } from './elements.ts';
 import { type Layout, verdictOf } from './layout.ts';
 import { type SetName, tableName } from './table.ts';
 
-interface Held {
-  readonly value: string;
-  /** How many rules want it; more than one only where elements are shared. */
-  count: number;
+/** The values of an element around a change. Undefined: it is not there. */
+interface Touched {
+  readonly before: string | undefined;
+  after: string | undefined;
 }
 
 export interface TableChange {
@@ -17,15 +17,15 @@ export interface TableChange {
 }
 
 /**
- * What one table holds, element by element, and what changed in it since the last `takeChange`. Where two rules want the
- * same address and port, such as an external IP of two Services, the first has it until it goes.
+ * The elements of one table that changed since the last `takeChange`. The others follow from the rules, and are not kept. Where two
+ * rules want the same address and port, such as an external IP of two Services, the first has it until it goes.
  */
 export class TableState {
   readonly #layout: Layout;
   readonly #nodeIps: readonly string[];
-  readonly #elements = new Map<SetName, Map<string, Held>>();
-  /** Value before the change, for each element touched; undefined: it was not there. */
-  readonly #touched = new Map<SetName, Map<string, string | undefined>>();
+  readonly #touched = new Map<SetName, Map<string, Touched>>();
+  /** How many rules want each element that belongs to no frontend, by set and key. */
+  readonly #sharedUses = new Map<string, number>();
   /** How many elements and chains lead to each chain. */
   readonly #chainUses = new Map<string, number>();
   readonly #chains = new Set<string>();
@@ -36,10 +36,7 @@ export class TableState {
   constructor(layout: Layout, nodeIps: readonly string[]) {
     this.#layout = layout;
     this.#nodeIps = nodeIps;
-    for (const set of layout.sets.keys()) {
-      this.#elements.set(set, new Map());
-      this.#touched.set(set, new Map());
-    }
+    for (const set of layout.sets.keys()) this.#touched.set(set, new Map());
   }
 
   get conflicts(): string[] {
@@ -48,23 +45,21 @@ export class TableState {
 
   add(rule: ServicePortRule): void {
     for (const element of elementsOf(rule, this.#nodeIps)) {
-      if (!this.#claim(element.frontend, rule)) continue;
-      const held = this.#elements.get(element.set)!.get(element.key);
-      if (held === undefined) this.#put(element);
-      else if (element.frontend === '') held.count++;
+      if (element.frontend === '' ? this.#countUse(element, 1) > 1 : !this.#claim(element.frontend, rule)) continue;
+      // A rule has an element twice if its cluster IP is also an external IP. The first counts.
+      this.#touch(element, undefined).after ??= element.value;
     }
   }
 
+  /** `rule` is the one that was added. */
   remove(rule: ServicePortRule): void {
     this.#conflicted.delete(rule.key);
     const released = new Set<string>();
     for (const element of elementsOf(rule, this.#nodeIps)) {
-      if (element.frontend !== '' && this.#owners.get(element.frontend) !== rule.key) continue;
-      released.add(element.frontend);
-      const held = this.#elements.get(element.set)!.get(element.key);
-      if (held === undefined) continue;
-      held.count--;
-      if (held.count === 0) this.#take(element.set, element.key);
+      const { frontend } = element;
+      if (frontend === '' ? this.#countUse(element, -1) > 0 : this.#owners.get(frontend) !== rule.key) continue;
+      released.add(frontend);
+      this.#touch(element, element.value).after = undefined;
     }
     for (const frontend of released) this.#owners.delete(frontend);
   }
@@ -84,8 +79,7 @@ export class TableState {
     let addedCount = 0;
     let removedCount = 0;
     for (const [set, touched] of this.#touched) {
-      for (const [key, before] of touched) {
-        const after = this.#elements.get(set)!.get(key)?.value;
+      for (const [key, { before, after }] of touched) {
         if (before === after) continue;
         if (before !== undefined) {
           append(deleted, set, key);
@@ -101,7 +95,6 @@ export class TableState {
           if (this.#leadsToChain(set, after)) this.#use(after);
         }
       }
-      touched.clear();
     }
     const operations: NftablesOperation[] = [];
     // Chains first: elements lead to them, and chains to chains.
@@ -111,31 +104,33 @@ export class TableState {
       for (const [verdict, keys] of groups) operations.push(this.#elementOperation('addElements', set, keys, verdict));
     }
     this.#deleteUnusedChains(operations);
+    for (const touched of this.#touched.values()) touched.clear();
     return { operations, added: addedCount, removed: removedCount };
   }
 
-  /** True when the rule has the frontend; an empty one belongs to all. */
+  /** True when the rule has the frontend. */
   #claim(frontend: string, rule: ServicePortRule): boolean {
-    if (frontend === '') return true;
     const owner = this.#owners.get(frontend);
     if (owner === undefined) this.#owners.set(frontend, rule.key);
     else if (owner !== rule.key) this.#conflicted.set(rule.key, rule);
     return owner === undefined || owner === rule.key;
   }
 
-  #put(element: Element): void {
-    this.#touch(element.set, element.key);
-    this.#elements.get(element.set)!.set(element.key, { value: element.value, count: 1 });
+  /** Returns how many rules want a shared element now. */
+  #countUse({ set, key }: Element, change: 1 | -1): number {
+    const name = `${set} ${key}`;
+    const uses = (this.#sharedUses.get(name) ?? 0) + change;
+    if (uses > 0) this.#sharedUses.set(name, uses);
+    else this.#sharedUses.delete(name);
+    return uses;
   }
 
-  #take(set: SetName, key: string): void {
-    this.#touch(set, key);
-    this.#elements.get(set)!.delete(key);
-  }
-
-  #touch(set: SetName, key: string): void {
-    const touched = this.#touched.get(set)!;
-    if (!touched.has(key)) touched.set(key, this.#elements.get(set)!.get(key)?.value);
+  /** `before` is what the kernel has, unless the element was touched already. */
+  #touch({ set, key }: Element, before: string | undefined): Touched {
+    const elements = this.#touched.get(set)!;
+    const touched = elements.get(key) ?? { before, after: before };
+    elements.set(key, touched);
+    return touched;
   }
 
   /** `reject` is part of the layout; `drop` is no chain. */
@@ -184,7 +179,7 @@ export class TableState {
     verdict = '',
   ): NftablesOperation {
     const { keyLength, dataLength, interval, holds } = this.#layout.sets.get(set)!;
-    const held = this.#elements.get(set)!;
+    const touched = this.#touched.get(set)!;
     const firsts = interval ? keys.map((key) => key.slice(0, keyLength)) : keys;
     return {
       operation,
@@ -197,7 +192,7 @@ export class TableState {
       ...(operation === 'addElements' &&
         holds === 'data' && {
           dataLength,
-          data: Buffer.from(keys.map((key) => held.get(key)!.value).join(''), 'latin1'),
+          data: Buffer.from(keys.map((key) => touched.get(key)!.after).join(''), 'latin1'),
         }),
       ...(verdict !== '' && { verdict: verdictOf(verdict) }),
     };
