@@ -1,7 +1,7 @@
 import type { Identity } from '../apimachinery/identity.ts';
 import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
-import type { InformerOptions, ListerWatcher, SharedWatch, StartedInformer } from './informer.ts';
+import type { InformerOptions, Lister, ListerWatcher, SharedWatch, StartedInformer } from './informer.ts';
 
 export interface ObjectKey {
   /** Absent for a cluster-scoped resource. */
@@ -90,6 +90,7 @@ export interface ApiClient {
   listerWatcher?<T extends KubernetesObject>(
     resource: Resource<T>,
     options: InformerOptions,
+    cache: Lister<T>,
   ): ListerWatcher<T> | undefined;
   get<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends KubernetesObject>(resource: Resource<T>, options?: ListOptions): Promise<ObjectList<T>>;

@@ -1,4 +1,5 @@
 import { apiError } from '../apimachinery/api-error.ts';
+import { compactCopy } from '../apimachinery/network-view/compact-copy.ts';
 import { applyDelta, type Delta, deltaOf } from '../apimachinery/network-view/deltas.ts';
 import { deltasIn, type Frame, networkViewType, readFrames } from '../apimachinery/network-view/frames.ts';
 import { type Reducer, reducerOf } from '../apimachinery/network-view/reduce.ts';
@@ -8,7 +9,7 @@ import { withPartsOf } from '../apimachinery/shared-parts.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { nextTurn } from '../lib/time-slices.ts';
 import type { ApiClient, ListOptions, WatchEvent, WatchOptions } from './api-client.ts';
-import type { ListerWatcher } from './informer.ts';
+import type { Lister, ListerWatcher } from './informer.ts';
 import { jsonOf, type RestClient, type RestResponse, untilCut, watchEventsOf } from './rest-client.ts';
 import { withOverrides } from './with-overrides.ts';
 
@@ -27,11 +28,12 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
   readonly #resource: Resource<T>;
   readonly #transport: Transport;
   readonly #reduce: Reducer;
-  /** The objects that deltas apply to. The informer holds the same ones. */
-  #objects = new Map<string, T>();
+  /** The informer's objects, which deltas apply to. It stores each event before it asks for the next. */
+  readonly #cache: Lister<T>;
   #last: T | undefined;
 
-  constructor(resource: Resource<T>, transport: Transport) {
+  constructor(resource: Resource<T>, transport: Transport, cache: Lister<T>) {
+    this.#cache = cache;
     this.#resource = resource;
     this.#transport = transport;
     this.#reduce = reducerOf(resource)!;
@@ -44,7 +46,6 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
     const resourceVersion = await (frames === undefined
       ? this.#listPlain(response, listed)
       : this.#listFrames(frames, listed).finally(() => response.stream.close()));
-    this.#objects = listed;
     const { kind } = this.#resource;
     const type = { apiVersion: apiVersionOf(this.#resource), kind: `${kind}List` };
     return { ...type, metadata: { resourceVersion }, items: [...listed.values()] };
@@ -59,7 +60,7 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
   async #listPlain(response: RestResponse, listed: Map<string, T>): Promise<string> {
     const { metadata, items } = await jsonOf<ObjectList<T>>(response);
     const version = metadata.resourceVersion ?? '';
-    for (const item of items ?? []) this.#apply(listed, this.#deltaFor(item), version);
+    for (const item of items ?? []) this.#addTo(listed, this.#deltaFor(item), version);
     return version;
   }
 
@@ -75,7 +76,7 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
     if (last?.payload.length !== 0 || last.revision === 0) throw apiError('ServiceUnavailable', 'the list was cut off');
     const version = String(last.revision);
     for (const frame of received) {
-      for (const delta of deltasIn(frame)) this.#apply(listed, delta, version);
+      for (const delta of deltasIn(frame)) this.#addTo(listed, delta, version);
       await nextTurn();
     }
     return version;
@@ -87,7 +88,7 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
       else {
         const version = event.object.metadata?.resourceVersion ?? '';
         const delta: Delta = event.type === 'DELETED' ? [keyOf(event.object), null] : this.#deltaFor(event.object);
-        yield this.#apply(this.#objects, delta, version, true) ?? bookmarkAt(version);
+        yield this.#eventFor(delta, version, true) ?? bookmarkAt(version);
       }
     }
   }
@@ -100,7 +101,7 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
       if (frame.revision === 0) continue;
       const version = String(frame.revision);
       for (const delta of batch.flatMap(deltasIn)) {
-        const event = this.#apply(this.#objects, delta, version);
+        const event = this.#eventFor(delta, version);
         if (event !== undefined) yield event;
       }
       batch = [];
@@ -114,16 +115,27 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
     return JSON.parse(JSON.stringify(reduced ? deltaOf(keyOf(object), reduced) : [keyOf(object), null]));
   }
 
-  /** Returns the event that the delta amounts to. An object that has not changed keeps its resource version. */
-  #apply(objects: Map<string, T>, delta: Delta, resourceVersion: string, isWhole = false): WatchEvent<T> | undefined {
+  #addTo(listed: Map<string, T>, delta: Delta, resourceVersion: string): void {
     const [key] = delta;
-    const before = objects.get(key);
-    const after = applyDelta(isWhole ? undefined : before, delta);
-    if (after === undefined) {
-      objects.delete(key);
-      return before && { type: 'DELETED', object: { ...before, metadata: { ...before.metadata, resourceVersion } } };
-    }
-    const known = this.#objects.get(key);
+    const object = this.#apply(listed.get(key), delta, resourceVersion);
+    if (object === undefined) listed.delete(key);
+    else listed.set(key, object);
+  }
+
+  /** Returns the event that the delta amounts to, if any. */
+  #eventFor(delta: Delta, resourceVersion: string, isWhole = false): WatchEvent<T> | undefined {
+    const before = this.#cache.get(delta[0]);
+    const object = this.#apply(isWhole ? undefined : before, delta, resourceVersion);
+    if (object === before) return undefined;
+    if (object !== undefined) return { type: before === undefined ? 'ADDED' : 'MODIFIED', object };
+    return before && { type: 'DELETED', object: { ...before, metadata: { ...before.metadata, resourceVersion } } };
+  }
+
+  /** Returns the object after the delta; undefined if it has gone. An object that has not changed keeps its resource version. */
+  #apply(before: T | undefined, delta: Delta, resourceVersion: string): T | undefined {
+    const after = applyDelta(before, delta);
+    if (after === undefined) return undefined;
+    const known = this.#cache.get(delta[0]);
     const { kind } = this.#resource;
     const at = (version: string | undefined): T =>
       ({
@@ -132,14 +144,10 @@ class NetworkViewReader<T extends KubernetesObject> implements ListerWatcher<T> 
         ...after,
         metadata: { ...after.metadata, resourceVersion: version },
       }) as T;
-    if (known !== undefined && withPartsOf(at(known.metadata?.resourceVersion), known) === known) {
-      objects.set(key, known);
-      return undefined;
-    }
+    if (known !== undefined && withPartsOf(at(known.metadata?.resourceVersion), known) === known) return known;
     // Objects come in key order, so the one before is mostly of the same workload.
-    this.#last = withPartsOf(withPartsOf(at(resourceVersion), known), this.#last);
-    objects.set(key, this.#last);
-    return { type: before === undefined ? 'ADDED' : 'MODIFIED', object: this.#last };
+    this.#last = compactCopy(at(resourceVersion), [known, this.#last]);
+    return this.#last;
   }
 }
 
@@ -151,8 +159,8 @@ const bookmarkAt = <T>(resourceVersion: string): WatchEvent<T> => ({
 /** Returns a client whose informers of all objects of a resource hold its network view, if the resource has one. */
 export const withNetworkView = (client: ApiClient & Transport): ApiClient =>
   withOverrides(client, {
-    listerWatcher: (resource, { namespace, labelSelector, fieldSelector }) =>
+    listerWatcher: (resource, { namespace, labelSelector, fieldSelector }, cache) =>
       reducerOf(resource) === undefined || namespace || labelSelector || fieldSelector
         ? undefined
-        : new NetworkViewReader(resource, client),
+        : new NetworkViewReader(resource, client, cache),
   });

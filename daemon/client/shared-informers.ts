@@ -142,7 +142,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
 
   #listAndWatch(): Promise<void> {
     const { signal } = this.#abort;
-    const source: ListerWatcher<T> = this.#client.listerWatcher?.(this.#resource, this.#options) ?? {
+    const source: ListerWatcher<T> = this.#client.listerWatcher?.(this.#resource, this.#options, this.lister) ?? {
       list: (options) => this.#client.list(this.#resource, options),
       watch: (options) => this.#client.watch(this.#resource, options),
     };
