@@ -2,7 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
-import { precompile } from './precompile.ts';
+import { projectRoot } from '../lib/project-files.ts';
+import { bundleTap, precompile } from './precompile.ts';
+import { runTestProcess } from './test-process.ts';
 
 t.test('compiled modules still know where their sources are', async (t) => {
   const root = join(
@@ -25,4 +27,19 @@ t.test('compiled modules still know where their sources are', async (t) => {
   const [data, url, directory, stack] = JSON.parse(output);
   t.strictSame([data, url, directory], [42, pathToFileURL(join(root, 'lib/facts.ts')).href, join(root, 'lib')]);
   t.match(stack, /project\/lib\/facts\.ts:3:/);
+});
+
+t.test('with the bundled tap, failures count and name their place', async (t) => {
+  const cwd = t.testdir({
+    'a.test.mjs': `import t from 'tap';
+      t.test('wrong', async (t) => t.equal(1, 2));
+      t.test('throws', async () => { throw new Error('oops'); });
+      t.match(import.meta.resolve('tap'), /fixtures/);`,
+  });
+  await bundleTap(projectRoot, cwd);
+  const test = { node: process.execPath, args: ['a.test.mjs'], cwd, env: process.env, timeoutMs: 100_000 };
+  const { passed, failed, details } = await runTestProcess(test);
+  t.strictSame([passed, failed], [1, 2]);
+  t.match(details.join('\n'), /fileName: a\.test\.mjs\n +lineNumber: 2\n.*oops/s);
+  t.notMatch(details.join('\n'), 'bundle.mjs');
 });

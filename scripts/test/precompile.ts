@@ -1,4 +1,5 @@
 // Loading the API's 500 modules through tsx takes seconds in every test process. Compiled once, they load in a fraction of that.
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
@@ -62,4 +63,26 @@ export async function precompile(
     });
   }
   return (file) => join(outdir, compiledName(relative(root, resolve(root, file))));
+}
+
+/** Lets the files in `outdir` find tap as one module. Its hundreds take a short test longer to load than to run. */
+export async function bundleTap(root: string, outdir: string): Promise<void> {
+  const exportsOf = (module: string): string => `export * from '${module}'; export { default } from '${module}';`;
+  await build({
+    stdin: { contents: exportsOf('tap'), resolveDir: root },
+    // tap leaves the frames in that folder out when it says where a test failed.
+    outfile: join(outdir, 'node_modules/@tapjs/bundle.mjs'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    keepNames: true,
+    banner: {
+      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+    },
+    logLevel: 'silent',
+  });
+  const directory = join(outdir, 'node_modules/tap');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
+  writeFileSync(join(directory, 'index.mjs'), exportsOf('../@tapjs/bundle.mjs'));
 }

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
-import { precompile } from './precompile.ts';
+import { bundleTap, precompile } from './precompile.ts';
 import { schedule } from './schedule.ts';
 import { shippedStack } from './shipped-stack.ts';
 import { type Run, type Stack, stackOf } from './suites.ts';
@@ -55,6 +55,7 @@ async function nodeArguments(run: Run): Promise<(file: string) => string[]> {
     const outdir = scratchDirectory(join(projectRoot, 'build/tests-'));
     try {
       const compiled = await precompile(projectRoot, run.files, outdir);
+      await bundleTap(projectRoot, outdir);
       return (file) => ['--enable-source-maps', seed, compiled(file)];
     } catch (error) {
       // Through tsx, only the tests that import the broken file fail.
