@@ -10,6 +10,7 @@ import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { noSuchResource } from '../status-errors.ts';
 import { CacheUsage } from './cache-usage.ts';
 import { OwnWrites } from './own-writes.ts';
+import { PacedWatch } from './paced-watch.ts';
 import { type CacheChange, ResourceCache } from './resource-cache.ts';
 import { storePages } from './store-pages.ts';
 import { UnreadableObject } from './unreadable-object.ts';
@@ -53,8 +54,8 @@ export class WatchCaches {
   /** Caches that are being filled while the server runs, with the changes seen meanwhile. */
   readonly #joining = new Map<string, JoiningChange[]>();
   #loads = 0;
-  /** Counts the watches of the store: only the last one is listened to. */
-  #watches = 0;
+  /** The events of the current watch of the store. */
+  #paced: PacedWatch | undefined;
   #watcher: Watcher | undefined;
   #revision = 0;
   #stopped = false;
@@ -173,11 +174,7 @@ export class WatchCaches {
         if (this.#stopped || !this.#loaded) return;
         if (kv === undefined || decodeKeyValue(row, key, kv) instanceof UnreadableObject) continue;
         this.#logger.info('an encryption key is available again; reloading the watch caches');
-        this.#loaded = false;
-        this.#watches++;
-        this.#watcher?.cancel();
-        this.#watcher = undefined;
-        this.#scheduleReload(0);
+        this.#reload();
         return;
       }
     } catch (error) {
@@ -190,6 +187,7 @@ export class WatchCaches {
     clearTimeout(this.#reloadTimer);
     void this.#decryptTimer?.stop();
     void this.#expiryTimer?.stop();
+    this.#paced?.stop();
     this.#watcher?.cancel();
   }
 
@@ -239,13 +237,22 @@ export class WatchCaches {
     for (const [cache, objects] of byCache) {
       if (this.#byStorage.get(cache.row.storage) === cache) cache.load(objects, revision);
     }
-    const watch = ++this.#watches;
+    this.#paced?.stop();
+    const paced = new PacedWatch({
+      onEvents: (events, seen) => this.#onEvents(events, seen),
+      onProgress: (seen) => this.#advance(seen),
+      onError: (error) => {
+        this.#logger.error({ err: error }, 'cannot apply changes of the store; reloading the watch caches');
+        this.#reload();
+      },
+    });
+    this.#paced = paced;
     this.#watcher = await this.#store.watch(
       { key: registryKey, rangeEnd: registryEnd, startRevision: revision + 1, progressNotify: true },
       {
-        onEvents: (events, seen) => watch === this.#watches && this.#onEvents(events, seen),
-        onProgress: (seen) => watch === this.#watches && this.#advance(seen),
-        onCancel: (reason) => watch === this.#watches && this.#onCancel(reason),
+        onEvents: (events, seen) => paced.push(events, seen),
+        onProgress: (seen) => paced.push([], seen),
+        onCancel: (reason) => paced === this.#paced && this.#onCancel(reason),
       },
     );
     this.#loaded = true;
@@ -314,8 +321,16 @@ export class WatchCaches {
   #onCancel(reason: StoreError | undefined): void {
     this.#watcher = undefined;
     if (this.#stopped) return;
-    this.#loaded = false;
     this.#logger.warn({ err: reason }, 'the watch of the store ended; reloading the watch caches');
+    this.#reload();
+  }
+
+  #reload(): void {
+    this.#loaded = false;
+    this.#paced?.stop();
+    this.#paced = undefined;
+    this.#watcher?.cancel();
+    this.#watcher = undefined;
     this.#scheduleReload(0);
   }
 

@@ -1,0 +1,84 @@
+import { mock } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { PacedWatch } from './paced-watch.ts';
+
+let now = 0;
+mock.method(performance, 'now', () => now);
+
+const eventsAt = (revisions: number[], bytes = 1) =>
+  revisions.map((modRevision) => ({
+    type: 'put',
+    kv: { key: Buffer.from('k'), value: Buffer.alloc(bytes), modRevision },
+  }));
+const upTo = (count: number, from = 1) => Array.from({ length: count }, (_, index) => from + index);
+
+/** Each delivery takes `costMs`. */
+function watched(costMs: number, onEvents = () => {}) {
+  const seen: { revisions: number[]; revision: number }[] = [];
+  const errors: unknown[] = [];
+  const watch = new PacedWatch({
+    onEvents: (events, revision) => {
+      now += costMs;
+      seen.push({ revisions: events.map(({ kv }) => kv.modRevision), revision });
+      onEvents();
+    },
+    onProgress: (revision) => seen.push({ revisions: [], revision }),
+    onError: (error) => errors.push(error),
+  });
+  const drained = async () => {
+    for (let turn = 0; turn < 50; turn++) await nextTurn();
+  };
+  return { watch, seen, errors, drained };
+}
+
+t.test('wake-ups in a row leave the event loop its turn, and progress waits for the events before it', async (t) => {
+  const { watch, seen, drained } = watched(10);
+  for (const revision of upTo(10)) watch.push(eventsAt([revision]), revision);
+  watch.push([], 12);
+  t.equal(seen.length, 3);
+  await drained();
+  t.same(
+    seen.map(({ revision }) => revision),
+    [...upTo(10), 12],
+  );
+});
+
+t.test('a large delivery is split between revisions, and claims no revision early', async (t) => {
+  const { watch, seen, drained } = watched(30);
+  const revisions = [...upTo(30), ...Array(10).fill(31), ...upTo(40, 32)];
+  watch.push(eventsAt(revisions), 99);
+  t.equal(seen.length, 1);
+  await drained();
+  t.same(
+    seen.flatMap((chunk) => chunk.revisions),
+    revisions,
+  );
+  t.same(
+    seen.map(({ revision }) => revision),
+    [31, 63, 99],
+  );
+});
+
+t.test('the backlog is bounded in bytes', async (t) => {
+  const { watch, seen } = watched(30);
+  for (const revision of upTo(20)) watch.push(eventsAt([revision], 2 ** 20), revision);
+  t.equal(seen.length, 13);
+});
+
+t.test('nothing follows a stop or an exception', async (t) => {
+  const stopped = watched(30);
+  stopped.watch.push(eventsAt(upTo(100)), 100);
+  stopped.watch.stop();
+  stopped.watch.push(eventsAt([101]), 101);
+  await stopped.drained();
+  t.equal(stopped.seen.length, 1);
+
+  const failing = watched(30, () => {
+    if (failing.seen.length === 2) throw new Error('broken');
+  });
+  failing.watch.push(eventsAt(upTo(100)), 100);
+  await failing.drained();
+  t.equal(failing.seen.length, 2);
+  t.match(failing.errors, [{ message: 'broken' }]);
+});
