@@ -17,6 +17,7 @@ const perTurn = {
   busy: { least: 2, most: 8, ms: 4 },
   alone: { least: 8, most: Number.POSITIVE_INFINITY, ms: 12 },
   backlog: { least: 4, most: 64, ms: 24 },
+  heldBack: { least: 1, most: 1, ms: 0 },
 };
 /** From this length on, clients get more of the thread than the controllers, which would otherwise give them ever more work. */
 const longBacklog = 64;
@@ -26,6 +27,13 @@ const waiting: (() => void)[] = [];
 /** What the beginning of a request took in the last turn. */
 let requestMs = 0;
 let isScheduled = false;
+let isHeldBack = false;
+
+/** While the watch caches are behind the store, new work would read old objects, and add to what the caches must take. */
+export function holdBackNewWork(isBehind: boolean): void {
+  isHeldBack = isBehind;
+  if (isBehind) backgroundWork.skipSlice();
+}
 
 /** Whether a request that joins now may wait for longer than a get takes. */
 export const isThreadContended = (): boolean => backgroundWork.isRunning || waiting.length > longBacklog;
@@ -44,7 +52,7 @@ function schedule(): void {
 function beginTurn(): void {
   const now = performance.now();
   const load = waiting.length > longBacklog ? 'backlog' : backgroundWork.isRunning ? 'busy' : 'alone';
-  const { least, most, ms } = perTurn[load];
+  const { least, most, ms } = perTurn[isHeldBack ? 'heldBack' : load];
   const due = Math.min(waiting.length, Math.floor(Math.max(least, Math.min(most, ms / requestMs))));
   isScheduled = false;
   if (waiting.length > due) schedule();

@@ -17,6 +17,7 @@ const upTo = (count: number, from = 1) => Array.from({ length: count }, (_, inde
 function watched(costMs: number, onEvents = () => {}) {
   const seen: { revisions: number[]; revision: number }[] = [];
   const errors: unknown[] = [];
+  const behind: boolean[] = [];
   const watch = new PacedWatch({
     onEvents: (events, revision) => {
       now += costMs;
@@ -24,20 +25,23 @@ function watched(costMs: number, onEvents = () => {}) {
       onEvents();
     },
     onProgress: (revision) => seen.push({ revisions: [], revision }),
+    onBehind: (isBehind) => behind.push(isBehind),
     onError: (error) => errors.push(error),
   });
   const drained = async () => {
     for (let turn = 0; turn < 50; turn++) await nextTurn();
   };
-  return { watch, seen, errors, drained };
+  return { watch, seen, errors, behind, drained };
 }
 
 t.test('wake-ups in a row leave the event loop its turn, and progress waits for the events before it', async (t) => {
-  const { watch, seen, drained } = watched(10);
+  const { watch, seen, behind, drained } = watched(10);
   for (const revision of upTo(10)) watch.push(eventsAt([revision]), revision);
   watch.push([], 12);
   t.equal(seen.length, 3);
+  t.same(behind, [true]);
   await drained();
+  t.equal(behind.at(-1), false);
   t.same(
     seen.map(({ revision }) => revision),
     [...upTo(10), 12],
@@ -73,6 +77,7 @@ t.test('nothing follows a stop or an exception', async (t) => {
   stopped.watch.push(eventsAt([101]), 101);
   await stopped.drained();
   t.equal(stopped.seen.length, 1);
+  t.notOk(stopped.behind.at(-1));
 
   const failing = watched(30, () => {
     if (failing.seen.length === 2) throw new Error('broken');

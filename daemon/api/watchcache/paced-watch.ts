@@ -16,6 +16,8 @@ interface Chunk {
 }
 
 type Receiver = Required<Pick<WatchHandler, 'onEvents' | 'onProgress'>> & {
+  /** Whether events are left for later turns. Called in each such turn, and when none are left. */
+  onBehind(isBehind: boolean): void;
   /** A delivery that was put off has thrown. Nothing follows. */
   onError(error: unknown): void;
 };
@@ -29,6 +31,7 @@ export class PacedWatch {
   readonly #waiting: Chunk[] = [];
   #waitingBytes = 0;
   #turnEndsAt: number | undefined;
+  #isBehind = false;
   #isStopped = false;
 
   constructor(receiver: Receiver) {
@@ -52,6 +55,7 @@ export class PacedWatch {
     this.#isStopped = true;
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
+    this.#setBehind(false);
   }
 
   #deliverInTurn(): void {
@@ -64,10 +68,15 @@ export class PacedWatch {
         this.#resume();
       });
     }
-    if (now >= this.#turnEndsAt) return;
+    if (now >= this.#turnEndsAt) return this.#setBehind(true);
     this.#deliverChunk();
     // The informers of this process take the chunk in microtasks, which count as its time.
     if (this.#waiting.length > 0) afterMicrotasks(() => this.#resume());
+  }
+
+  #setBehind(isBehind: boolean): void {
+    if (isBehind || this.#isBehind) this.#receiver.onBehind(isBehind);
+    this.#isBehind = isBehind;
   }
 
   #resume(): void {
@@ -82,6 +91,7 @@ export class PacedWatch {
   #deliverChunk(): void {
     const { events, revision, bytes } = this.#waiting.shift()!;
     this.#waitingBytes -= bytes;
+    if (this.#waiting.length === 0) this.#setBehind(false);
     if (events.length === 0) this.#receiver.onProgress(revision);
     else this.#receiver.onEvents(events, revision);
   }

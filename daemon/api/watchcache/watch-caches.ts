@@ -3,6 +3,7 @@ import { every, type Periodic } from '../../lib/periodic.ts';
 import { workFor } from '../../lib/thread-turns.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyValue, Store, StoreError, WatchEvent, Watcher } from '../../store/store.ts';
+import { holdBackNewWork } from '../filters/request-batch.ts';
 import { memoryBudget } from '../memory-budget.ts';
 import { StoredObject } from '../registry/stored-object.ts';
 import { textOfValue } from '../registry/stored-value.ts';
@@ -241,6 +242,7 @@ export class WatchCaches {
     const paced = new PacedWatch({
       onEvents: (events, seen) => this.#onEvents(events, seen),
       onProgress: (seen) => this.#advance(seen),
+      onBehind: holdBackNewWork,
       onError: (error) => {
         this.#logger.error({ err: error }, 'cannot apply changes of the store; reloading the watch caches');
         this.#reload();
