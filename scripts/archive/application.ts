@@ -9,14 +9,9 @@ const packageDirectory = 'usr/lib/balsa/';
 /** These are built for the archive's architecture instead. */
 const machineCode = ['dist/native', 'dist/images'];
 
-const cniDefault = { '/usr/lib/cni': `${installedAt}/cni` };
-
-/** Files that are copied with texts replaced. Each of those texts must be in the file. */
-const edited: readonly { from: string; to: string; replace: Record<string, string>; executable?: boolean }[] = [
-  // The default itself, so that --help tells it and a config file can override it.
-  { from: 'dist/balsad.js', to: 'app/balsad.js', replace: cniDefault },
-  { from: 'dist/balsactl.js', to: 'app/balsactl.js', replace: cniDefault },
-  { from: 'deploy/containerd.toml', to: 'app/containerd.toml', replace: cniDefault },
+/** Scripts and configuration files, with the texts that differ in the archive. Each of those texts must be in the file. */
+const templates: readonly { from: string; to: string; replace: Record<string, string>; executable?: boolean }[] = [
+  { from: 'deploy/containerd.toml', to: 'app/containerd.toml', replace: { '/usr/lib/cni': `${installedAt}/cni` } },
   {
     from: 'deploy/balsad.service',
     to: 'share/balsad.service',
@@ -50,13 +45,11 @@ export function addApplication(stage: string): void {
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
   cpSync(join(projectRoot, 'docs'), join(stage, 'docs'), { recursive: true });
 
-  for (const { from, to, replace, executable } of edited) {
+  for (const { from, to, replace, executable } of templates) {
     let text = readFileSync(join(projectRoot, from), 'utf8');
     for (const [old, replacement] of Object.entries(replace)) {
-      // A bundle's strings may continue on the next line after any character.
-      const pattern = new RegExp([...old].map((character) => `[${character}]`).join('(?:\\\\\\n)?'), 'g');
-      if (!pattern.test(text)) throw new Error(`${from} has no ${old} to replace: see scripts/archive/application.ts`);
-      text = text.replaceAll(pattern, replacement);
+      if (!text.includes(old)) throw new Error(`${from} has no ${old} to replace: see scripts/archive/application.ts`);
+      text = text.replaceAll(old, replacement);
     }
     const target = join(stage, to);
     mkdirSync(dirname(target), { recursive: true });
