@@ -68,7 +68,10 @@ export class PacedWatch {
         this.#resume();
       });
     }
-    if (now >= this.#turnEndsAt) return this.#setBehind(true);
+    if (now >= this.#turnEndsAt) {
+      this.#setBehind(true);
+      return;
+    }
     this.#deliverChunk();
     // The informers of this process take the chunk in microtasks, which count as its time.
     if (this.#waiting.length > 0) afterMicrotasks(() => this.#resume());
