@@ -6,7 +6,7 @@ import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { bundleTap, precompile } from './precompile.ts';
 import { schedule } from './schedule.ts';
 import { shippedStack } from './shipped-stack.ts';
-import { type Run, type Stack, stackOf } from './suites.ts';
+import { type NodeArguments, type Run, type Stack, stackOf } from './suites.ts';
 import { type Outcome, runTestProcess } from './test-process.ts';
 
 type FileResult = Outcome & { readonly file: string };
@@ -47,22 +47,27 @@ async function shippedVariables(): Promise<NodeJS.ProcessEnv> {
   return { ...(await shippedStack()), NODE_COMPILE_CACHE: compileCache };
 }
 
-/** Returns Node's arguments for each file of `run`. */
-async function nodeArguments(run: Run): Promise<(file: string) => string[]> {
-  const seed = '--import=./scripts/property-seed.mjs';
+const seedModule = '--import=./scripts/property-seed.mjs';
+
+/** Compiles `files` into `outdir`, and returns Node's arguments for each. */
+export async function precompiledArguments(files: readonly string[], outdir: string): Promise<NodeArguments> {
+  const compiled = await precompile(projectRoot, files, outdir);
+  await bundleTap(projectRoot, outdir);
+  return (file) => ['--enable-source-maps', seedModule, compiled(file)];
+}
+
+async function nodeArguments(run: Run): Promise<NodeArguments> {
   if (run.precompiled) {
     mkdirSync(join(projectRoot, 'build'), { recursive: true });
     const outdir = scratchDirectory(join(projectRoot, 'build/tests-'));
     try {
-      const compiled = await precompile(projectRoot, run.files, outdir);
-      await bundleTap(projectRoot, outdir);
-      return (file) => ['--enable-source-maps', seed, compiled(file)];
+      return await precompiledArguments(run.files, outdir);
     } catch (error) {
       // Through tsx, only the tests that import the broken file fail.
       console.log(`${run.name} runs through tsx, as it does not compile: ${String(error)}`);
     }
   }
-  return (file) => ['--import=tsx', seed, file];
+  return (file) => ['--import=tsx', seedModule, file];
 }
 
 function programsOf(run: Run, stack: Stack, shipped: NodeJS.ProcessEnv): { node: string; env: NodeJS.ProcessEnv } {
@@ -77,7 +82,7 @@ async function execute(run: Run): Promise<RunResult> {
   console.log(`== ${run.name}`);
   const start = performance.now();
   const shipped = run.files.some((file) => stackOf(run, file) === 'shipped') ? await shippedVariables() : {};
-  const argumentsOf = await nodeArguments(run);
+  const argumentsOf = run.nodeArguments ?? (await nodeArguments(run));
   const queue = run.files.values();
   const files: FileResult[] = [];
   const work = async (): Promise<void> => {

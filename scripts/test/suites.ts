@@ -2,6 +2,9 @@
 export const stacks = ['host', 'shipped'] as const;
 export type Stack = (typeof stacks)[number];
 
+/** Returns the arguments with which Node.js runs a test file. The last is the script. */
+export type NodeArguments = (file: string) => string[];
+
 /** Test files, and how to run them. */
 export interface Run {
   readonly name: string;
@@ -14,6 +17,8 @@ export interface Run {
   readonly beside?: string;
   /** Compiles the sources once for all files, instead of loading them through tsx in each. */
   readonly precompiled?: boolean;
+  /** For files that the caller has compiled. */
+  readonly nodeArguments?: NodeArguments;
   /** For all its files. Default: see `stackOf`. */
   readonly stack?: Stack;
   /** Directories that go before PATH; the first `node` on it runs the tests. */
