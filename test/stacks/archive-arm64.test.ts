@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,6 +39,7 @@ t.comment(`${basename(archive)}: ${statSync(archive).size} bytes`);
 const current = join(directory, 'opt/balsa/current');
 mkdirSync(current, { recursive: true });
 execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', current]);
+symlinkSync('current/nodejs', join(current, '../nodejs'));
 
 /** The command line that runs one of the archive's programs, with the archive at /opt/balsa. */
 function emulated(program: string, ...args: string[]): [string, string[]] {

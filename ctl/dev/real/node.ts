@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { caStoreFlags } from '../../../daemon/lib/ca-store-flags.ts';
 import { hostDns } from '../../../daemon/kubelet/container/dns.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import type { ClusterState } from '../state.ts';
@@ -59,8 +58,7 @@ export async function startNode(
     `--node-ip=${address}`,
   ];
   const apart = ['unshare', '--net', '--uts', '--ipc', '--cgroup', '--mount', '--propagation=slave'];
-  const daemon = [process.execPath, ...caStoreFlags(), ...nodeOptions, balsad(), ...flags];
-  const node = [...apart, 'sh', '-euc', nodeScript, name, ...daemon];
+  const node = [...apart, 'sh', '-euc', nodeScript, name, process.execPath, ...nodeOptions, balsad(), ...flags];
   const log = join(directory, 'log');
   const child = startDetached(['unshare', '--pid', '--fork', ...inCgroups(createCgroups(state.id, name), node)], log, {
     ...variables,
