@@ -16,7 +16,7 @@ import { machineCpuSeconds, proportionalMebibytes, versionOf } from './common/pr
 import { sized } from './common/size.ts';
 import { shieldHost, Testbed } from './common/testbed.ts';
 import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
-import { baselineCommit, baselinePrograms } from './node/baseline.ts';
+import { baseline, baselinePrograms } from './node/baseline.ts';
 import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 import { useStockShim } from './node/stock-shim.ts';
@@ -136,5 +136,5 @@ await withCleanUp(async (scope) => {
   if (balsa || (kubelet && !withRunc))
     printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
   if (withRunc) printComparison(['runc on both sides', 'Balsa', 'kubelet and kube-proxy'], withRunc, kubelet);
-  if (released) printComparison(['against a release', 'Balsa', baselineCommit], balsa, released);
+  if (released) printComparison(['against a release', 'Balsa', baseline.version], balsa, released);
 });

@@ -13,15 +13,13 @@ import {
   type TestNode,
 } from '../harness/test-node.ts';
 import { nodeDirectory } from './programs.ts';
-import { programsOf, releases } from './release.ts';
+import { previousRelease, programsOf, releases } from './release.ts';
 
 requireRoot();
 
 const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
-const previous = '9687bbc';
-const commits = new Set([...releases.map(({ commit }) => commit), previous]);
 // A build needs the real host.
-if (!isOnOwnHost()) for (const commit of commits) programsOf(commit, node20);
+if (!isOnOwnHost()) for (const release of releases) programsOf(release, node20);
 
 /** Starts a pod that has written its name to a volume. */
 async function run(node: TestNode, name: string): Promise<void> {
@@ -53,10 +51,10 @@ async function switchTo(node: TestNode, programs: Programs): Promise<void> {
 const podNamespaces = (): string[] => readdirSync('/run/netns').filter((name) => name.startsWith('cni-'));
 
 if (onOwnHost(t, import.meta.url, 1_800_000)) {
-  for (const commit of commits)
-    await t.test(`from ${commit}`, async (t) => {
+  for (const release of releases)
+    await t.test(`from ${release.version}`, async (t) => {
       const node = createDefaultNode(t);
-      await switchTo(node, programsOf(commit, node20));
+      await switchTo(node, programsOf(release, node20));
       await run(node, 'old');
       const old = await stateOf(node, 'old');
       t.notOk(existsSync('/var/lib/kubelet'));
@@ -68,9 +66,9 @@ if (onOwnHost(t, import.meta.url, 1_800_000)) {
       t.equal(readFileSync(`/var/lib/kubelet/pods/${uid}/volumes/kubernetes.io~empty-dir/data/file`, 'utf8'), 'old\n');
       t.equal(podNamespaces().length, 1);
 
-      if (commit === previous) {
+      if (release === previousRelease) {
         const recent = await stateOf(node, 'new');
-        await switchTo(node, programsOf(commit, node20));
+        await switchTo(node, programsOf(release, node20));
         await run(node, 'back');
         t.same([await stateOf(node, 'old'), await stateOf(node, 'new')], [old, recent], 'after going back');
       }

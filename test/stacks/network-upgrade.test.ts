@@ -28,15 +28,15 @@ async function withTraffic({ pods }: Cluster, work: () => Promise<void>) {
   return answers;
 }
 
-for (const { commit } of releases) {
-  await t.test(commit, { timeout }, async (t) => {
-    const programs = { ...programsOf(commit, node20) };
+for (const release of releases) {
+  await t.test(release.version, { timeout }, async (t) => {
+    const programs = { ...programsOf(release, node20) };
     const build = (topology: Topology) => {
       const [near, far] = [topology.subnet('10.77.1'), topology.subnet('10.77.2')];
       topology.route(near, far);
       return [near, near, far].map((subnet) => ({ host: topology.host(subnet), programs }));
     };
-    const cluster = await startCluster(t, { name: commit, build }, 'IPv4');
+    const cluster = await startCluster(t, { name: release.commit, build }, 'IPv4');
     await checks['pod to pod'](cluster);
     Object.assign(programs, builtPrograms);
     const answers = await withTraffic(cluster, async () => {

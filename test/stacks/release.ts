@@ -7,18 +7,30 @@ import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
 import type { Programs } from '../harness/test-node.ts';
 
 export interface Release {
+  readonly version: string;
   readonly commit: string;
   /** Of a new server's data directory. From 2 on, it has its own keys for Secrets. */
   readonly format: number;
   readonly hasHistory: boolean;
   readonly hasExternalEtcd: boolean;
+  readonly hasRemoteUpgrade: boolean;
 }
 
-/** The first two both call themselves 0.1.0. The first builds on Debian 12 and runs on Node 20 only. */
+/** The earlier releases of docs/guide/upgrade.md#versions. 0.1.0 builds on Debian 12 and runs on Node 20 only. */
 export const releases: readonly Release[] = [
-  { commit: '968ef53', format: 1, hasHistory: false, hasExternalEtcd: false },
-  { commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true },
+  {
+    version: '0.1.0',
+    commit: '968ef53',
+    format: 1,
+    hasHistory: false,
+    hasExternalEtcd: false,
+    hasRemoteUpgrade: false,
+  },
+  { version: '0.1.1', commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: false },
+  { version: '0.2.0', commit: '9687bbc', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
 ];
+
+export const previousRelease: Release = releases.at(-1)!;
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -32,8 +44,8 @@ function shareCompiledObjects(tree: string): void {
   writeFileSync(join(tree, 'binding.gyp'), JSON.stringify({ includes: ['targets.gypi'] }));
 }
 
-/** Returns the programs of a released commit, built from this repository's history and cached. */
-export function programsOf(commit: string, node: string): Programs {
+/** Returns the programs of a release, built from this repository's history and cached. */
+export function programsOf({ commit }: Release, node: string): Programs {
   const dist = cached(`release-${commit}`, rocksdbMajor(), (draft) => {
     const tree = join(draft, 'tree');
     mkdirSync(tree);

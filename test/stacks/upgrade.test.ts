@@ -16,22 +16,22 @@ import {
 } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { nodeDirectory } from './programs.ts';
-import { programsOf, type Release, releases } from './release.ts';
+import { previousRelease, programsOf, type Release, releases } from './release.ts';
 
 /** What each release has stored opens whole, and its clusters can be upgraded while they work. */
 requireRoot();
 t.setTimeout(1_800_000);
-t.jobs = 2;
+t.jobs = 3;
 
 const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
 // A build blocks this process, so all come before the first node starts.
-for (const { commit } of releases) programsOf(commit, node20);
+for (const release of releases) programsOf(release, node20);
 
-const isPrevious = (release: Release): boolean => release === releases.at(-1);
+const opensNewerData = (release: Release): boolean => release.format > 1;
 
 /** Nodes that run the release until `use` says otherwise. */
-function createNodes(t: Test, { commit }: Release) {
-  const programs = { ...programsOf(commit, node20) };
+function createNodes(t: Test, release: Release) {
+  const programs = { ...programsOf(release, node20) };
   return {
     nodes: createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode],
     use: (next: Programs) => Object.assign(programs, next),
@@ -158,7 +158,7 @@ function encryptWithProvider(servers: readonly [TestNode, ...TestNode[]]): void 
   for (const server of servers) server.configure(`--encryption-provider-config=${file}`);
 }
 
-/** Restarts `nodes`, of which the server is the last, with the previous release. */
+/** Restarts `nodes`, of which the server is the last, with an earlier release. */
 async function goBackWithData(t: Test, nodes: readonly TestNode[]): Promise<void> {
   const [host, server] = [nodes[0]!, nodes.at(-1)!];
   await server.kubectl(['create', 'secret', 'generic', 'newer', '--from-literal=by=the-newer-release']);
@@ -171,7 +171,7 @@ async function goBackWithData(t: Test, nodes: readonly TestNode[]): Promise<void
     await node.stop();
     await node.start();
   }
-  t.strictSame(await objects(server), before.objects, 'the previous release has all objects');
+  t.strictSame(await objects(server), before.objects, 'the earlier release has all objects');
   t.strictSame(await history(server), before.history);
   await expose(server, host, 'back');
   t.equal(await containers(server), before.containers, 'going back restarts no container');
@@ -228,7 +228,7 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   await server.start();
   await checkVersion(t, server);
   t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'an old agent works with the new server');
-  await checkSkipped(t, server, agent, 'its release is too old');
+  await checkSkipped(t, server, agent, release.hasRemoteUpgrade ? 'it was not installed' : 'its release is too old');
   await agent.kill();
   await agent.start();
   await checkKept(t, server, agent, before);
@@ -237,8 +237,8 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   const proxied = await server.tryKubectl(['get', '--raw', `/api/v1/nodes/${agent.name}/proxy/upgrade`]);
   t.match(proxied.stderr, 'only balsactl upgrade', 'nodes/proxy gives no right to upgrade');
 
-  const installRelease = () => use(programsOf(release.commit, node20));
-  if (isPrevious(release)) {
+  const installRelease = () => use(programsOf(release, node20));
+  if (opensNewerData(release)) {
     installRelease();
     await goBackWithData(t, [agent, server]);
   } else {
@@ -275,9 +275,14 @@ async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
   await server.start();
   await checkKept(t, server, server, before);
   t.equal(formatOf(server), 3);
-  if (!isPrevious(release)) return;
-  use(programsOf(release.commit, node20));
+  use(programsOf(release, node20));
   await goBackWithData(t, [server]);
+}
+
+/** Servers that are more than one minor version apart refuse each other, so they cannot change one by one. */
+async function restartTogether(servers: readonly TestNode[]): Promise<void> {
+  await Promise.all(servers.map((server) => server.stop()));
+  await Promise.all(servers.map((server) => server.start()));
 }
 
 async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
@@ -305,6 +310,11 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   };
 
   await moreWrites();
+  if (release !== previousRelease) {
+    use(programsOf(previousRelease, node20));
+    await restartTogether(nodes);
+    await moreWrites();
+  }
   use(builtPrograms);
   for (const node of nodes) {
     t.equal(await node.stop(), 0);
@@ -333,25 +343,28 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
     /^\S+$/,
     'old Secrets are still read',
   );
-  if (isPrevious(release)) {
-    const secrets = (node: TestNode) => node.kubectl(['get', 'secrets', '-o', 'jsonpath={..data}']);
-    const before = await secrets(first);
-    use(programsOf(release.commit, node20));
-    for (const node of nodes) {
+
+  use(programsOf(release, node20));
+  if (!opensNewerData(release)) {
+    await first.stop();
+    await t.rejects(first.start(), /in format 2/, 'the release does not open what it would misread');
+    return;
+  }
+  const secrets = (node: TestNode) => node.kubectl(['get', 'secrets', '-o', 'jsonpath={..data}']);
+  const before = await secrets(first);
+  if (release !== previousRelease) await restartTogether(nodes);
+  for (const node of nodes) {
+    if (release === previousRelease) {
       await node.stop();
       await node.start();
-      t.equal(await secrets(node), before, `${node.name} has gone back with its data`);
     }
+    t.equal(await secrets(node), before, `${node.name} has gone back with its data`);
   }
-  if (release.format > 1) return;
-  await first.stop();
-  use(programsOf(release.commit, node20));
-  await t.rejects(first.start(), /in format 2/, 'the release does not open what it would misread');
 }
 
 for (const release of releases) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
-    void t.test(`from ${release.commit}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
+    void t.test(`from ${release.version}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
   from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
   from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
   if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);

@@ -1,4 +1,4 @@
-// Releases up to ae63be5 hand out new CAs in a Secret, and leave the keys there.
+// Releases up to 0.1.1 hand out new CAs in a Secret, and leave the keys there.
 
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';

@@ -1,7 +1,7 @@
 /** `npm run test:operations`: seeded sequences of operations on a real cluster. docs/internals/testing.md has the options. */
 import { parseArgs } from 'node:util';
 import { programsIn, requireRoot } from '../../harness/test-node.ts';
-import { programsOf, releases } from '../../stacks/release.ts';
+import { previousRelease, programsOf } from '../../stacks/release.ts';
 import { runSequence } from './sequence.ts';
 
 const { values } = parseArgs({
@@ -30,7 +30,7 @@ let seed = Number(values.seed);
 do {
   const log = (line: string): void =>
     void process.stdout.write(`${new Date().toISOString().slice(11, 19)} seed ${seed}: ${line}\n`);
-  const release = seed % 3 === 0 ? programsOf(releases.at(-1).commit, process.execPath) : undefined;
+  const release = seed % 3 === 0 ? programsOf(previousRelease, process.execPath) : undefined;
   const logsTo = `build/operations/${seed}`;
   try {
     await runSequence({ teardown }, { seed, steps, programs, release, logsTo, log });

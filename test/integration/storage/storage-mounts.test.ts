@@ -68,7 +68,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         paths: { root: at('host/kubelet') },
         directory,
       } as never);
-    // As release ae63be5 has left it.
+    // As release 0.1.1 has left it.
     mount('host/kubelet/pods/uid/volumes/kind/pv/mount', '--bind', at('host/volume'));
     t.match(await setUp(at('host/volume')), { path: directory, source: at('host/volume') });
     t.ok(existsSync(join(directory, 'inner/file')), 'with the mounts inside it');
