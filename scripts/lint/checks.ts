@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { condaEnvironment } from '../lib/conda.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { installDebianPackages } from '../setup.mjs';
 import { layerProblems } from './layers.ts';
@@ -61,6 +62,14 @@ function checkCpp(root: string): string[] {
   return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...files.flatMap(tidy)];
 }
 
+function checkWorkflows(root: string): string[] {
+  const workflows = projectFiles(root).filter((file) => file.startsWith('.github/workflows/'));
+  if (workflows.length === 0) return [];
+  // actionlint gives each `run` step to shellcheck, and skips that silently without it.
+  installDebianPackages(['lint']);
+  return run(root, join(condaEnvironment(['actionlint']), 'bin/actionlint'), workflows);
+}
+
 export const checks: Readonly<Record<string, Check>> = {
   biome: (root) => run(root, biome, ['check']),
   // Not in biome.json, where every check of one file would read the whole project. Imports of types do not count.
@@ -73,4 +82,5 @@ export const checks: Readonly<Record<string, Check>> = {
       .map((file) => `${file}: write new scripts in TypeScript`),
   shell: checkShellScripts,
   cpp: checkCpp,
+  workflows: checkWorkflows,
 };

@@ -8,7 +8,7 @@ import { isK3sRole } from '../../daemon/config/k3s/settings.ts';
 import { kebab, type OptionRow, optionRows } from '../../daemon/config/options.ts';
 import { parseOption } from '../../daemon/config/parse.ts';
 import { commandLinesOf } from './command-lines.ts';
-import { type Page, pages, parsePage, root } from './pages.ts';
+import { type Page, pages, parsePage, projectFiles, root } from './pages.ts';
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const helpOf = (program: string, file: string) =>
@@ -125,6 +125,24 @@ t.test('wrong commands are found', async (t) => {
 
 t.test('every command of balsactl, balsad, install.sh and npm exists, with its flags', async (t) => {
   t.strictSame(pages.flatMap(problemsOf), []);
+});
+
+t.test('the workflows and issue templates name only commands that exist', async (t) => {
+  const files = projectFiles('.github');
+  const commandsOf = (file: string) => read(file).match(/\b(npm run|balsactl|balsad) [^`\n]*/g) ?? [];
+  t.ok(files.flatMap(commandsOf).includes('npm run test:all'));
+  for (const file of files)
+    t.strictSame(
+      problemsOf(
+        parsePage(
+          file,
+          commandsOf(file)
+            .map((line) => `\`${line}\``)
+            .join('\n'),
+        ),
+      ),
+      [],
+    );
 });
 
 t.test('every flag that a guide names on its own exists', async (t) => {

@@ -93,6 +93,13 @@ t.test('shell scripts are found by their shebang or their extension', async (t) 
   t.match(found, /In b\.sh line 1/);
 });
 
+t.test("a workflow's keys and scripts are checked", async (t) => {
+  const job = "{ runs-on: ubuntu-24.04, timeout: 5, steps: [{ run: 'ls $1' }] }";
+  const found = problems('workflows', { '.github/workflows/a.yml': `on: push\njobs:\n  a: ${job}\n` });
+  t.match(found, /a\.yml:3:.*unexpected key "timeout"/);
+  t.match(found, /SC2086/);
+});
+
 t.test('new scripts are TypeScript', async (t) => {
   const files = { 'scripts/build.mjs': '', 'scripts/new.mjs': '', 'scripts/new.ts': '' };
   t.equal(problems('scripts', files), 'scripts/new.mjs: write new scripts in TypeScript');

@@ -1,0 +1,62 @@
+# Makes a draft release of a tag: see docs/internals/releasing.md.
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  build:
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # It holds the signing key, so let only release tags use it.
+    environment: release
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global --add safe.directory "$PWD"
+      - name: Check that the tag is the version in package.json
+        run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - run: npm run setup
+      - name: Build and sign
+        env:
+          KEY: ${{ secrets.BALSA_SIGNING_KEY }}
+          BALSA_SIGNING_PASSPHRASE: ${{ secrets.BALSA_SIGNING_PASSPHRASE }}
+        run: |
+          (umask 077; printenv KEY > "$RUNNER_TEMP/balsa.key")
+          env -u KEY npm run release -- --key "$RUNNER_TEMP/balsa.key"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: dist/release/
+          if-no-files-found: error
+
+  # The only job that may write, so it runs no code of the project or its dependencies.
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Balsa ${GITHUB_REF_NAME#v}" --notes 'See CHANGELOG.md.' ./*
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
