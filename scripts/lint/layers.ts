@@ -114,7 +114,7 @@ const layers: ReadonlyMap<string, readonly string[] | 'anything'> = new Map(
 );
 
 /** The folders beside daemon/ that hold code. */
-const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'test'];
+const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'site', 'test'];
 
 /** Tests, fakes and models: they may import any layer, and only they may import each other. */
 const testCode = '^test/|/testing/|\\.test\\.ts$';
