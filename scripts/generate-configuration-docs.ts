@@ -27,10 +27,11 @@ function table(header: readonly string[], rows: readonly (readonly string[])[]):
   return [line(header), `|${'---|'.repeat(header.length)}`, ...rows.map(line)].join('\n');
 }
 
-/** Sets the flags, absolute paths and patterns of a help text as code. */
+/** Sets the flags, absolute paths and patterns of a help text as code. A forge would drop a bare `<name>` as HTML. */
 const markdown = (help: string): string =>
-  help.replace(/`[^`]*`|(?<=^|\s)(\S+\*|--[a-z0-9-]+|\/[a-z](?:[\w/.-]*\w)?)/g, (text, bare?: string) =>
-    bare === undefined ? text : code(text),
+  help.replace(
+    /`[^`]*`|(?<=^|\s)(\S+\*|https:\S+<[^>]+>|--[a-z0-9-]+|\/[a-z](?:[\w/.-]*\w)?)/g,
+    (text, bare?: string) => (bare === undefined ? text : code(text)),
   );
 
 /** Turns Go's `24h0m0s` into `24h`. */
