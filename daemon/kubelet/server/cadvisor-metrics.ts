@@ -14,7 +14,7 @@ import {
 import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { pauseImage } from '../images/local-images.ts';
-import { countersOf } from './counters.ts';
+import { type SampledMetric, sampledMetric } from './sampled-metric.ts';
 
 /** What cAdvisor says whose a number is. Pods as a whole have no container, image or name. */
 const subjectLabels = ['container', 'id', 'image', 'name', 'namespace', 'pod'] as const;
@@ -73,20 +73,20 @@ const interfaceRows: readonly Row<readonly number[]>[] = [
   ['container_network_transmit_packets_dropped_total', 'Outgoing packets that were dropped', (c) => c[11] ?? 0],
 ];
 
-/** Gauges of one table, filled as subjects come. */
+/** Metrics of one table, filled as subjects come. */
 class Families<Of> {
-  readonly #gauges: readonly (readonly [Gauge, Row<Of>])[];
+  readonly #metrics: readonly (readonly [SampledMetric, Row<Of>])[];
 
   constructor(registry: Registry, rows: readonly Row<Of>[], moreLabels: readonly string[] = []) {
-    this.#gauges = rows.map((row) => {
+    this.#metrics = rows.map((row) => {
       const [name, help, , extra = {}] = row;
       const labelNames = [...subjectLabels, ...moreLabels, ...Object.keys(extra)];
-      return [new Gauge({ name, help, labelNames, registers: [registry] }), row];
+      return [sampledMetric(registry, name, help, labelNames), row];
     });
   }
 
   add(subject: Subject, usage: Of, more: Readonly<Record<string, string>> = {}): void {
-    for (const [gauge, [, , value, extra]] of this.#gauges) gauge.set({ ...subject, ...more, ...extra }, value(usage));
+    for (const [metric, [, , value, extra]] of this.#metrics) metric.set({ ...subject, ...more, ...extra }, value(usage));
   }
 }
 
@@ -164,7 +164,7 @@ export async function cadvisorMetrics(context: KubeletContext): Promise<string> 
     if (pid !== undefined) await addInterfaces(ofSandbox, pid);
   }
   addMachine(registry);
-  return countersOf(await registry.metrics());
+  return registry.metrics();
 }
 
 function addMachine(registry: Registry): void {

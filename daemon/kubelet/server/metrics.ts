@@ -1,9 +1,9 @@
-import { Gauge, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { metrics, nodeMetrics } from '../../lib/metrics/metrics.ts';
 import type { KubeletContext } from '../context.ts';
-import { countersOf } from './counters.ts';
 import { nodeUsage } from './node-usage.ts';
+import { type SampledMetric, sampledMetric } from './sampled-metric.ts';
 import { podSummaries, UsageRates } from './stats.ts';
 import { volumeStats } from './volume-stats.ts';
 
@@ -86,7 +86,7 @@ export async function probeMetrics(context: KubeletContext): Promise<string> {
   const registry = new Registry();
   const labelNames = ['probe_type', 'result', 'container', 'pod', 'namespace', 'pod_uid'] as const;
   const help = 'Probes that have been made, by container, type and result.';
-  const total = new Gauge({ name: 'prober_probe_total', help, labelNames, registers: [registry] });
+  const total = new Counter({ name: 'prober_probe_total', help, labelNames, registers: [registry] });
   for (const { kind, target, counts } of context.probes.workers) {
     const { name: pod = '', namespace = '', uid: pod_uid = '' } = target.pod.metadata ?? {};
     const subject = { container: target.container.name, pod, namespace, pod_uid };
@@ -94,34 +94,34 @@ export async function probeMetrics(context: KubeletContext): Promise<string> {
     for (const [outcome, result] of Object.entries(probeResults))
       total.inc({ ...subject, probe_type, result }, counts[outcome as keyof typeof probeResults]);
   }
-  return countersOf(await registry.metrics());
+  return registry.metrics();
 }
 
 /** `/metrics/resource`: what node, pods and containers use; the source of `kubectl top`. */
 export async function resourceMetrics(context: KubeletContext): Promise<string> {
   const registry = new Registry();
-  const gauge = <Label extends string>(name: string, help: string, labelNames: Label[] = []): Gauge<Label> =>
-    new Gauge({ name, help, labelNames, registers: [registry] });
+  const metric = (name: string, help: string, labelNames?: string[]): SampledMetric =>
+    sampledMetric(registry, name, help, labelNames);
   const [usage, pods] = await Promise.all([
     context.simulation?.usage() ?? nodeUsage(),
     podSummaries(context, new UsageRates()),
   ]);
   const perContainer = ['container', 'namespace', 'pod'] as const;
-  const containerCpu = gauge(
+  const containerCpu = metric(
     'container_cpu_usage_seconds_total',
     '[STABLE] Seconds of processor time that a container has had',
     [...perContainer],
   );
-  const containerMemory = gauge(
+  const containerMemory = metric(
     'container_memory_working_set_bytes',
     '[STABLE] Memory of a container without idle cached files',
     [...perContainer],
   );
-  const podCpu = gauge('pod_cpu_usage_seconds_total', '[STABLE] Seconds of processor time that a pod has had', [
+  const podCpu = metric('pod_cpu_usage_seconds_total', '[STABLE] Seconds of processor time that a pod has had', [
     'namespace',
     'pod',
   ]);
-  const podMemory = gauge('pod_memory_working_set_bytes', '[STABLE] Memory of a pod without idle cached files', [
+  const podMemory = metric('pod_memory_working_set_bytes', '[STABLE] Memory of a pod without idle cached files', [
     'namespace',
     'pod',
   ]);
@@ -134,13 +134,15 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
       containerMemory.set({ ...pod, container: container.name }, container.memory.workingSetBytes);
     }
   }
-  gauge('node_cpu_usage_seconds_total', '[STABLE] Seconds that the processors of the node have been busy').set(
+  metric('node_cpu_usage_seconds_total', '[STABLE] Seconds that the processors of the node have been busy').set(
+    {},
     usage.cpuSeconds,
   );
-  gauge('node_memory_working_set_bytes', '[STABLE] Memory in use on the node without idle cached files').set(
+  metric('node_memory_working_set_bytes', '[STABLE] Memory in use on the node without idle cached files').set(
+    {},
     usage.workingSetBytes,
   );
-  gauge('resource_scrape_error', '[STABLE] 1 when usage could not be read').set(0);
-  gauge('scrape_error', '[ALPHA] 1 when usage could not be read').set(0);
-  return countersOf(await registry.metrics());
+  metric('resource_scrape_error', '[STABLE] 1 when usage could not be read').set({}, 0);
+  metric('scrape_error', '[ALPHA] 1 when usage could not be read').set({}, 0);
+  return registry.metrics();
 }
