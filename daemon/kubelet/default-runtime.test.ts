@@ -17,6 +17,12 @@ const cases = [
     dropIn: `[${runtimes}.own]\nruntime_type = "io.containerd.runc.v2"`,
     expected: 'crun',
   },
+  {
+    title: 'a drop-in of version 3 configures crun',
+    dropIn: '[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.crun]\nprivileged_without_host_devices = true',
+    expected: 'runc',
+  },
+  { title: 'a drop-in only mentions runc', dropIn: 'temp = "/var/runc" # as for crun', expected: 'crun' },
   { title: 'a drop-in copies our section', dropIn: copyWith('crun'), expected: 'crun' },
   { title: 'the probe fails after that copy', dropIn: copyWith('crun'), exitCode: 1, expected: 'runc' },
   { title: 'a drop-in names the default', dropIn: copyWith('nvidia'), expected: 'nvidia' },

@@ -4,7 +4,7 @@ import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type ContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
 import { type DropIns, parseDropIns } from './containerd-drop-ins.ts';
-import { defaultRuntimePath, valueAt } from './containerd-toml.ts';
+import { defaultRuntimePath, runtimesPath, valueAt } from './containerd-toml.ts';
 import { installedRuntimeHandlers, runcShim } from './runtime-handlers.ts';
 import { findShippedCrun, installLauncher, probeCrun } from './shipped-crun.ts';
 
@@ -22,27 +22,27 @@ export interface RuntimeChoice {
 
 export type Runtimes = Required<Pick<ContainerdConfig, 'runtimeHandlers' | 'defaultRuntime'>>;
 
-/** Settings for runc are meant for ordinary pods, and those for crun are not. */
-const namesRuntime = (dropIn: string): boolean =>
-  /\b(runc|crun)\b/.test(dropIn.replaceAll(runcShim, '').replace(/^\s*#.*/gm, ''));
+type ParsedDropIns = Awaited<ReturnType<typeof parseDropIns>>;
+
+/** Returns the first drop-in with settings for one of these handlers. */
+const fileConfiguring = (dropIns: ParsedDropIns, handlers: readonly string[]): string | undefined =>
+  dropIns.find(([, table]) => handlers.some((name) => valueAt(table, [...runtimesPath, name]) !== undefined))?.[0];
 
 /** The last `default_runtime_name` of the drop-ins. nvidia-ctk and others copy it there from our configuration. */
-async function namedDefault(dropIns: DropIns): Promise<{ file: string; name: string } | undefined> {
-  const names = (await parseDropIns(dropIns)).map(([file, table]) => ({
-    file,
-    name: valueAt(table, defaultRuntimePath),
-  }));
+function namedDefault(dropIns: ParsedDropIns): { file: string; name: string } | undefined {
+  const names = dropIns.map(([file, table]) => ({ file, name: valueAt(table, defaultRuntimePath) }));
   const last = names.findLast(({ name }) => name !== undefined);
   return last && { file: last.file, name: String(last.name) };
 }
 
 /** `auto` becomes the runtime that a drop-in names, or else the archive's crun if that can run a container on this host, or else runc. */
 export async function chooseRuntimes(choice: RuntimeChoice): Promise<Runtimes> {
-  const { dropIns, path, logger } = choice;
+  const { path, logger } = choice;
+  const dropIns = await parseDropIns(choice.dropIns);
   const runtimeHandlers = [...installedRuntimeHandlers(path)];
   const crun = findShippedCrun(path);
   const name = runtimeHandlers.some(({ name }) => name === 'crun') ? 'balsa-crun' : 'crun';
-  const named = await namedDefault(dropIns);
+  const named = namedDefault(dropIns);
   const option = choice.wanted ?? 'runc';
   // The archive's crun is probed even if a drop-in names it: the drop-in may be older than a change of the host.
   const namesOther = named !== undefined && (crun === undefined || named.name !== name);
@@ -51,17 +51,21 @@ export async function chooseRuntimes(choice: RuntimeChoice): Promise<Runtimes> {
     logger.warn(`--default-runtime ${option} overrides default_runtime_name in the drop-in ${named.file}`);
   const fallback = { runtimeHandlers, defaultRuntime: wanted === 'auto' ? 'runc' : wanted };
   if (crun === undefined) return fallback;
+  const fallBack = (reason: string): Runtimes => {
+    logger.info({ reason }, `the default runtime is ${fallback.defaultRuntime}`);
+    return fallback;
+  };
   try {
     if (wanted !== name) await probeCrun(crun, choice.stateDir, usesSystemdCgroups());
     const binary = await installLauncher(crun, join(choice.directory, 'crun'));
     runtimeHandlers.push({ name, type: runcShim, binary });
-    if (wanted !== 'auto') return fallback;
-    const [file] = Object.entries(dropIns).find(([, text]) => namesRuntime(text)) ?? [];
-    if (file !== undefined && named === undefined) throw new Error(`the drop-in ${file} names runc or crun`);
-    logger.info('the default runtime is crun');
-    return { runtimeHandlers, defaultRuntime: name };
   } catch (error) {
-    logger.info({ reason: errorMessage(error) }, `the default runtime is ${fallback.defaultRuntime}`);
-    return fallback;
+    return fallBack(errorMessage(error));
   }
+  if (wanted !== 'auto') return fallback;
+  // Settings for runc are meant for ordinary pods, and those for crun are not.
+  const file = named === undefined ? fileConfiguring(dropIns, ['runc', 'crun', name]) : undefined;
+  if (file !== undefined) return fallBack(`the drop-in ${file} configures runc or crun`);
+  logger.info('the default runtime is crun');
+  return { runtimeHandlers, defaultRuntime: name };
 }
