@@ -1,10 +1,9 @@
 // Turns the output of a containerd that did not start into its reason and the way out.
 import { errorMessage } from '../lib/errors.ts';
 import { inotifyRemedy } from './node/host-probes.ts';
+import { messagePatterns } from './message-patterns.ts';
 
-/** bbolt refuses a database or panics on it, or the CRI service finds its records inconsistent. */
-const damagedState =
-  /invalid database|^go\.etcd\.io\/bbolt\.|failed to recover state: failed to (reserve|get metadata)/m;
+const { damagedState, inotifyExhausted } = messagePatterns.containerdStart;
 
 /** `root` is containerd's root directory. */
 export function containerdStartError(error: unknown, root: string): unknown {
@@ -19,7 +18,6 @@ export function containerdStartError(error: unknown, root: string): unknown {
     );
   }
   if (reason === undefined) return error;
-  // containerd calls the end of inotify's instances "too many open files", and of its watches "no space left on device".
-  const remedy = /fsnotify watcher|failed to watch/.test(reason) ? `; ${inotifyRemedy}` : '';
+  const remedy = inotifyExhausted.test(reason) ? `; ${inotifyRemedy}` : '';
   return new Error(`containerd did not start: ${reason}${remedy}`);
 }

@@ -7,6 +7,7 @@ import { dottedSysctl } from '../container/sandbox-config.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { suggestion } from './diagnosed-error.ts';
 import { tinyMemoryLimit } from './memory-limit.ts';
+import { messagePatterns } from '../message-patterns.ts';
 
 async function missingHandler(runtime: ContainerRuntime, handler: string): Promise<Diagnosis | undefined> {
   // The failure itself is reported, whether or not the runtime answers this.
@@ -36,9 +37,8 @@ function badSysctl({ spec }: Pod, error: string): Diagnosis | undefined {
   return undefined;
 }
 
-/** The words are those of the CNI plugin host-local, which every runtime passes on. */
 const fullRange = (error: string): Diagnosis | undefined =>
-  error.includes('no IP addresses available')
+  messagePatterns.runtime.podRangeFull.test(error)
     ? {
         reason: 'PodRangeFull',
         field: 'spec.nodeName',

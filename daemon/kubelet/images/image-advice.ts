@@ -3,6 +3,7 @@ import type { Diagnosis, DiagnosisReason } from '../../apimachinery/pod-diagnosi
 import { own } from '../../lib/own-keys.ts';
 import { architecture } from '../node/host-facts.ts';
 import { registryOf } from './reference.ts';
+import { messagePatterns } from '../message-patterns.ts';
 
 export const otherPlatform = `build it with --platform linux/${architecture()}, or give the pod a nodeSelector for kubernetes.io/arch`;
 
@@ -34,7 +35,7 @@ function registryAdvice(runtimeName: string, registry: string): RegistryAdvice {
 
 /** CRI-O does not take `nginx` for `docker.io/library/nginx` unless it is told to. */
 const shortNameAdvice: readonly [RegExp, string] = [
-  /no unqualified-search registries|short name mode is enforcing/,
+  messagePatterns.pull.shortName,
   'begin the image name with its registry, such as docker.io/, or set unqualified-search-registries = ["docker.io"] in /etc/containers/registries.conf on each node, and reload CRI-O',
 ];
 
@@ -53,7 +54,7 @@ export interface PullAttempt {
 
 type Hint = Omit<Diagnosis, 'field'>;
 
-/** Runtimes give most failures of a pull the code Unknown, so only their words tell these apart. The first match counts. */
+/** The first match counts. */
 function pullHints({
   image,
   triedLogin,
@@ -72,44 +73,44 @@ function pullHints({
       shortNameAdvice[1],
     ],
     [
-      /no space left/,
+      messagePatterns.pull.diskFull,
       'ImageDiskFull',
       "the node's disk is full",
       "free space on the file system that has the node's images",
     ],
-    [/HTTP response to HTTPS client/, 'RegistryNotTrusted', `the registry ${registry} speaks plain HTTP`, plainHttp],
+    [messagePatterns.pull.plainHttp, 'RegistryNotTrusted', `the registry ${registry} speaks plain HTTP`, plainHttp],
     [
-      /x509: /,
+      messagePatterns.pull.untrusted,
       'RegistryNotTrusted',
       `the node does not trust the certificate of ${registry}`,
       `give the registry a valid certificate, or ${privateCa}`,
     ],
     [
-      /no match for platform|no matching manifest|no image found in/,
+      messagePatterns.pull.otherPlatform,
       'WrongArchitecture',
       'the image is for other platforms',
       otherPlatform,
     ],
     [
-      /toomanyrequests|Too Many Requests/i,
+      messagePatterns.pull.rateLimited,
       'PullRateLimited',
       `${registry} limits the node's pulls`,
       'log in to the registry with imagePullSecrets, or use a mirror',
     ],
     [
-      /401 Unauthorized|403 Forbidden|access denied|access to the resource is denied|no basic auth credentials|unauthorized: |authentication required/,
+      messagePatterns.pull.denied,
       'PullDenied',
       `${registry} refuses the pull${triedLogin ? '' : ', and no login matches this image'}`,
       login,
     ],
     [
-      /not found|manifest unknown|name unknown/,
+      messagePatterns.pull.notFound,
       'ImageNotFound',
       `${registry} has no such image`,
       "correct the image's name or tag, or push the image",
     ],
     [
-      /dial (tcp|udp)|no such host|timeout|deadline exceeded/i,
+      messagePatterns.pull.unreachable,
       'RegistryUnreachable',
       `the node cannot reach the registry ${registry}`,
       "check the registry's name, and that the node can reach it",

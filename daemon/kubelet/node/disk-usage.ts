@@ -2,6 +2,7 @@ import type { Files } from '../../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { pathsAroundMounts } from '../files.ts';
 import { mountSuffixes } from '../mount-table.ts';
+import { messagePatterns } from '../message-patterns.ts';
 
 export type DiskUnit = 'bytes' | 'inodes';
 
@@ -57,7 +58,7 @@ export async function measureDirectories(
   }
   return {
     sizes,
-    problem: stderr.split('\n').find((line) => line !== '' && !line.endsWith('No such file or directory')),
+    problem: stderr.split('\n').find((line) => line !== '' && !messagePatterns.missingFile.test(line)),
   };
 }
 

@@ -22,6 +22,7 @@ import {
   undelegatedCgroups,
   vethProblem,
 } from './host-probes.ts';
+import { messagePatterns } from '../message-patterns.ts';
 
 export interface HostProblem {
   readonly found: string;
@@ -73,7 +74,7 @@ export async function userNamespaceProblem(): Promise<HostProblem | undefined> {
       advice: 'delegate cgroups to this container (LXC: lxc.mount.auto = cgroup:rw:force)',
     };
   const advice = 'allow nesting for this container (Proxmox: nesting=1; Incus and LXD: security.nesting=true)';
-  return ifRefused(await nestingProblem(), /not permitted|permission denied|too revealing/i, advice);
+  return ifRefused(await nestingProblem(), messagePatterns.hostRefuses.nesting, advice);
 }
 
 const programCheck = (name: string, packageName: string): HostCheck => ({
@@ -89,20 +90,20 @@ const hostChecks: readonly HostCheck[] = [
     name: 'D-Bus',
     once: true,
     applies: (config) => usesSystemdCgroups() && (usesOwnContainerd(config) || config.cgroupDriver === 'systemd'),
-    run: async () => ifRefused(await systemdBusProblem(), /Failed to connect|not installed/, remedies.systemdBus),
+    run: async () => ifRefused(await systemdBusProblem(), messagePatterns.hostRefuses.systemdBus, remedies.systemdBus),
   },
   {
     name: 'overlayfs on the data directory',
     once: true,
     applies: (config) => usesOwnContainerd(config) && config.snapshotter === 'overlayfs',
     run: async ({ dataDir }) =>
-      ifRefused(await overlayProblem(dataDir), /^mount: (?!.*(No space|quota))/, remedies.overlay),
+      ifRefused(await overlayProblem(dataDir), messagePatterns.hostRefuses.overlay, remedies.overlay),
   },
   {
     name: 'veth',
     once: true,
     applies: ownsNetwork,
-    run: async () => ifRefused(await vethProblem(), /Unknown device type|not supported/, remedies.veth),
+    run: async () => ifRefused(await vethProblem(), messagePatterns.hostRefuses.veth, remedies.veth),
   },
   {
     name: 'CNI plug-ins',

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, HTTPGetAction, LifecycleHandler } from '../../apimachinery/types/core-v1.ts';
 import { httpGet } from '../probes/handlers.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { messagePatterns } from '../message-patterns.ts';
 
 /** Hooks have no timeout of their own; this bounds an HTTP request that never gets an answer. */
 const HTTP_TIMEOUT_MS = 30_000;
@@ -9,8 +10,7 @@ const HTTP_TIMEOUT_MS = 30_000;
 /** Records a Warning event about the container. */
 type Warn = (reason: string, message: string) => void;
 
-/** What OpenSSL makes of an answer in plain HTTP. */
-const isPlainAnswer = ({ cause }: Error): boolean => /wrong version number|packet length too long/.test(String(cause));
+const isPlainAnswer = ({ cause }: Error): boolean => messagePatterns.plainHttpAnswer.test(String(cause));
 
 /** Any answer is a success, whatever its status. As upstream, a server without TLS is asked again without it. */
 async function httpHook(action: HTTPGetAction, container: Container, podIp: string, warn: Warn): Promise<void> {

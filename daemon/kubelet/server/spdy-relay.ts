@@ -1,4 +1,5 @@
 import { type Duplex, Transform } from 'node:stream';
+import { messagePatterns } from '../message-patterns.ts';
 
 const HEAD_BYTES = 8;
 const FLAG_FIN = 1;
@@ -6,7 +7,6 @@ const control = { synStream: 1, rstStream: 3, ping: 6 } as const;
 /** After this long without output, none is left in the runtime's socket. */
 const QUIET_MS = 2000;
 const MAX_ERROR_BYTES = 1024;
-const connectionReset = /^error forwarding port \d+ to pod \w+, uid .*: (connection reset by peer|broken pipe)$/;
 
 interface Frame {
   readonly bytes: Buffer;
@@ -84,7 +84,7 @@ export function relaySpdy(client: Duplex, runtime: Duplex, isPortForward: boolea
     track(frame);
     if (isFinal) unused.delete(stream);
     if (type === undefined) lastOutput = performance.now();
-    return !(mayBeError && connectionReset.test(body.toString()));
+    return !(mayBeError && messagePatterns.runtime.forwardedConnectionReset.test(body.toString()));
   });
   client.pipe(input).pipe(runtime);
   runtime.pipe(output).pipe(client);

@@ -4,12 +4,10 @@ import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { isMountPoint } from '../mount-table.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import type { VolumePlugin } from './plugin.ts';
-
-/** What `mount` says without the NFS client: util-linux's words, then BusyBox's. */
-const noClient = /helper program|unknown filesystem type|didn't pass remote address|No such device/;
+import { messagePatterns } from '../message-patterns.ts';
 
 function explainFailure(cause: Error): never {
-  if (!noClient.test(cause.message))
+  if (!messagePatterns.noNfsClient.test(cause.message))
     throw diagnosed(cause, {
       reason: 'VolumeFailed',
       field: 'nfs',

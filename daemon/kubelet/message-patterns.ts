@@ -1,0 +1,44 @@
+// The failures that other programs report only as text, without a code of their own. The kubelet decides on their words only by this table.
+// A match chooses a diagnosis, a remedy, or whether to report or retry. Never delete data on one: any release may change the words.
+export const messagePatterns = {
+  /** Runtimes give most failures of a pull the code Unknown. */
+  pull: {
+    shortName: /no unqualified-search registries|short name mode is enforcing/,
+    diskFull: /no space left/,
+    plainHttp: /HTTP response to HTTPS client/,
+    untrusted: /x509: /,
+    otherPlatform: /no match for platform|no matching manifest|no image found in/,
+    rateLimited: /toomanyrequests|Too Many Requests/i,
+    denied:
+      /401 Unauthorized|403 Forbidden|access denied|access to the resource is denied|no basic auth credentials|unauthorized: |authentication required/,
+    notFound: /not found|manifest unknown|name unknown/,
+    unreachable: /dial (tcp|udp)|no such host|timeout|deadline exceeded/i,
+  },
+  /** Other failures of CRI calls with the code Unknown, and of streams. */
+  runtime: {
+    mountNotShared: /is mounted on .* is not a shared (or slave )?mount/,
+    /** The CNI plugin host-local, whose words every runtime passes on. */
+    podRangeFull: /no IP addresses available/,
+    forwardedConnectionReset: /^error forwarding port \d+ to pod \w+, uid .*: (connection reset by peer|broken pipe)$/,
+  },
+  /** The output of a containerd that did not start. */
+  containerdStart: {
+    /** bbolt refuses a database or panics on it, or the CRI service finds its records inconsistent. */
+    damagedState: /invalid database|^go\.etcd\.io\/bbolt\.|failed to recover state: failed to (reserve|get metadata)/m,
+    /** containerd calls the end of inotify's instances "too many open files", and of its watches "no space left on device". */
+    inotifyExhausted: /fsnotify watcher|failed to watch/,
+  },
+  /** The programs that probe the host have one exit code for a refusal and for a passing failure. */
+  hostRefuses: {
+    nesting: /not permitted|permission denied|too revealing/i,
+    systemdBus: /Failed to connect|not installed/,
+    overlay: /^mount: (?!.*(No space|quota))/,
+    veth: /Unknown device type|not supported/,
+  },
+  /** A line of `du` or `df` with LC_ALL=C. */
+  missingFile: /No such file or directory$/,
+  /** `mount` without the NFS client: util-linux's words, then BusyBox's. */
+  noNfsClient: /helper program|unknown filesystem type|didn't pass remote address|No such device/,
+  /** OpenSSL, of an answer in plain HTTP. Node gives any failed handshake the code EPROTO. */
+  plainHttpAnswer: /wrong version number|packet length too long/,
+} as const;
