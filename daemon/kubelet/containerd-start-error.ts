@@ -1,7 +1,7 @@
 // Turns the output of a containerd that did not start into its reason and the way out.
 import { errorMessage } from '../lib/errors.ts';
-import { inotifyRemedy } from './node/host-probes.ts';
 import { messagePatterns } from './message-patterns.ts';
+import { inotifyRemedy } from './node/host-probes.ts';
 
 const { damagedState, inotifyExhausted } = messagePatterns.containerdStart;
 

@@ -5,6 +5,7 @@ import { every, type Periodic } from '../lib/periodic.ts';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
 import { namesIn, removeTree } from './files.ts';
+import type { ContainerdStore } from './images/containerd-store.ts';
 import { diskUsage, ImageGarbageCollector } from './images/image-garbage-collection.ts';
 import { pauseImage } from './images/local-images.ts';
 import { rotateLogs } from './log-rotation.ts';
@@ -53,7 +54,7 @@ export interface HousekeepingOptions {
   readonly nodeName: string;
   readonly dataDir: string;
   /** Undefined with another runtime. */
-  readonly containerdSocket: string | undefined;
+  readonly containerdStore: ContainerdStore | undefined;
   /** The pods are those of the checkpoint, which is no ground for deleting anything. */
   readonly isOffline?: boolean;
   readonly refreshNode: () => void;
@@ -93,7 +94,7 @@ export class Housekeeping {
     collector
       .observe(Number.MIN_SAFE_INTEGER)
       .catch((err: unknown) => context.logger.warn({ err }, 'cannot list images'));
-    const storage = new PodStorage(context, this.#options.containerdSocket);
+    const storage = new PodStorage(context, this.#options.containerdStore);
     const { signal } = this.#stopping;
     const eviction = new EvictionManager({
       context,

@@ -5,7 +5,7 @@ import { RuntimeError, rpcCodes } from './runtime.ts';
 
 const maxResponseBytes = 64 * 1024 * 1024;
 
-/** One unary method of a generated service definition. */
+/** One method of a generated service definition. */
 export interface Method<Request, Response> {
   readonly path: string;
   readonly requestSerialize: (value: Request) => Buffer;
@@ -21,30 +21,52 @@ export interface UnaryClient {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<Response>;
+  /** The same for a server-streaming method. Resolves to all responses, and only if the stream ends with OK. */
+  collect<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Response[]>;
   close(): void;
 }
 
 /** The service behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
-export function connectUnary(endpoint: string): UnaryClient {
-  const path = endpoint.replace(/^unix:(\/\/)?/, '');
-  const session = new GrpcSession({ url: 'http://localhost', socketPath: path, isThirdParty: true, maxResponseBytes });
+export function connectUnary(endpoint: string, headers: Readonly<Record<string, string>> = {}): UnaryClient {
+  const socketPath = endpoint.replace(/^unix:(\/\/)?/, '');
+  const session = new GrpcSession({
+    url: 'http://localhost',
+    socketPath,
+    headers,
+    isThirdParty: true,
+    maxResponseBytes,
+  });
   let inFlight = 0;
   let isClosed = false;
+  async function run<T>(call: () => Promise<T>): Promise<T> {
+    if (isClosed) throw new RuntimeError('Unavailable', 'the client is closed');
+    inFlight++;
+    try {
+      return await call();
+    } catch (error) {
+      const code = error instanceof GrpcError ? (rpcCodes[error.status] ?? 'Unknown') : 'Internal';
+      throw new RuntimeError(code, errorMessage(error));
+    } finally {
+      if (--inFlight === 0 && isClosed) session.close();
+    }
+  }
   return {
-    async call(method, request, timeoutMs, signal) {
-      if (isClosed) throw new RuntimeError('Unavailable', 'the client is closed');
-      inFlight++;
-      try {
-        return method.responseDeserialize(
+    call: (method, request, timeoutMs, signal) =>
+      run(async () =>
+        method.responseDeserialize(
           await session.call(method.path, method.requestSerialize(request), timeoutMs, signal),
-        );
-      } catch (error) {
-        const code = error instanceof GrpcError ? (rpcCodes[error.status] ?? 'Unknown') : 'Internal';
-        throw new RuntimeError(code, errorMessage(error));
-      } finally {
-        if (--inFlight === 0 && isClosed) session.close();
-      }
-    },
+        ),
+      ),
+    collect: (method, request, timeoutMs, signal) =>
+      run(async () => {
+        const messages = await session.collect(method.path, method.requestSerialize(request), timeoutMs, signal);
+        return messages.map((message) => method.responseDeserialize(message));
+      }),
     close() {
       isClosed = true;
       if (inFlight === 0) session.close();

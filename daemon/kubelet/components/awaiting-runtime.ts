@@ -18,7 +18,7 @@ function awaitRuntime(_: unknown, { options, metrics, logger, onStop }: KubeletC
     version: { version: '', runtimeName: '', runtimeVersion: '', runtimeApiVersion: '' },
     metrics,
     socket: host.runtimeSocket,
-    isContainerd: false,
+    containerdStore: undefined,
     cgroups: host.cgroups(undefined),
     layers: undefined,
     imageStore: undefined,

@@ -18,6 +18,7 @@ import { DeviceManager } from '../devices/device-manager.ts';
 import { DraDrivers } from '../devices/dra-drivers.ts';
 import { PreparedClaims } from '../devices/prepared-claims.ts';
 import type { KubeletEvents } from '../events.ts';
+import type { ContainerdStore } from '../images/containerd-store.ts';
 import { createImageManager, type ImageManager } from '../images/image-manager.ts';
 import { ImportedImages, importRecordFile } from '../images/imported-images.ts';
 import { createNodeCredentials } from '../images/node-credentials.ts';
@@ -32,7 +33,6 @@ import { ProbeManager } from '../probes/probe-manager.ts';
 import { createPrivateRegistry } from '../registries/private-registry.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { cachedFeatures } from '../runtime-features.ts';
-import { traitsOf } from '../runtime-traits.ts';
 import { isStatic } from '../static-pods/manifest.ts';
 import { StatusManager } from '../status/status-manager.ts';
 import { createImageVolumes } from '../volumes/image-volume.ts';
@@ -65,12 +65,14 @@ export interface PodParts {
   readonly objects: WatchedObjects;
 }
 
-type ImageVolumeOptions = Parameters<typeof createImageVolumes>[0] & Parameters<typeof createRuntimeImageVolumes>[0];
-
-const imageVolumesFor = (options: ImageVolumeOptions): VolumePlugin =>
-  traitsOf(options.runtimeName).imageVolumes === 'kubelet'
-    ? createImageVolumes(options)
-    : createRuntimeImageVolumes(options);
+const imageVolumesFor = (
+  store: ContainerdStore | undefined,
+  runtimeName: string,
+  options: { readonly images: ImageManager; readonly runtime: ContainerRuntime },
+): VolumePlugin =>
+  store === undefined
+    ? createRuntimeImageVolumes({ ...options, runtimeName })
+    : createImageVolumes({ ...options, store });
 
 const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => ({
   root: join(options.dataDir, 'kubelet'),
@@ -107,7 +109,7 @@ function imageManagerFor(
 
 export function createPodParts(
   {
-    runtime: { cri: runtime, version, metrics, socket, cgroups, imageStore, layers, imageDirectories },
+    runtime: { cri: runtime, version, metrics, socket, cgroups, imageStore, layers, imageDirectories, containerdStore },
     events,
   }: KubeletNeeds<'runtime' | 'events'>,
   { options, settings, runtimeError, later, onStop, signal }: KubeletComponentContext,
@@ -174,7 +176,7 @@ export function createPodParts(
     },
   );
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
-  const imageVolumes = imageVolumesFor({ images: imageManager, runtime, socket, runtimeName: version.runtimeName });
+  const imageVolumes = imageVolumesFor(containerdStore, version.runtimeName, { images: imageManager, runtime });
   const localPaths = new LocalPathGuard({ ...options, watched, reportRoom: () => node().reportRoom() });
   const context: KubeletContext = {
     client,

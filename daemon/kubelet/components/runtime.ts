@@ -31,9 +31,9 @@ export interface Runtime {
   readonly metrics: KubeletMetrics;
   readonly socket: string;
   readonly imageDirectories: KubeletContext['imageDirectories'];
-  readonly isContainerd: boolean;
   readonly cgroups: Cgroups;
-  /** Undefined for a runtime other than containerd. */
+  /** Undefined for a runtime other than containerd, as is `layers`. */
+  readonly containerdStore: ContainerdStore | undefined;
   readonly layers: DurableLayers | undefined;
   readonly imageStore: ImageStore | undefined;
 }
@@ -109,6 +109,7 @@ export async function openRuntime(
   const cgroups = { ...measuredCgroups(host.cgroups(driver), metrics), podPidsLimit: settings.podPidsLimit };
   const traits = traitsOf(version.runtimeName);
   const store = traits.imageImport === 'ctr' ? await openContainerdStore(cri, socket, signal) : undefined;
+  onStop(() => store?.close());
   const layers = store && (await recoverLayers(cri, store, options, signal));
   await recoverAddresses(cri, options);
   const imageStore = await openImageStore(traits, {
@@ -139,7 +140,7 @@ export async function openRuntime(
     version,
     metrics,
     socket,
-    isContainerd,
+    containerdStore: store,
     cgroups,
   };
 }

@@ -217,7 +217,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
         tiers,
         podsMemoryBytes: pods.resources.budget.memoryBytes,
         nodeName,
-        containerdSocket: runtime.isContainerd ? runtime.socket : undefined,
+        containerdStore: runtime.containerdStore,
         dataDir,
         isOffline: offline !== undefined,
         refreshNode: () => void node.registration.refresh(),

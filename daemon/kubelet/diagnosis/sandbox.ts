@@ -4,10 +4,10 @@ import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { dottedSysctl } from '../container/sandbox-config.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { suggestion } from './diagnosed-error.ts';
 import { tinyMemoryLimit } from './memory-limit.ts';
-import { messagePatterns } from '../message-patterns.ts';
 
 async function missingHandler(runtime: ContainerRuntime, handler: string): Promise<Diagnosis | undefined> {
   // The failure itself is reported, whether or not the runtime answers this.

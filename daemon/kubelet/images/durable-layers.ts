@@ -7,7 +7,8 @@ import { isDiskFull, replaceFileAsync } from '../../lib/replace-file.ts';
 import { ifMissing } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
-import { type ContainerdStore, checkPrefix, type Snapshot, type StoredImage } from './containerd-store.ts';
+import type { Snapshot } from './containerd-client.ts';
+import { type ContainerdStore, checkPrefix, type StoredImage } from './containerd-store.ts';
 import { isShipped } from './reference.ts';
 
 export interface DurableLayersOptions {

@@ -1,9 +1,9 @@
 // What the events about an image add to the runtime's words: the way out.
 import type { Diagnosis, DiagnosisReason } from '../../apimachinery/pod-diagnosis.ts';
 import { own } from '../../lib/own-keys.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { architecture } from '../node/host-facts.ts';
 import { registryOf } from './reference.ts';
-import { messagePatterns } from '../message-patterns.ts';
 
 export const otherPlatform = `build it with --platform linux/${architecture()}, or give the pod a nodeSelector for kubernetes.io/arch`;
 
@@ -85,12 +85,7 @@ function pullHints({
       `the node does not trust the certificate of ${registry}`,
       `give the registry a valid certificate, or ${privateCa}`,
     ],
-    [
-      messagePatterns.pull.otherPlatform,
-      'WrongArchitecture',
-      'the image is for other platforms',
-      otherPlatform,
-    ],
+    [messagePatterns.pull.otherPlatform, 'WrongArchitecture', 'the image is for other platforms', otherPlatform],
     [
       messagePatterns.pull.rateLimited,
       'PullRateLimited',

@@ -6,7 +6,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import { freeCoalesced } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { runProgram } from '../../lib/run-program.ts';
+import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { type ArchiveImage, ImageRequestError, indexFiles, readArchiveIndex } from './archive-index.ts';
 import { decompressed } from './decompress.ts';
 
@@ -98,8 +98,14 @@ const ctrStopTimeoutMs = 10_000;
 
 /** From containerd 2 on, ctr defaults to the transfer service, whose small messages take twice the CPU time. */
 async function importFlags(signal: AbortSignal): Promise<string[]> {
-  const { stdout } = await runProgram('ctr', ['images', 'import', '--help'], { signal });
-  return /^\s*--local\b/m.test(stdout) ? ['--local'] : [];
+  try {
+    await runProgram('ctr', ['images', 'import', '--local', '--help'], { signal });
+    return ['--local'];
+  } catch (error) {
+    // ctr 1.6 refuses the flag.
+    if (error instanceof ProgramError && error.exitCode !== undefined) return [];
+    throw error;
+  }
 }
 
 /** Streams an archive into containerd, and resolves when its images are unpacked. */

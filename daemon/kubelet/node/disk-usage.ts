@@ -1,8 +1,8 @@
 import type { Files } from '../../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { pathsAroundMounts } from '../files.ts';
-import { mountSuffixes } from '../mount-table.ts';
 import { messagePatterns } from '../message-patterns.ts';
+import { mountSuffixes } from '../mount-table.ts';
 
 export type DiskUnit = 'bytes' | 'inodes';
 

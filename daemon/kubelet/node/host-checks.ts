@@ -12,6 +12,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { usesSystemdCgroups } from '../containerd-config.ts';
 import { dockerProblem } from '../docker/docker-api.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
@@ -22,7 +23,6 @@ import {
   undelegatedCgroups,
   vethProblem,
 } from './host-probes.ts';
-import { messagePatterns } from '../message-patterns.ts';
 
 export interface HostProblem {
   readonly found: string;

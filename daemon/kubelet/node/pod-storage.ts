@@ -1,10 +1,10 @@
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { emptyDirectory, ifMissing, namesIn } from '../files.ts';
+import type { ContainerdStore } from '../images/containerd-store.ts';
 import { upperDirectoryOf } from '../mount-table.ts';
 import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
@@ -12,7 +12,7 @@ import type { PodState } from '../pods/pod-state.ts';
 import { emptyDir } from '../volumes/empty-dir.ts';
 import { type DiskUnit, usageOf } from './disk-usage.ts';
 
-const ctrTimeoutMs = 10_000;
+const containerdTimeoutMs = 10_000;
 
 /** A pod's `emptyDir` volumes that are on disk. */
 export const scratchVolumes = (
@@ -30,12 +30,12 @@ export const scratchVolumes = (
 /** What pods have written to the node's disks: emptyDirs, logs, and their containers' writable layers. */
 export class PodStorage {
   readonly #context: KubeletContext;
-  readonly #socket: string | undefined;
+  readonly #store: ContainerdStore | undefined;
 
-  /** `socket`: containerd's; undefined with another runtime. */
-  constructor(context: KubeletContext, socket: string | undefined) {
+  /** `store` is undefined with a runtime other than containerd. */
+  constructor(context: KubeletContext, store: ContainerdStore | undefined) {
     this.#context = context;
-    this.#socket = socket;
+    this.#store = store;
   }
 
   /** What a pod has outside its containers' layers. */
@@ -73,13 +73,12 @@ export class PodStorage {
 
   /** Undefined unless the layer is the upper directory of an overlay mount. */
   async #layerDirectory(containerId: string): Promise<string | undefined> {
-    if (this.#socket === undefined) return undefined;
+    if (this.#store === undefined) return undefined;
     const mounted = await upperDirectoryOf(`/${containerId}/rootfs`);
     if (mounted !== undefined) return mounted;
     // A container that has ended is not mounted.
-    const args = ['--namespace', 'k8s.io', '--address', this.#socket, 'snapshots', 'mounts', '/', containerId];
     try {
-      return /[ ,]upperdir=([^,\n]+)/.exec((await runProgram('ctr', args, { timeoutMs: ctrTimeoutMs })).stdout)?.[1];
+      return await this.#store.writableDirectoryOf(containerId, AbortSignal.timeout(containerdTimeoutMs));
     } catch (err) {
       this.#context.logger.debug(
         { err, containerId },

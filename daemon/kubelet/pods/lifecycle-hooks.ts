@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, HTTPGetAction, LifecycleHandler } from '../../apimachinery/types/core-v1.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { httpGet } from '../probes/handlers.ts';
 import type { ContainerRuntime } from '../runtime.ts';
-import { messagePatterns } from '../message-patterns.ts';
 
 /** Hooks have no timeout of their own; this bounds an HTTP request that never gets an answer. */
 const HTTP_TIMEOUT_MS = 30_000;

@@ -86,7 +86,8 @@ class Families<Of> {
   }
 
   add(subject: Subject, usage: Of, more: Readonly<Record<string, string>> = {}): void {
-    for (const [metric, [, , value, extra]] of this.#metrics) metric.set({ ...subject, ...more, ...extra }, value(usage));
+    for (const [metric, [, , value, extra]] of this.#metrics)
+      metric.set({ ...subject, ...more, ...extra }, value(usage));
   }
 }
 

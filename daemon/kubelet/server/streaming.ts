@@ -3,12 +3,12 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { unbracketHost } from '../../lib/host-port.ts';
 import { every } from '../../lib/periodic.ts';
+import { fifoBytes, unreadStdinDiscarder } from '../containerd-quirks.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { HttpError } from './http-error.ts';
 import { findPod, runningContainer, sandboxOf } from './pod-lookup.ts';
 import { relaySpdy } from './spdy-relay.ts';
-import { fifoBytes, unreadStdinDiscarder } from './unread-stdin.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 const STDIN_CHECK_INTERVAL_MS = 1000;

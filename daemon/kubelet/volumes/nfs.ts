@@ -1,10 +1,10 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { runProgram } from '../../lib/run-program.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { isMountPoint } from '../mount-table.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import type { VolumePlugin } from './plugin.ts';
-import { messagePatterns } from '../message-patterns.ts';
 
 function explainFailure(cause: Error): never {
   if (!messagePatterns.noNfsClient.test(cause.message))

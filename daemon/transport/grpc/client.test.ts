@@ -42,3 +42,28 @@ t.test('calls to a server of another make', async (t) => {
   t.equal(await last.finish('c'), 'c', 'a call outlives a graceful shutdown');
   t.equal(await (await begin()).finish('d'), 'd');
 });
+
+t.test('a streamed response is whole, or the call fails', async (t) => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const session = new GrpcSession({ url, isThirdParty: true, maxResponseBytes: 3 });
+  t.teardown(() => {
+    session.close();
+    server.close();
+  });
+  const collect = (frames: Buffer[], status?: string) => {
+    server.once('stream', (stream) => {
+      stream.resume().respond({}, { waitForTrailers: status !== undefined });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': status })).end(Buffer.concat(frames));
+    });
+    return session.collect('/test/List', Buffer.alloc(0), 60_000).then((messages) => messages.map(String));
+  };
+  const [a, bc] = ['a', 'bc'].map((text) => frame(Buffer.from(text)));
+  t.same(await collect([a, bc], '0'), ['a', 'bc']);
+  t.same(await collect([], '0'), []);
+  await t.rejects(collect([a], '2'), { status: grpcStatus.unknown });
+  await t.rejects(collect([a]), { status: grpcStatus.unavailable });
+  await t.rejects(collect([a, bc.subarray(0, -1)], '0'), { status: grpcStatus.internal });
+  await t.rejects(collect([bc, bc], '0'), { status: grpcStatus.resourceExhausted });
+});

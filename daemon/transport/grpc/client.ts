@@ -95,13 +95,30 @@ export class GrpcSession {
   }
 
   /** Makes a unary call, and rejects with a GrpcError. `timeoutMs` 0: no timeout. */
-  async call(path: string, request: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
+  call(path: string, request: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
+    return this.#call(path, request, timeoutMs, signal);
+  }
+
+  /** Makes a server-streaming call. Resolves to all its messages, and only if it ends with OK. `maxResponseBytes` bounds their sum. */
+  async collect(path: string, request: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Buffer[]> {
+    const messages: Buffer[] = [];
+    await this.#call(path, request, timeoutMs, signal, messages);
+    return messages;
+  }
+
+  async #call(
+    path: string,
+    request: Uint8Array,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    messages?: Buffer[],
+  ): Promise<Buffer> {
     const cancelled = (): GrpcError => new GrpcError(grpcStatus.cancelled, 'context canceled');
     const timedOut = (): GrpcError => new GrpcError(grpcStatus.deadlineExceeded, 'context deadline exceeded');
     if (signal?.aborted) throw cancelled();
     const { isThirdParty, maxResponseBytes } = this.#options;
     const began = performance.now();
-    const call = new Call(path, maxResponseBytes);
+    const call = new Call(path, maxResponseBytes, messages);
     const stream = this.#request(path, call, isThirdParty ? timeoutMs : 0);
     const cancelTimeout = timeoutMs === 0 ? undefined : runningTimeout(timeoutMs, () => call.fail(timedOut()));
     const cancel = (): void => call.fail(cancelled());
@@ -212,7 +229,7 @@ export class GrpcSession {
   }
 }
 
-/** Gathers the one answer of a call. */
+/** Gathers the answer of a call. */
 class Call implements StreamHandler {
   readonly #path: string;
   readonly answer: Promise<Buffer>;
@@ -223,9 +240,16 @@ class Call implements StreamHandler {
   #status: { readonly code: number; readonly text: string } | undefined;
   readonly #unframer: Unframer;
 
-  constructor(path: string, maxBytes = Number.MAX_SAFE_INTEGER) {
+  /** `messages` takes every message of a streaming answer, which may also have none. */
+  constructor(path: string, maxBytes = Number.MAX_SAFE_INTEGER, messages?: Buffer[]) {
+    let bytes = 0;
+    if (messages !== undefined) this.#message = Buffer.alloc(0);
     this.#unframer = new Unframer(maxBytes, (message) => {
       this.#message = message;
+      if (messages === undefined) return;
+      bytes += message.length;
+      if (bytes > maxBytes) throw new GrpcError(grpcStatus.resourceExhausted, `the response exceeds ${maxBytes} bytes`);
+      messages.push(message);
     });
     this.#path = path;
     this.answer = new Promise((resolve, reject) => {
@@ -258,7 +282,9 @@ class Call implements StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
-    if (this.#status?.code === grpcStatus.ok && this.#message !== undefined) this.#resolve(this.#message);
+    if (this.#status?.code === grpcStatus.ok && !this.#unframer.atBoundary)
+      this.fail(new GrpcError(grpcStatus.internal, 'the response ends within a message'));
+    else if (this.#status?.code === grpcStatus.ok && this.#message !== undefined) this.#resolve(this.#message);
     else if (this.#status?.code === grpcStatus.ok)
       this.fail(new GrpcError(grpcStatus.internal, 'the response has no message'));
     else if (this.#status !== undefined) this.fail(new GrpcError(this.#status.code, this.#status.text));

@@ -1,12 +1,24 @@
 // The steps of an image's repair, on a containerd without a node.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
 import t from 'tap';
 import { ContainerdStore } from '../../../daemon/kubelet/images/containerd-store.ts';
-import { ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
+import { importArchive } from '../../../daemon/kubelet/images/import-archive.ts';
+import { architecture } from '../../../daemon/kubelet/node/host-facts.ts';
+import { dockerArchive, ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -23,6 +35,7 @@ const containerd = spawn('containerd', places, { stdio: 'ignore' });
 const exited = once(containerd, 'exit');
 containerd.unref();
 t.teardown(async () => {
+  store.close();
   containerd.ref();
   containerd.kill();
   await exited;
@@ -86,4 +99,43 @@ await t.test('a pulled image has its registry in a label and in a name', async (
   t.match(await store.images(), [{ isPulled: false }]);
   await ctr('images', 'tag', name, `example.test:5000/app@${image.digest}`);
   t.match(await store.images(), [{ isPulled: true }]);
+});
+
+await t.test('an image volume unpacks its image, and a truncated file shrinks the layer', async (t) => {
+  await store.removeLayer(layer);
+  const [mount] = await store.viewImage('/a volume', name, layer.key);
+  await collectGarbage();
+  t.match(await store.snapshots(), [{ key: '/a volume', parent: layer.key, isLayer: false }, layer]);
+  t.same(await store.shrunkenLayers([[layer.key]]), []);
+  truncateSync(join(mount.source, 'hello'));
+  t.same(await store.shrunkenLayers([[layer.key]]), [layer.key]);
+});
+
+await t.test("a container's directories", async (t) => {
+  await ctr('snapshots', 'prepare', 'container', layer.key);
+  const { signal } = new AbortController();
+  t.same(await store.directoriesOfContainer('container', signal), await store.layerDirectories(layer.key));
+  t.same(readdirSync(await store.writableDirectoryOf('container', signal)), []);
+  await t.rejects(store.writableDirectoryOf('gone', signal), { code: 'NotFound' });
+  await store.removeSnapshot('gone');
+});
+
+await t.test('an image is removed under all its names', async (t) => {
+  await store.removeImage((await store.images())[0]!);
+  t.equal(await ctr('images', 'list', '--quiet'), '');
+});
+
+await t.test('an image of several layers has the top layer that containerd gave it', async (t) => {
+  const signal = new AbortController().signal;
+  const [first, second] = await Promise.all(['a', 'b'].map((file) => dockerArchive({ files: { [file]: file } })));
+  const paths = [first, second].map((files) => Object.keys(files)[0]);
+  const rootfs = { type: 'layers', diff_ids: paths.map((path) => `sha256:${dirname(path)}`) };
+  const input = await tarOf({
+    ...first,
+    ...second,
+    'config.json': JSON.stringify({ os: 'linux', architecture: architecture(), rootfs }),
+    'manifest.json': JSON.stringify([{ Config: 'config.json', RepoTags: [name], Layers: paths }]),
+  });
+  await importArchive(Readable.from([input]), { socket, signal, onImages: () => {} });
+  t.match(await store.images(), [{ names: [name], isComplete: true, isUnpacked: true }]);
 });

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdirSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { unreadStdinDiscarder } from './unread-stdin.ts';
+import { unreadStdinDiscarder } from './containerd-quirks.ts';
 
 /** Beyond the kernel's largest. */
 const endedPid = 2 ** 22 + 1;

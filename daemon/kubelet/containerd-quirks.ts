@@ -1,10 +1,16 @@
-// containerd reports the exit of an exec only after its last write to the stdin FIFO, which never returns if the command has ended
-// and the FIFO is full. Reading the FIFO ends that write.
+// The kubelet's knowledge of containerd's private files. Each quirk names the versions that need it: delete it when they are gone.
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { isRunning } from '../../lib/processes.ts';
-import { ifMissing, namesIn } from '../files.ts';
+import { basename, dirname, join } from 'node:path';
+import { isRunning } from '../lib/processes.ts';
+import { ifMissing, namesIn } from './files.ts';
+
+/**
+ * Returns the name of the snapshotter that has this directory, or undefined if the directory is not in its default place.
+ * containerd 1.6 to 2.1: CRI reports its snapshotter's directory, and no call of all these versions reports the name.
+ */
+export const snapshotterAt = (directory: string): string | undefined =>
+  /^io\.containerd\.snapshotter\.v1\.(.+)/.exec(basename(directory))?.[1];
 
 export const fifoBytes = 64 * 1024;
 
@@ -45,7 +51,11 @@ async function discardStdin(exec: string): Promise<void> {
   }
 }
 
-/** Returns a periodic task that discards the input that a container's ended execs have left. Only Balsa's own containerd has these files. */
+/**
+ * Returns a periodic task that discards the input that a container's ended execs have left. Only Balsa's own containerd has these files.
+ * containerd 1.6 to 2.3 at least: `ExecIO.Attach` reports the exit of an exec only after its last write to the stdin FIFO, which never
+ * returns if the command has ended and the FIFO is full. Reading the FIFO ends that write.
+ */
 export function unreadStdinDiscarder(runtimeSocket: string, containerId: string): () => Promise<void> {
   let endedBefore: string[] = [];
   return async () => {
