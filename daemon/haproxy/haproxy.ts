@@ -12,7 +12,7 @@ import { configFiles, type HaproxyConfig, type HaproxySettings, haproxyConfig, m
 import { Rejections } from './rejections.ts';
 import { type Endpoint, InvalidValue, type Routing, type Upstream } from './routing.ts';
 import { assignSlots, isReassigned, type Slots, slotCount, withSpareSlots } from './slots.ts';
-import { batchesOf, isRefusal, runtimeCommand } from './stats-socket.ts';
+import { batchesOf, runtimeChange, runtimeCommand } from './stats-socket.ts';
 
 export interface HaproxyOptions {
   /** Configurations and certificates are written to `ingress` in it. */
@@ -219,9 +219,9 @@ export class Haproxy {
   async #command(commands: readonly string[]): Promise<boolean> {
     for (const batch of batchesOf(commands)) {
       try {
-        const answer = await runtimeCommand(this.#socket, batch);
-        if (!isRefusal(answer)) continue;
-        this.#options.logger.warn({ answer }, 'HAProxy refused a change: reloading');
+        const complaints = await runtimeChange(this.#socket, batch);
+        if (complaints.length === 0) continue;
+        this.#options.logger.warn({ complaints }, 'HAProxy refused a change: reloading');
       } catch (error) {
         this.#options.logger.warn({ err: error }, 'HAProxy does not answer: reloading');
       }

@@ -20,9 +20,13 @@ export function runtimeCommand(socket: string, commands: readonly string[]): Pro
   });
 }
 
-/** What the runtime API says of a command that it did not carry out. */
-export function isRefusal(answer: string): boolean {
-  return /no such|unknown|require|invalid|error|denied|can't|cannot|not found|unable|out of memory/i.test(answer);
+/** The syslog severity with which HAProxy confirms a server's new address, which must be valid. Other changes succeed silently. */
+const warningSeverity = '[4]: ';
+
+/** Sends commands that change servers or maps. Returns HAProxy's complaints, which are none if it carried all commands out. */
+export async function runtimeChange(socket: string, commands: readonly string[]): Promise<string[]> {
+  const answer = await runtimeCommand(socket, ['set severity-output number', ...commands]);
+  return answer.split('\n').filter((line) => line !== '' && !line.startsWith(warningSeverity));
 }
 
 /** Splits commands into lines that the runtime API takes: one holds 16 kB. */
