@@ -1,6 +1,6 @@
 import type { RouteMatch, ValueMatch } from '../apimachinery/gateway-api.ts';
 import { checked, fieldName, headerValue } from '../haproxy/encoding.ts';
-import { regexLiteral, safeRegex } from '../haproxy/regex.ts';
+import { regexLiteral, regexPath, safeRegex } from '../haproxy/regex.ts';
 import { type Condition, InvalidValue, maxPathLength, type PathMatch } from '../haproxy/routing.ts';
 
 export interface Match {
@@ -15,14 +15,10 @@ export const pathText = (text: string): string => checked(text, /^\/[!-~]{0,1023
 const unsupportedType = (type: string): InvalidValue => new InvalidValue(`matches of type ${type} are not supported`);
 
 /** A regular expression comes after exact paths and before all prefixes. */
-const regexPath = (pattern: string): PathMatch => ({
-  type: 'regex',
-  regex: safeRegex(pattern, 'whole'),
-  length: maxPathLength + 1,
-});
+const wholePath = (pattern: string): PathMatch => regexPath(pattern, 'whole', maxPathLength + 1);
 
 function httpPath({ type = 'PathPrefix', value = '/' }: NonNullable<RouteMatch['path']>): PathMatch {
-  if (type === 'RegularExpression') return regexPath(value);
+  if (type === 'RegularExpression') return wholePath(value);
   if (type !== 'Exact' && type !== 'PathPrefix') throw unsupportedType(type);
   return { type: type === 'Exact' ? 'exact' : 'prefix', value: pathText(value) };
 }
@@ -30,7 +26,7 @@ function httpPath({ type = 'PathPrefix', value = '/' }: NonNullable<RouteMatch['
 function grpcPath({ type = 'Exact', service, method }: Exclude<RouteMatch['method'], string | undefined>): PathMatch {
   if (type === 'RegularExpression') {
     const part = (pattern: string | undefined): string => `(?:${pattern?.replace(/^\^|\$$/g, '') || '[^/]+'})`;
-    return regexPath(`/${part(service)}/${part(method)}`);
+    return wholePath(`/${part(service)}/${part(method)}`);
   }
   if (type !== 'Exact') throw unsupportedType(type);
   if (service)
@@ -38,9 +34,7 @@ function grpcPath({ type = 'Exact', service, method }: Exclude<RouteMatch['metho
       ? { type: 'exact', value: pathText(`/${service}/${method}`) }
       : { type: 'prefix', value: pathText(`/${service}`) };
   // A method of any service comes after every named service.
-  return method
-    ? { type: 'regex', regex: safeRegex(`/[^/]+/${regexLiteral(method)}`, 'whole'), length: 0 }
-    : { type: 'prefix', value: '/' };
+  return method ? regexPath(`/[^/]+/${regexLiteral(method)}`, 'whole', 0) : { type: 'prefix', value: '/' };
 }
 
 /** Of matches with the same name, only the first counts. */

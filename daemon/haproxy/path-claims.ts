@@ -1,268 +1,131 @@
-/** Keeps the routes of one namespace from taking the requests that an older object of another namespace serves. */
-import { socketName } from './encoding.ts';
-import { beforeUpgrade } from './host-record.ts';
-import { isGuarded, oneLabelWildcard, pathKey, pathRank, withLessSpecific } from './route-lookup.ts';
-import {
-  anyHost,
-  bySeniority,
-  challengePath,
-  type Owner,
-  type PathMatch,
-  type Problem,
-  type Route,
-  type Site,
-  type Tenant,
-} from './routing.ts';
+/**
+ * The rule that keeps namespaces apart: an older route keeps every request that it matches, unless it shares its host.
+ *
+ * A new route is compared with each older route (`settlement.ts` lists them), and the first row that applies is the verdict.
+ * One `refuse` drops the new route. `narrow` leaves it only the requests that the older route does not match.
+ *
+ *  #   when                                                                                              verdict
+ *  1   both are of one namespace, or attached to one Gateway                                             serve
+ *  2   the new path lies within a path that its namespace had earlier still, and has not given away      serve
+ *  3   the new path is an ACME challenge of the host's owner, and the older path is a catch-all          serve
+ *  4   same host: either route is a TCP or TLS stream                                                    refuse
+ *  5   same host: a release without this rule served both, and the new route is no duplicate             serve
+ *  6   same host: an Ingress's wildcard would hide the older wildcard of a Gateway's route               refuse
+ *  7   same host, shared: the paths are equal, or the new one could take all of an older catch-all       refuse
+ *  8   shared                                                                                            serve
+ *  9   the older path contains the new path                                                              refuse
+ *  10  the older route is of a wildcard, and either route is a stream or verifies client certificates    refuse
+ *  11  otherwise                                                                                         narrow
+ *
+ * `parsed-path.ts` defines "catch-all" and "contains". Only HAProxy runs users' regular expressions, so where this code cannot
+ * tell what an expression matches, row 11 has HAProxy test the older path on each request.
+ */
+import { areSameTenant, namespaceOf, sharesWith, wereServedTogether } from './host-sharing.ts';
+import { contains, mayOverlap, type ParsedPath } from './parsed-path.ts';
+import { anyHost, type Route } from './routing.ts';
 import { takesConnection } from './server-names.ts';
 
-/** On an Ingress or route: the namespaces, or `*`, that may have longer paths of its hosts, and names below its wildcards. */
-const shareAnnotation = 'balsa.io/share-hosts-with';
-
-/** A route, with what is compared of its path. */
-interface Claim {
+/** A route's claim to requests for one host. */
+export interface Claim {
   readonly route: Route;
-  readonly key: string;
-  readonly rank: number;
-  readonly isCatchAll: boolean;
-  /** The route is of a less specific host than the one that is being settled. */
-  readonly isWider: boolean;
+  readonly path: ParsedPath;
+  /** False: the route is of a less specific host, such as a wildcard, that matches this host too. */
+  readonly isSameHost: boolean;
 }
 
-export const namespaceOf = ({ owner }: { readonly owner: Owner }): string | undefined => owner.metadata?.namespace;
-export const nameOf = ({ kind, metadata }: Owner): string => `${kind} ${metadata?.namespace}/${metadata?.name}`;
+type Verdict = 'serve' | 'refuse' | 'narrow';
 
-/** The wildcards of an Ingress and of a Gateway's route compete for the same names. */
-export const siteKey = (site: Site): string => `${site.host.replace('+', '*')} ${socketName(site)}`;
-
-/** Gateway API prescribes how the routes that a Gateway admits are merged, whatever their namespaces. */
-export const areStrangers = (a: Route, b: Route): boolean =>
-  namespaceOf(a) !== namespaceOf(b) && (a.admittedBy === undefined || a.admittedBy !== b.admittedBy);
-
-const rootKey = pathKey({ type: 'prefix', value: '/' });
-
-/** An expression without what `safeRegex` has put around it. */
-const bodyOf = (source: string): string => source.slice(source.indexOf('(?:') + 3, source.lastIndexOf(')'));
-
-/** `/`, and expressions such as `/(.*)`. */
-function isCatchAll(path: PathMatch): boolean {
-  if (path.type !== 'regex') return pathKey(path) === rootKey;
-  const body = bodyOf(path.regex.source);
-  return body.includes('.*') && /^[/?().*|$^]+$/.test(body);
+interface Pair {
+  readonly older: Claim;
+  readonly newer: Claim;
+  readonly isShared: boolean;
+  /** The host's first claim. */
+  readonly first: Claim;
+  /** The claims of `newer`'s namespace that enclose it and come before `older`. */
+  readonly enclosing: readonly Claim[];
 }
 
-/** Whether all that a path matches starts with some text after the first slash. */
-function isBelowRoot(path: PathMatch): boolean {
-  if (path.type !== 'regex') return pathKey({ type: 'prefix', value: path.value }) !== rootKey;
-  const body = bodyOf(path.regex.source);
-  let depth = 0;
-  for (const character of body.replace(/\[[^\]]*\]/g, '')) {
-    if (character === '|' && depth === 0) return false;
-    depth += Number(character === '(') - Number(character === ')');
+/** Rows 1 to 10. */
+const rows: readonly (readonly [row: number, verdict: Verdict, applies: (pair: Pair) => boolean])[] = [
+  [1, 'serve', ({ older, newer }) => areSameTenant(older.route, newer.route)],
+  [2, 'serve', (pair) => pair.enclosing.some((own) => !hasGivenAway(own, pair))],
+  [3, 'serve', (pair) => pair.newer.path.isAcmeChallenge && pair.older.path.isCatchAll && ownsHost(pair)],
+  [4, 'refuse', ({ older, newer }) => older.isSameHost && (isStream(older) || isStream(newer))],
+  [5, 'serve', (pair) => pair.older.isSameHost && predateRule(pair) && !isDuplicate(pair)],
+  [6, 'refuse', (pair) => pair.older.isSameHost && hidesWildcard(pair)],
+  [7, 'refuse', (pair) => pair.older.isSameHost && pair.isShared && couldTakeAll(pair)],
+  [8, 'serve', ({ isShared }) => isShared],
+  [9, 'refuse', ({ older, newer }) => contains(older.path, newer.path)],
+  [10, 'refuse', ({ older, newer }) => !older.isSameHost && [older.route, newer.route].some(takesConnection)],
+];
+
+const verdictOf = (pair: Pair): Verdict => rows.find(([, , applies]) => applies(pair))?.[1] ?? 'narrow';
+
+/** "Shared": the older namespace agrees, or its route is a catch-all that reserves nothing, having no host or no backend. */
+function isSharedWith({ route, path, isSameHost }: Claim, newer: Route): boolean {
+  const reservesNothing = route.host === anyHost || (route.action.to === 404 && !route.isPlaceholder);
+  return sharesWith(route, newer) || (path.isCatchAll && isSameHost && reservesNothing);
+}
+
+/** Row 2. A stream takes the whole host, so no path encloses it. */
+const encloses = (own: Claim, newer: Claim): boolean =>
+  namespaceOf(own.route) === namespaceOf(newer.route) &&
+  (!own.isSameHost || own.route.host === newer.route.host) &&
+  !isStream(newer) &&
+  contains(own.path, newer.path);
+
+/** Row 2. A namespace that shares gives away more specific hosts and paths, but never its very path, which its canaries have too. */
+function hasGivenAway(own: Claim, { older, newer }: Pair): boolean {
+  if (!isSharedWith(own, older.route)) return false;
+  return !own.isSameHost || (older.path.rank >= own.path.rank && newer.path.key !== own.path.key);
+}
+
+/** Row 3. The host's first namespace, or the Gateway's, provides the certificate, and must be able to renew it. */
+const ownsHost = ({ first, older, newer }: Pair): boolean =>
+  [namespaceOf(first.route), older.route.admittedBy].includes(namespaceOf(newer.route));
+
+/** Rows 2 and 4. */
+const isStream = ({ route }: Claim): boolean => route.stream !== undefined;
+
+/** Row 5. */
+const predateRule = ({ older, newer }: Pair): boolean => wereServedTogether(older.route, newer.route);
+
+/** Row 5. Weights are no condition. A Gateway's route with conditions is no duplicate, but an Ingress's canary is. */
+function isDuplicate({ older, newer }: Pair): boolean {
+  const hasConditions = ({ route }: Claim): boolean => route.conditions.some(({ type }) => type !== 'chance');
+  const isGatewayRoute = newer.route.admittedBy !== undefined;
+  return older.path.key === newer.path.key && !hasConditions(older) && !(isGatewayRoute && hasConditions(newer));
+}
+
+/** Row 6. An Ingress's `*.example` is the host `+.example`, which HAProxy prefers to a route's `*.example`. */
+const hidesWildcard = ({ older, newer }: Pair): boolean =>
+  newer.route.host.startsWith('+') && newer.route.host !== older.route.host;
+
+/** Row 7. */
+const couldTakeAll = ({ older, newer }: Pair): boolean =>
+  older.path.key === newer.path.key || (older.path.isCatchAll && !newer.path.isBelowRoot);
+
+/** Row 11. Narrowing is needed only where HAProxy would otherwise prefer the new route. */
+const couldOutrank = (newer: Claim, older: Claim): boolean =>
+  mayOverlap(older.path, newer.path) && (!older.isSameHost || newer.path.rank >= older.path.rank);
+
+export type Decision =
+  /** `sharingHelps`: the new route would be served if the older route shared its host. */
+  | { readonly refusedBy: Claim; readonly sharingHelps: boolean }
+  /** `except`: those of `narrowedBy` whose paths HAProxy must exclude from the new route. */
+  | { readonly narrowedBy: readonly Claim[]; readonly except: readonly Claim[] };
+
+/** Applies the rule to a new route. `olderClaims`: in the order of their right to the host. */
+export function decide(newer: Claim, olderClaims: readonly Claim[]): Decision {
+  const enclosing: Claim[] = [];
+  const narrowedBy: Claim[] = [];
+  for (const older of olderClaims) {
+    const pair = { older, newer, isShared: isSharedWith(older, newer.route), first: olderClaims[0]!, enclosing };
+    const verdict = verdictOf(pair);
+    if (verdict === 'refuse')
+      return { refusedBy: older, sharingHelps: verdictOf({ ...pair, isShared: true }) === 'serve' };
+    if (verdict === 'narrow') narrowedBy.push(older);
+    if (encloses(older, newer)) enclosing.push(older);
   }
-  return /^\^?\/(?:\.?\w|\\x2e|\((?:\w+\|)*\w+\))(?![?*{])/.test(body);
-}
-
-const isLiteral = ({ route }: Claim): boolean => route.path.type !== 'regex';
-
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
-
-const claimOf = (route: Route, isWider = false): Claim => ({
-  route,
-  key: pathKey(route.path),
-  rank: pathRank(route.path),
-  isCatchAll: isCatchAll(route.path),
-  isWider,
-});
-
-const textOf = (path: PathMatch): string =>
-  (path.type === 'regex' ? bodyOf(path.regex.source) : path.value).slice(0, 200);
-
-/** Whether `outer` is known to match all the paths of `inner`. */
-const contains = (outer: Claim, inner: Claim): boolean =>
-  outer.isCatchAll ||
-  (isLiteral(outer) && isLiteral(inner) ? inner.key.startsWith(outer.key) : inner.key === outer.key);
-
-const wereServedTogether = (a: Tenant, b: Tenant): boolean =>
-  a.arrivedAt === beforeUpgrade && b.arrivedAt === beforeUpgrade;
-
-/** Whether `older` has agreed to `younger`. A Gateway's namespace does so by `allowedRoutes`. */
-export const sharesWith = (older: Route, younger: Tenant): boolean =>
-  wereServedTogether(older, younger) ||
-  namespaceOf(older) === younger.admittedBy ||
-  (older.sharedWith?.some((name) => name === '*' || name === namespaceOf(younger)) ??
-    (older.isTraefikClass === true && younger.isTraefikClass === true));
-
-/** The annotation of one object speaks for all the routes of its namespace on a site, such as its canaries. */
-function withSharing<R extends Route>(site: readonly R[]): (route: R) => R {
-  const names = new Map<string | undefined, string[]>();
-  for (const { metadata } of new Set(site.map(({ owner }) => owner))) {
-    const own = metadata?.annotations?.[shareAnnotation]?.split(/[\s,]+/);
-    if (own) names.set(metadata?.namespace, [...(names.get(metadata?.namespace) ?? []), ...own]);
-  }
-  return (route) => (names.size === 0 ? route : { ...route, sharedWith: names.get(namespaceOf(route)) });
-}
-
-/** Whether `older` leaves more specific paths to `younger`. A catch-all without a host, or without a backend, reserves nothing. */
-const isOpenTo = ({ route, isCatchAll, isWider }: Claim, younger: Claim): boolean =>
-  sharesWith(route, younger.route) ||
-  (isCatchAll && !isWider && (route.host === anyHost || (route.action.to === 404 && !route.isPlaceholder)));
-
-const isUnconditional = ({ route }: Claim): boolean => route.conditions.every(({ type }) => type === 'chance');
-
-/** Whether `younger` cannot be served at all beside `older`. */
-function excludes(older: Claim, younger: Claim, isOpen: boolean): boolean {
-  const { stream, host, path, admittedBy } = younger.route;
-  if (older.isWider) return !isOpen && (contains(older, younger) || [older.route, younger.route].some(takesConnection));
-  // A stream takes all of a host, and an Ingress's wildcard hides all of a route's.
-  if (stream || older.route.stream) return true;
-  if (!isOpen) return contains(older, younger) || (host.startsWith('+') && host !== older.route.host);
-  if (wereServedTogether(older.route, younger.route))
-    return (
-      older.key === younger.key && isUnconditional(older) && (admittedBy === undefined || isUnconditional(younger))
-    );
-  if (host.startsWith('+') && host !== older.route.host) return true;
-  return older.isCatchAll ? !isBelowRoot(path) : older.key === younger.key;
-}
-
-/** Whether `younger` could win requests of `older` that are not shared with it. */
-function mayOutrank(older: Claim, younger: Claim): boolean {
-  const mayOverlap = !isLiteral(older) || !isLiteral(younger) || contains(younger, older);
-  return mayOverlap && (older.isWider || younger.rank >= older.rank) && !isOpenTo(older, younger);
-}
-
-/** Whether a path starts with the first segments of an older one, where either is an expression. Users' expressions are run only by HAProxy. */
-function isBelowExpression(older: Claim, younger: Claim): boolean {
-  const startOf = ({ route }: Claim): string => `${/^(\/[\w-]+)*/.exec(textOf(route.path))?.[0]}/`;
-  if (isLiteral(older) && isLiteral(younger)) return false;
-  return startOf(older) !== '/' && startOf(younger).startsWith(startOf(older)) && !isOpenTo(older, younger);
-}
-
-/** Those of the `older` claims that have a say in the requests of `claim`. */
-function rivalsOf(claim: Claim, older: readonly Claim[]): Claim[] {
-  const { route } = claim;
-  const isOwn = (other: Claim | undefined): boolean =>
-    other !== undefined && namespaceOf(other.route) === namespaceOf(route);
-  // A path stays with its namespace, also for that namespace's canaries and longer paths.
-  const held = older.flatMap((own, place) =>
-    isOwn(own) && !route.stream && (own.isWider || own.route.host === route.host) && contains(own, claim)
-      ? { own, place }
-      : [],
-  );
-  const yieldsTo = (own: Claim, other: Claim): boolean =>
-    !isOpenTo(own, other) || (!own.isWider && (own.key === claim.key || other.rank < own.rank));
-  // The namespace that provides a host's certificate must be able to renew it.
-  const isChallenge = isLiteral(claim) && challengePath.test(textOf(route.path));
-  return older.filter(
-    (other, index) =>
-      areStrangers(other.route, route) &&
-      !held.some(({ own, place }) => place < index && yieldsTo(own, other)) &&
-      !(isChallenge && other.isCatchAll && (isOwn(older[0]) || other.route.admittedBy === namespaceOf(route))),
-  );
-}
-
-/** A guard that is refused as too wide still holds for the paths of its own namespace. */
-function confined<R extends Route>(guard: R, claims: readonly Claim[]): R[] {
-  const pathsOf = (isForeign: boolean): PathMatch[] =>
-    claims.flatMap(({ route, isCatchAll }) =>
-      !isCatchAll && areStrangers(route, guard) === isForeign ? route.path : [],
-    );
-  const [within, except] = [pathsOf(false), pathsOf(true)];
-  const mayOverlap = [guard.path, ...within].some(({ type }) => type === 'regex');
-  return within.length > 0 && mayOverlap ? [{ ...guard, within, except: except.length > 0 ? except : undefined }] : [];
-}
-
-export const sharingAdvice = ({ owner: { kind, metadata }, sharedWith = [] }: Route, younger: Tenant): string =>
-  `To share the host: kubectl annotate --overwrite -n ${metadata?.namespace} ${kind?.toLowerCase()} ${metadata?.name} ` +
-  `${shareAnnotation}=${[...sharedWith.filter((name) => /^[a-z0-9-]+$/.test(name)), namespaceOf(younger)].join()}`;
-
-function conflict(older: Claim, younger: Claim, isPartial: boolean): Problem {
-  const { owner, host, path } = younger.route;
-  const what = isPartial ? `what ${textOf(older.route.path)} matches of ${textOf(path)}` : textOf(path);
-  const advice = excludes(older, younger, true)
-    ? 'Use another host or path, or remove it there'
-    : sharingAdvice(older.route, younger.route);
-  const message = `${nameOf(older.route.owner)} already serves ${what} of host ${host.replace('+', '*')}. ${advice}`;
-  return { owner, reason: 'PathConflict', message };
-}
-
-/** The routes of less specific hosts that match the names of a site. */
-export const widerRoutes = ({ host, port, address }: Site, sites: ReadonlyMap<string, readonly Route[]>): Route[] =>
-  withLessSpecific(host.replace('+', '*'))
-    .slice(1)
-    .flatMap((wider) => sites.get(siteKey({ host: wider, port, address })) ?? [])
-    .filter((route) => !route.host.startsWith('+') || route.host === oneLabelWildcard(host));
-
-export const isOlderWildcard = (wider: Route, than: Tenant): boolean =>
-  wider.host !== anyHost && bySeniority(wider, than) < 0;
-
-/** Returns what is left of each route of a site, and the routes of wider hosts that keep requests for it. `site`: from the oldest. */
-function settle<R extends Route>(
-  site: readonly R[],
-  wider: readonly Route[],
-  problems: Problem[],
-): { left: R[][]; keepers: Route[] } {
-  const [first] = site as [R];
-  const isOfSameGateway = ({ admittedBy }: Route): boolean =>
-    admittedBy !== undefined && admittedBy === first.admittedBy;
-  const wildcards = wider.filter((route) => isOlderWildcard(route, first));
-  const all = [...wildcards, ...site];
-  if (all.every((route) => namespaceOf(route) === namespaceOf(first)) || all.every(isOfSameGateway))
-    return { left: site.map((route) => [route]), keepers: [] };
-
-  const inherited = wildcards.sort(bySeniority).map((route) => claimOf(route, true));
-  // What the routes of a Gateway's host do not match goes on to that Gateway's less specific ones.
-  const fallbacks = wider.filter(isOfSameGateway).map((route) => claimOf(route, true));
-  const claims: Claim[] = [];
-  const guards = new Set<R>();
-  const kept = site.map((route): R[] => {
-    const claim = claimOf(route);
-    const isIntruder = areStrangers(first, route) && !sharesWith(first, route);
-    const behind = isIntruder ? fallbacks.filter((older) => bySeniority(older.route, route) < 0) : [];
-    const rivals = rivalsOf(claim, [...inherited, ...claims, ...behind]);
-    const winner = rivals.find((older) => excludes(older, claim, isOpenTo(older, claim)));
-    const blamed = winner ?? rivals.find((older) => isBelowExpression(older, claim));
-    if (blamed && !route.isLastResort) problems.push(conflict(blamed, claim, winner === undefined));
-    if (winner?.isCatchAll && !claim.isCatchAll && isGuarded(route)) guards.add(route);
-    if (winner) return [];
-    claims.push(claim);
-    const except = rivals.filter((older) => mayOutrank(older, claim)).map((older) => older.route.path);
-    return [except.length > 0 ? { ...route, except } : route];
-  });
-  const holder = claims[0]?.route ?? first;
-  const keepers = inherited.filter(({ route }) => areStrangers(route, holder) && !sharesWith(route, holder));
-  return {
-    left: site.map((route, index) => (guards.has(route) ? confined(route, [...keepers, ...claims]) : kept[index]!)),
-    keepers: keepers.map(({ route }) => route),
-  };
-}
-
-export interface Settlement<R> {
-  readonly routes: R[];
-  readonly problems: Problem[];
-  /** By `siteKey`, the routes of other namespaces' older wildcards, which keep their requests for the site. */
-  readonly keepers: ReadonlyMap<string, readonly Route[]>;
-}
-
-/** Drops or narrows the routes that would take requests from another namespace. */
-export function withoutTakeovers<R extends Route>(routes: readonly R[]): Settlement<R> {
-  const changed = new Map<R, R[]>();
-  const problems: Problem[] = [];
-  const settled = new Map<string, R[]>();
-  const keepers = new Map<string, Route[]>();
-  const specificity = (key: string): number => (key.startsWith(anyHost) ? key.indexOf(' ') : 300);
-  for (const [key, site] of [...groupBy(routes, siteKey)].sort(([a], [b]) => specificity(a) - specificity(b))) {
-    site.sort(bySeniority);
-    const result = settle(site.map(withSharing(site)), widerRoutes(site[0]!, settled), problems);
-    for (const [index, route] of site.entries()) changed.set(route, result.left[index]!);
-    settled.set(key, result.left.flat());
-    if (result.keepers.length > 0) keepers.set(key, result.keepers);
-  }
-  return { routes: routes.flatMap((route) => changed.get(route) ?? []), problems, keepers };
+  return { narrowedBy, except: narrowedBy.filter((older) => couldOutrank(newer, older)) };
 }

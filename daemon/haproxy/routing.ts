@@ -134,7 +134,8 @@ export const maxPathLength = 2000;
 export type PathMatch =
   /** `partial`: a prefix that may end within a segment. */
   | { readonly type: 'exact' | 'prefix'; readonly value: string; readonly partial?: boolean }
-  | { readonly type: 'regex'; readonly regex: SafeRegex; readonly length: number };
+  /** `pattern`: the text that `regex` was written from. */
+  | { readonly type: 'regex'; readonly pattern: string; readonly regex: SafeRegex; readonly length: number };
 
 export type Condition =
   | { readonly type: 'method'; readonly value: string }

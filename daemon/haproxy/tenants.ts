@@ -1,19 +1,8 @@
 /** Merges the routings of Ingresses and Gateways, so that no namespace gets another's requests or replaces its certificates. */
 
+import { groupBy } from '../lib/group-by.ts';
 import { beforeUpgrade } from './host-record.ts';
-import {
-  areStrangers,
-  groupBy,
-  isOlderWildcard,
-  nameOf,
-  namespaceOf,
-  type Settlement,
-  sharesWith,
-  sharingAdvice,
-  siteKey,
-  widerRoutes,
-  withoutTakeovers,
-} from './path-claims.ts';
+import { areSameTenant, nameOf, namespaceOf, sharesWith, sharingAdvice } from './host-sharing.ts';
 import {
   bySeniority,
   type Certificate,
@@ -25,6 +14,7 @@ import {
   type Tenant,
 } from './routing.ts';
 import type { Conflict } from './serving-nodes.ts';
+import { isOlderWildcard, lessSpecificRoutes, type Settlement, siteKey, withoutTakeovers } from './settlement.ts';
 
 /** The route of another namespace's wildcard that had a site before `first`, unless that wildcard agrees to `tenant`. */
 function objectingWildcard(
@@ -33,7 +23,7 @@ function objectingWildcard(
   first: Tenant,
   sites: ReadonlyMap<string, readonly Route[]>,
 ): Route | undefined {
-  const wildcards = widerRoutes(site, sites).filter((route) => isOlderWildcard(route, first));
+  const wildcards = lessSpecificRoutes(site, sites).filter((route) => isOlderWildcard(route, first));
   const agrees = (route: Route): boolean =>
     [namespaceOf(route), route.admittedBy].includes(namespaceOf(tenant)) || sharesWith(route, tenant);
   return wildcards.some(agrees) ? undefined : wildcards[0];
@@ -56,8 +46,8 @@ function ownCertificates(
     const { owner } = certificate;
     const names = certificate.names.filter((host) => {
       const key = siteKey({ ...certificate, host });
-      const rivals: Tenant[] = [...(host.startsWith('*') ? [] : (sites.get(key) ?? [])), ...(named.get(key) ?? [])];
-      const first = rivals.reduce((a, b) => (bySeniority(b, a) < 0 ? b : a));
+      const tenants: Tenant[] = [...(host.startsWith('*') ? [] : (sites.get(key) ?? [])), ...(named.get(key) ?? [])];
+      const first = tenants.reduce((a, b) => (bySeniority(b, a) < 0 ? b : a));
       const tenant = certificate.arrivals
         ? { ...certificate, arrivedAt: certificate.arrivals[host] }
         : asGateway(owner);
@@ -70,7 +60,7 @@ function ownCertificates(
       if (owner.kind === 'Ingress' && first.owner.kind === 'Ingress') return true;
       if ([namespaceOf(first), first.admittedBy].includes(namespaceOf(certificate))) return true;
       // A namespace that attaches a route to a Gateway asks for its certificate.
-      if (rivals.some((one) => namespaceOf(one) === namespaceOf(first) && one.admittedBy === namespaceOf(certificate)))
+      if (tenants.some((one) => namespaceOf(one) === namespaceOf(first) && one.admittedBy === namespaceOf(certificate)))
         return true;
       problems.push({
         owner,
@@ -84,17 +74,17 @@ function ownCertificates(
 }
 
 /**
- * Decides where the requests go that no route of their host matches: on to older wildcards, and to the wider routes of the host's own
+ * Decides where the requests go that no route of their host matches: on to older wildcards, and to the less specific routes of the host's own
  * namespace or Gateway, but to no others. `sites`: each from the oldest route.
  */
 function withFallThrough(
-  { routes, keepers }: Settlement<Route>,
+  { routes, olderWildcards }: Settlement<Route>,
   sites: ReadonlyMap<string, readonly Route[]>,
   wanted: Routing['boundaries'],
 ): Pick<Routing, 'routes' | 'boundaries'> {
   const boundaries: Site[] = wanted.filter((boundary) => {
     const { owner, host } = boundary;
-    if (keepers.has(siteKey(boundary))) return false;
+    if (olderWildcards.has(siteKey(boundary))) return false;
     if (owner === undefined) return true;
     const first = sites.get(siteKey(boundary))?.find((route) => route.host === host);
     if (owner.kind === 'Ingress') return first !== undefined && namespaceOf(first) === namespaceOf({ owner });
@@ -106,13 +96,15 @@ function withFallThrough(
   for (const [key, own] of sites) {
     if (ends.has(key)) continue;
     const [first] = own as [Route];
-    const older = keepers.get(key) ?? [];
+    const older = olderWildcards.get(key) ?? [];
     if (older.some(({ host }) => host.startsWith('+'))) for (const route of own) belowWildcard.add(route);
-    const wider = widerRoutes(first, sites).filter(({ host }) => belowWildcard.has(first) || !host.startsWith('+'));
-    const foreign = wider.filter((other) =>
-      [first, ...older].every((one) => areStrangers(one, other) && namespaceOf(other) !== one.admittedBy),
+    const lessSpecific = lessSpecificRoutes(first, sites).filter(
+      ({ host }) => belowWildcard.has(first) || !host.startsWith('+'),
     );
-    if (foreign.length > 0 && foreign.length === wider.length) boundaries.push(first);
+    const foreign = lessSpecific.filter((other) =>
+      [first, ...older].every((one) => !areSameTenant(one, other) && namespaceOf(other) !== one.admittedBy),
+    );
+    if (foreign.length > 0 && foreign.length === lessSpecific.length) boundaries.push(first);
     else
       for (const route of foreign)
         if (exceptHosts.get(route)?.push(first.host) === undefined) exceptHosts.set(route, [first.host]);

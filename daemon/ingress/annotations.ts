@@ -326,3 +326,5 @@ function parse(ingress: Ingress, hasTraefikClass: boolean): Annotations {
     settings['enable-cors'] = false;
   return { ...router, isTraefikClass, settings, warnings, closed, closesHost };
 }
+
+export const settingsOf = (ingress: Ingress): Settings => annotationsOf(ingress).settings;

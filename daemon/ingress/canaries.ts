@@ -1,7 +1,10 @@
 /** A canary gets some of the requests of another Ingress's path, under that one's annotations. */
+import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { digest } from '../haproxy/encoding.ts';
 import type { Action, Condition } from '../haproxy/routing.ts';
-import type { Settings } from './annotations.ts';
+import { type Settings, settingsOf } from './annotations.ts';
+
+export const isCanary = (ingress: Ingress): boolean => settingsOf(ingress).canary === true;
 
 interface Side {
   readonly settings: Settings;

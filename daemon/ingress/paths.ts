@@ -1,7 +1,7 @@
 /** What the path of a rule matches. As in ingress-nginx, that depends on the other Ingresses of its host. */
 import { classNameOf, nginxClassName } from '../apimachinery/ingress-class.ts';
 import type { Ingress, IngressBackend } from '../apimachinery/types/networking-v1.ts';
-import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
+import { regexLiteral, regexPath, type SafeRegex, safeRegex } from '../haproxy/regex.ts';
 import { challengePath, InvalidValue, maxPathLength, type PathMatch } from '../haproxy/routing.ts';
 import { annotationsOf } from './annotations.ts';
 
@@ -24,11 +24,7 @@ export const asksForRegex = (path: WrittenPath): boolean =>
   !challengePath.test(path.text) &&
   (annotationsOf(path.owner).settings['use-regex'] === true || rewriteTargetOf(path) !== undefined);
 
-const regexMatch = (text: string): PathMatch => ({
-  type: 'regex',
-  regex: safeRegex(text, 'start', true),
-  length: text.length,
-});
+const regexMatch = (text: string): PathMatch => regexPath(text, 'start', text.length, true);
 
 /** Throws InvalidValue. `siblings`: the paths of the host. `isRegex`: one of them asks for regular expressions. */
 export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[], isRegex: boolean): PathMatch[] {
@@ -39,8 +35,7 @@ export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[],
   const matcher = pathType === 'ImplementationSpecific' && !challengePath.test(text) ? pathMatcher : undefined;
   if (matcher === 'Path') return [{ type: 'exact', value: text }];
   // Traefik looks for the expression anywhere in the path.
-  if (matcher === 'PathRegexp')
-    return [{ type: 'regex', regex: safeRegex(`.*(?:${text})`, 'start'), length: text.length }];
+  if (matcher === 'PathRegexp') return [regexPath(`.*(?:${text})`, 'start', text.length)];
   const isNginx = classNameOf(owner) === nginxClassName;
   const isExact = pathType === 'Exact';
   const literal: PathMatch = { type: isExact ? 'exact' : 'prefix', value: text };
@@ -70,11 +65,8 @@ export function pathMatches(path: WrittenPath, siblings: readonly WrittenPath[],
 export const literalStart = (text: string): string => /^\/[\w/-]{0,200}(?![*?{])/.exec(text)?.[0] ?? '/';
 
 /** Ranks as the expression does. The empty group keeps it apart from a rule for that text. */
-export const matchOfStart = (text: string): PathMatch => ({
-  type: 'regex',
-  regex: safeRegex(`${literalStart(text)}(?:)`, 'start', true),
-  length: Math.min(text.length, maxPathLength),
-});
+export const matchOfStart = (text: string): PathMatch =>
+  regexPath(`${literalStart(text)}(?:)`, 'start', Math.min(text.length, maxPathLength), true);
 
 /** Throws InvalidValue. */
 export function asRegex(path: PathMatch): SafeRegex {

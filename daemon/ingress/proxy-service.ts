@@ -8,9 +8,9 @@ import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { LazyWatches } from '../haproxy/lazy-watches.ts';
-import { groupBy } from '../haproxy/path-claims.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
 import { type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
+import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 
 const { namespace, name } = proxyServiceKey;

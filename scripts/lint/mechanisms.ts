@@ -110,6 +110,11 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/scheduler/selector-counts.ts',
     ],
   },
+  {
+    copy: /\bfunction groupBy\b|\.get\(key\)\?\.push\(\w+\) === undefined/,
+    use: 'groupBy of daemon/lib/group-by.ts',
+    allowed: ['daemon/lib/group-by.ts'],
+  },
   // Time and logs
   {
     copy: /\bsetInterval\b/,
