@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
@@ -254,9 +254,8 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   t.equal(restored.code, 0, restored.stderr);
   await spare.start();
   t.strictSame(await objects(spare), before.objects, 'the snapshot has it all');
-  const volumes = join(server.dataDir, 'local-path');
-  const [volume] = readdirSync(volumes).filter((name) => !name.startsWith('.'));
-  t.equal(readFileSync(join(volumes, volume!, 'file'), 'utf8'), 'precious\n');
+  const volume = await spare.kubectl(['get', 'pv', '-o', 'jsonpath={.items[0].spec.*.path}']);
+  t.equal(readFileSync(join(volume, 'file'), 'utf8'), 'precious\n');
 }
 
 async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
