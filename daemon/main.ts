@@ -15,7 +15,7 @@ import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { recentLines } from './lib/recent-log-lines.ts';
 import { allowSlowLinks } from './lib/slow-links.ts';
-import { connectServiceManager } from './lib/systemd/service-manager.ts';
+import { connectServiceManager, type ServiceManager } from './lib/systemd/service-manager.ts';
 import { catchUncaught } from './lib/uncaught-errors.ts';
 import { buildVersion } from './lib/version.ts';
 import { loadNetlink } from './netlink/netlink.ts';
@@ -142,6 +142,34 @@ async function move(config: Config, file: string, logger: Logger): Promise<void>
   process.stdout.write(`${lines.join('\n')}\n`);
 }
 
+async function rejoinCluster(config: Config): Promise<void> {
+  const other = ['clean', 'clusterReset', 'stopAll', 'moveToEtcd'].find((name) => flags[name] !== undefined);
+  if (other !== undefined) throw new ConfigError(`rejoin cannot be used with --${kebab(other)}`);
+  for (const warning of warnings) warnOnStderr(warning);
+  const { rejoin } = await import('./node/rejoin.ts');
+  return rejoin(config, (text) => process.stdout.write(`${text}\n`));
+}
+
+async function leaveCluster(config: Config): Promise<void> {
+  if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
+  if (flags['stopAll'] === true) throw new ConfigError('leave cannot be used with --stop-all');
+  if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
+  for (const warning of warnings) warnOnStderr(warning);
+  const isRunning = holderOf(config.runDir) !== undefined;
+  const { leave } = await import('./cluster/leave.ts');
+  await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
+  if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
+  process.stdout.write(
+    `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,
+  );
+}
+
+async function stopNodeAndPods(config: Config): Promise<void> {
+  for (const warning of warnings) warnOnStderr(warning);
+  await stopAll(config, createLogger(undefined, config.logLevel));
+  process.stdout.write('The node and its pods are stopped. Start balsad to run them again.\n');
+}
+
 async function run(): Promise<void> {
   resetEnvironment();
   warnOfReplacedFlags(command, warn);
@@ -157,33 +185,9 @@ async function run(): Promise<void> {
   }
   const order = (['leave', 'rejoin', 'clean', 'stopAll'] as const).find((name) => flags[name] === true);
   requirePrivileges(config, order ?? 'start');
-  if (order === 'rejoin') {
-    const other = ['clean', 'clusterReset', 'stopAll', 'moveToEtcd'].find((name) => flags[name] !== undefined);
-    if (other !== undefined) throw new ConfigError(`rejoin cannot be used with --${kebab(other)}`);
-    for (const warning of warnings) warnOnStderr(warning);
-    const { rejoin } = await import('./node/rejoin.ts');
-    return rejoin(config, (text) => process.stdout.write(`${text}\n`));
-  }
-  if (flags['leave'] === true) {
-    if (flags['clusterReset'] === true) throw new ConfigError('leave cannot be used with --cluster-reset');
-    if (flags['stopAll'] === true) throw new ConfigError('leave cannot be used with --stop-all');
-    if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
-    for (const warning of warnings) warnOnStderr(warning);
-    const isRunning = holderOf(config.runDir) !== undefined;
-    const { leave } = await import('./cluster/leave.ts');
-    await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
-    if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
-    process.stdout.write(
-      `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,
-    );
-    return;
-  }
-  if (flags['stopAll'] === true) {
-    for (const warning of warnings) warnOnStderr(warning);
-    await stopAll(config, createLogger(undefined, config.logLevel));
-    process.stdout.write('The node and its pods are stopped. Start balsad to run them again.\n');
-    return;
-  }
+  if (order === 'rejoin') return rejoinCluster(config);
+  if (flags['leave'] === true) return leaveCluster(config);
+  if (flags['stopAll'] === true) return stopNodeAndPods(config);
   const release = claimRunDir(config.runDir);
   const logger = createLogger(undefined, config.logLevel);
   for (const warning of warnings) logger.warn(warning);
@@ -210,19 +214,16 @@ async function run(): Promise<void> {
     release();
     return;
   }
-  recordRun(config, logger);
-  checkK3sNotes(config.k3s, (warning) => logger.warn(warning));
-  if (!wasRemoved(config.dataDir)) {
-    await checkOptionsAtStart(config, logger);
-    writeRunRecord(config, logger);
-  }
-  // Every path is absolute by now. The shell's directory may be removed or unmounted later.
-  process.chdir('/');
-  // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
-  let node: RunningNode | undefined;
+  await runNode(config, logger, manager, release);
+}
+
+/** On SIGINT or SIGTERM, runs `stopNode`, then `cleanUp`, and exits. Only `stopNode` has a timeout. */
+function exitOnSignals(
+  { config, logger, manager }: { readonly config: Config; readonly logger: Logger; readonly manager: ServiceManager },
+  stopNode: () => Promise<void> | undefined,
+  cleanUp: () => Promise<void>,
+): void {
   let stopping = false;
-  let stoppingPods: Promise<void> | undefined;
-  const stopRemovedPods = (): Promise<void> => (stoppingPods ??= stopAllIfRemoved(config, logger));
   const stop = (signal: string): void => {
     if (stopping) {
       logger.warn({ signal }, 'already stopping');
@@ -235,11 +236,10 @@ async function run(): Promise<void> {
       logger.error({ seconds: stopTimeoutMs / 1000 }, 'the shutdown timed out');
       process.exit(1);
     }, stopTimeoutMs).unref();
-    Promise.resolve(node?.stop()).then(
+    Promise.resolve(stopNode()).then(
       async () => {
         clearTimeout(timeout);
-        await stopRemovedPods();
-        release();
+        await cleanUp();
         process.exit(0);
       },
       (error: unknown) => {
@@ -249,6 +249,24 @@ async function run(): Promise<void> {
     );
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
+}
+
+/** Starts the node, and resolves when it is Ready. `release` gives up the run directory. */
+async function runNode(config: Config, logger: Logger, manager: ServiceManager, release: () => void): Promise<void> {
+  recordRun(config, logger);
+  checkK3sNotes(config.k3s, (warning) => logger.warn(warning));
+  if (!wasRemoved(config.dataDir)) {
+    await checkOptionsAtStart(config, logger);
+    writeRunRecord(config, logger);
+  }
+  // Every path is absolute by now. The shell's directory may be removed or unmounted later.
+  process.chdir('/');
+  let node: RunningNode | undefined;
+  let stoppingPods: Promise<void> | undefined;
+  const stopRemovedPods = (): Promise<void> => (stoppingPods ??= stopAllIfRemoved(config, logger));
+  const cleanUp = (): Promise<void> => stopRemovedPods().then(release);
+  // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
+  exitOnSignals({ config, logger, manager }, () => node?.stop(), cleanUp);
   catchUncaught(logger);
 
   const waited = await waitForPlausibleClock((status) => {

@@ -72,15 +72,17 @@ const imageConfigOf = (image: OciImage | undefined): ImageConfig | undefined =>
 /** Told of each call that has ended: its method, how long it took, and whether it failed. */
 export type CallObserver = (method: string, seconds: number, failed: boolean) => void;
 
+type Call = <Request, Response>(
+  method: Method<Request, Response>,
+  request: Request,
+  timeoutMs?: number,
+  signal?: AbortSignal,
+) => Promise<Response>;
+
 /** The CRI v1 runtime behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
 export function connectRuntime(endpoint: string, observe: CallObserver = () => {}): ContainerRuntime {
   const client = connectUnary(endpoint);
-  const call = async <Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    timeoutMs: number = DEFAULT_TIMEOUT_MS,
-    signal?: AbortSignal,
-  ): Promise<Response> => {
+  const call: Call = async (method, request, timeoutMs = DEFAULT_TIMEOUT_MS, signal) => {
     const began = performance.now();
     let failed = true;
     try {
@@ -92,16 +94,17 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     }
   };
 
-  const imageSpec = (image: string): ImageSpec => ImageSpec.fromPartial({ image });
-  const listPodSandboxes: ContainerRuntime['listPodSandboxes'] = async (filter) =>
-    (await call(Runtime.listPodSandbox, { filter: filter && PodSandboxFilter.fromPartial(filter) })).items;
-  const listContainers: ContainerRuntime['listContainers'] = async (filter) =>
-    (await call(Runtime.listContainers, { filter: filter && ContainerFilter.fromPartial(filter) })).containers;
-  const onSandbox = <T>(id: string, action: Promise<T>): Promise<T> =>
-    unlessUnlisted(action, () => listPodSandboxes({ id }));
-  const onContainer = <T>(id: string, action: Promise<T>): Promise<T> =>
-    unlessUnlisted(action, () => listContainers({ id }));
+  return {
+    ...runtimeCalls(call),
+    ...sandboxCalls(call),
+    ...containerCalls(call),
+    ...streamingCalls(call),
+    ...imageCalls(call),
+    close: () => client.close(),
+  };
+}
 
+function runtimeCalls(call: Call) {
   return {
     version: () => call(Runtime.version, { version: 'v1' }),
     status: async () => (await call(Runtime.status, { verbose: false }, STATUS_TIMEOUT_MS)).status?.conditions ?? [],
@@ -128,7 +131,17 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     async updatePodCidr(podCidr) {
       await call(Runtime.updateRuntimeConfig, { runtimeConfig: { networkConfig: { podCidr } } });
     },
+    listContainerStats: async () => (await call(Runtime.listContainerStats, { filter: undefined })).stats,
+    listPodSandboxStats: async () => (await call(Runtime.listPodSandboxStats, { filter: undefined })).stats,
+  } satisfies Partial<ContainerRuntime>;
+}
 
+function sandboxCalls(call: Call) {
+  const listPodSandboxes: ContainerRuntime['listPodSandboxes'] = async (filter) =>
+    (await call(Runtime.listPodSandbox, { filter: filter && PodSandboxFilter.fromPartial(filter) })).items;
+  const onSandbox = <T>(id: string, action: Promise<T>): Promise<T> =>
+    unlessUnlisted(action, () => listPodSandboxes({ id }));
+  return {
     async runPodSandbox(config, runtimeHandler) {
       return (await call(Runtime.runPodSandbox, { config, runtimeHandler }, SANDBOX_TIMEOUT_MS)).podSandboxId;
     },
@@ -143,7 +156,15 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
       return required(response.status, 'a sandbox status');
     },
     listPodSandboxes,
+  } satisfies Partial<ContainerRuntime>;
+}
 
+function containerCalls(call: Call) {
+  const listContainers: ContainerRuntime['listContainers'] = async (filter) =>
+    (await call(Runtime.listContainers, { filter: filter && ContainerFilter.fromPartial(filter) })).containers;
+  const onContainer = <T>(id: string, action: Promise<T>): Promise<T> =>
+    unlessUnlisted(action, () => listContainers({ id }));
+  return {
     async createContainer(podSandboxId, config, sandboxConfig) {
       return (await call(Runtime.createContainer, { podSandboxId, config, sandboxConfig })).containerId;
     },
@@ -172,7 +193,11 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     async reopenContainerLog(containerId) {
       await call(Runtime.reopenContainerLog, { containerId });
     },
+  } satisfies Partial<ContainerRuntime>;
+}
 
+function streamingCalls(call: Call) {
+  return {
     execSync: (containerId, command, timeoutSeconds, signal) =>
       call(
         Runtime.execSync,
@@ -186,10 +211,12 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     attach: async (options) => streamingUrl(await call(Runtime.attach, options)),
     portForward: async (podSandboxId, ports) =>
       streamingUrl(await call(Runtime.portForward, { podSandboxId, port: [...ports] })),
+  } satisfies Partial<ContainerRuntime>;
+}
 
-    listContainerStats: async () => (await call(Runtime.listContainerStats, { filter: undefined })).stats,
-    listPodSandboxStats: async () => (await call(Runtime.listPodSandboxStats, { filter: undefined })).stats,
-
+function imageCalls(call: Call) {
+  const imageSpec = (image: string): ImageSpec => ImageSpec.fromPartial({ image });
+  return {
     listImages: async () => (await call(Images.listImages, { filter: undefined })).images,
     async imageStatus(image) {
       return (await call(Images.imageStatus, { image: imageSpec(image), verbose: false })).image;
@@ -208,6 +235,5 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     },
     removeImage: (image) => ignoreNotFound(call(Images.removeImage, { image: imageSpec(image) })),
     imageFsInfo: async () => (await call(Images.imageFsInfo, {})).imageFilesystems,
-    close: () => client.close(),
-  };
+  } satisfies Partial<ContainerRuntime>;
 }

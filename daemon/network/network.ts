@@ -2,13 +2,13 @@ import { internalIpsOf, podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { SharedInformers } from '../client/informer.ts';
+import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { cidrCovers, parsePrefix, prefixContains } from '../lib/ip.ts';
+import { cidrCovers, type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
-import { watchKernel } from '../netlink/kernel-watch.ts';
+import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
 import { type KernelEvent, loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { removeServiceLink } from '../netlink/service-address.ts';
 import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from '../netlink/sysctls.ts';
@@ -16,7 +16,7 @@ import { tunnels } from '../netlink/tunnels.ts';
 import { isOnLink, subnetsOf, type Uplink, uplinkOf } from '../netlink/uplink.ts';
 import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
 import { ipamDirOf, writeCniConfig } from './cni-config.ts';
-import { removeFirewallRules, startFirewall } from './firewall/firewall.ts';
+import { type Firewall, removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { removeUnusedHostPortChains } from './host-port-chains.ts';
 import { detectPortmapBackend, keepHostPorts } from './host-ports.ts';
 import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
@@ -31,7 +31,7 @@ import { removeNetworkPolicy } from './policy/network-policy.ts';
 import { syncThrowRoutes } from './policy-routing.ts';
 import { advertisementSysctls } from './router-advertisements.ts';
 import { removeRoutes, syncRoutes } from './routes.ts';
-import { createEncryption } from './wireguard/encryption.ts';
+import { createEncryption, type Encryption } from './wireguard/encryption.ts';
 import { wireguardInputsOf } from './wireguard/node-report.ts';
 import { removeWireguard } from './wireguard/wireguard.ts';
 
@@ -78,149 +78,209 @@ const rounds = { minInterval: 50, maxInterval: 60_000, failure: 'cannot set up t
  * All of it stays when it stops.
  */
 export async function startNetwork(options: NetworkOptions): Promise<Network> {
-  const { client, nodeName, routing = 'auto', logger } = options;
   const netlink = options.netlink ?? loadNetlink();
-  const clusterPodCidrs = options.clusterPodCidr.split(',');
-  const serviceCidrs = options.serviceCidr?.split(',') ?? [];
-  const informers = options.informers ?? createSharedInformers(client, logger);
+  const informers = options.informers ?? createSharedInformers(options.client, options.logger);
   const nodeInformer = informers.informer(nodes);
-  let markReady: () => void = () => {};
-  const ready = new Promise<void>((resolve) => {
-    markReady = resolve;
-  });
-  const overlaps = findOverlaps(
-    { podCidrs: clusterPodCidrs, serviceCidrs },
-    await netlink.routes(),
-    await netlink.links(),
-  );
+  const hostNetworks = await reportOverlaps(netlink, options);
+  return new PodNetwork(options, { netlink, informers, nodeInformer, hostNetworks });
+}
+
+/** Warns of the host's networks that overlap the cluster's ranges. Returns those in the pods' range. */
+async function reportOverlaps(
+  netlink: Netlink,
+  { clusterPodCidr, serviceCidr, logger }: NetworkOptions,
+): Promise<string[]> {
+  const ranges = { podCidrs: clusterPodCidr.split(','), serviceCidrs: serviceCidr?.split(',') ?? [] };
+  const overlaps = findOverlaps(ranges, await netlink.routes(), await netlink.links());
   if (overlaps.length > 0) {
     const { found, advice } = describeOverlaps(overlaps);
     logger.warn(`${found}: ${advice}`);
   }
-  const hostNetworks = overlaps.filter(({ option }) => option === '--pod-cidr').map(({ network }) => network);
-  const ipamDir = ipamDirOf(options.dataDir);
-  const masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
-  const firewall = startFirewall({ netlink, clusterPodCidrs, onProblem: () => loop.request(), logger });
-  const portmapBackend = detectPortmapBackend();
-  const hostPorts = keepHostPorts({ netlink, ipamDir, cniBinDir: options.cniBinDir, logger });
-  const encryption = createEncryption({
-    settingClient: options.settingClient ?? client,
-    nodeClient: options.nodeClient,
-    netlink,
-    dataDir: options.dataDir,
-    clusterPodCidrs,
-    onChange: () => loop.request(),
-    logger,
-  });
-  const paths = new PathMonitor({ nodeClient: options.nodeClient, mode: routing, logger });
-  let wireguardPeers: readonly string[] = [];
-  let sysctls: Sysctls = {};
-  let tunnelIndex: number | undefined;
-  let synced = false;
-  /** Whether a pod may have a bandwidth limit. */
-  let hasShapers = true;
+  return overlaps.filter(({ option }) => option === '--pod-cidr').map(({ network }) => network);
+}
 
-  const sync = async (): Promise<void> => {
-    if (!synced) return;
+interface Sources {
+  readonly netlink: Netlink;
+  readonly informers: SharedInformers;
+  readonly nodeInformer: Informer<Node>;
+  /** The host's own networks inside the pods' range. */
+  readonly hostNetworks: readonly string[];
+}
+
+class PodNetwork implements Network {
+  readonly ready: Promise<void>;
+  readonly #options: NetworkOptions;
+  readonly #sources: Sources;
+  readonly #clusterPodCidrs: string[];
+  readonly #podRanges: readonly Prefix[];
+  readonly #ipamDir: string;
+  readonly #masquerade: MasqueradeTable;
+  readonly #firewall: Firewall;
+  readonly #portmapBackend: Promise<'iptables' | undefined>;
+  readonly #hostPorts: { stop(): Promise<void> };
+  readonly #encryption: Encryption;
+  readonly #paths: PathMonitor;
+  readonly #loop: SyncLoop;
+  readonly #watch: KernelWatch;
+  readonly #unsubscribe: () => void;
+  readonly #started: Promise<void>;
+  #markReady: () => void = () => {};
+  #wireguardPeers: readonly string[] = [];
+  #sysctls: Sysctls = {};
+  #tunnelIndex: number | undefined;
+  #hasSynced = false;
+  /** Whether a pod may have a bandwidth limit. */
+  #hasShapers = true;
+
+  constructor(options: NetworkOptions, sources: Sources) {
+    const { client, nodeClient, dataDir, cniBinDir, routing = 'auto', logger } = options;
+    const { netlink, informers, nodeInformer } = sources;
+    const clusterPodCidrs = options.clusterPodCidr.split(',');
+    const request = (): void => this.#loop.request();
+    this.ready = new Promise((resolve) => {
+      this.#markReady = resolve;
+    });
+    this.#options = options;
+    this.#sources = sources;
+    this.#clusterPodCidrs = clusterPodCidrs;
+    this.#podRanges = clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
+    this.#ipamDir = ipamDirOf(dataDir);
+    this.#masquerade = new MasqueradeTable(netlink, clusterPodCidrs);
+    this.#firewall = startFirewall({ netlink, clusterPodCidrs, onProblem: request, logger });
+    this.#portmapBackend = detectPortmapBackend();
+    this.#hostPorts = keepHostPorts({ netlink, ipamDir: this.#ipamDir, cniBinDir, logger });
+    this.#encryption = createEncryption({
+      settingClient: options.settingClient ?? client,
+      nodeClient,
+      netlink,
+      dataDir,
+      clusterPodCidrs,
+      onChange: request,
+      logger,
+    });
+    this.#paths = new PathMonitor({ nodeClient, mode: routing, logger });
+    this.#loop = new SyncLoop({ sync: () => this.#sync(), ...rounds, logger });
+    this.#watch = watchKernel({
+      netlink,
+      concerns: (event) => this.#notice(event),
+      poll: async () => differingSysctls(this.#sysctls).join(),
+      onChange: request,
+      logger,
+    });
+    this.#unsubscribe = nodeInformer.addHandler({
+      onAdd: request,
+      onUpdate: (node, old) => {
+        if (identity(node) !== identity(old) || pathIdentity(node) !== pathIdentity(old)) request();
+      },
+      onDelete: request,
+    });
+    this.#started = Promise.all([informers.start(), this.#encryption.start()]).then(
+      () => {
+        this.#hasSynced = true;
+        request();
+      },
+      (error: unknown) => logger.error({ err: error }, 'pod networking cannot read Nodes'),
+    );
+  }
+
+  problem(): string | undefined {
+    return this.#encryption.problem();
+  }
+
+  async stop(): Promise<void> {
+    this.#unsubscribe();
+    this.#watch.stop();
+    if (this.#options.informers === undefined) await this.#sources.informers.stop();
+    await this.#loop.stop();
+    await Promise.all([this.#encryption.stop(), this.#paths.stop()]);
+    await this.#started;
+    await Promise.all([this.#firewall.stop(), this.#hostPorts.stop()]);
+  }
+
+  /** Shows an event to each part. Returns whether the event calls for a sync. */
+  #notice(event: KernelEvent): boolean {
+    this.#hasShapers ||= event.kind === 'overflow' || event.name.startsWith(shaperPrefix);
+    return [this.#masquerade.notice(event), this.#encryption.notice(event), this.#concernsRoutes(event)].includes(true);
+  }
+
+  #concernsRoutes({ kind, name }: KernelEvent): boolean {
+    return (
+      // IPv4 routes vanish without an event of their own when a link goes down or loses its address.
+      kind === 'link' ||
+      kind === 'address' ||
+      (kind === 'route' && this.#podRanges.some((range) => prefixContains(range, name))) ||
+      (kind === 'policy-route' && this.#clusterPodCidrs.some((cidr) => cidrCovers(name, cidr))) ||
+      (kind === 'neighbour' && Number(name) === this.#tunnelIndex)
+    );
+  }
+
+  async #sync(): Promise<void> {
+    if (!this.#hasSynced) return;
+    const { nodeName, routing, logger } = this.#options;
+    const { netlink, nodeInformer, hostNetworks } = this.#sources;
     const all = nodeInformer.lister.list();
     const own = all.find((node) => node.metadata?.name === nodeName);
     const podCidrs = own === undefined ? [] : podCidrsOf(own);
     if (own === undefined || podCidrs.length === 0) return;
-    const isEncrypted = await encryption.applySetting(own);
-    sysctls = forwardingSysctls(podCidrs);
+    const isEncrypted = await this.#encryption.applySetting(own);
+    this.#sysctls = forwardingSysctls(podCidrs);
     const uplink = await uplinkOf(netlink, internalIpsOf(own));
     const hasIpv6 = podCidrs.some((cidr) => cidr.includes(':'));
-    const changed = applySysctls({ ...(hasIpv6 && (await advertisementSysctls(netlink, uplink))), ...sysctls });
+    const changed = applySysctls({ ...(hasIpv6 && (await advertisementSysctls(netlink, uplink))), ...this.#sysctls });
     if (changed.length > 0) {
       logger.info({ changed }, 'kernel settings changed');
-      watch.wrote();
+      this.#watch.wrote();
     }
     const peers = peersOf(own, all, uplink);
     const tunnel = isEncrypted ? tunnels.wireguard : tunnels.vxlan;
     const tunnelled = isEncrypted ? peers : peers.filter(({ route }) => route === 'vxlan');
     const hasTunnel = isEncrypted || routing === 'vxlan' || tunnelled.length > 0;
     const mtu = Math.max(uplink.mtu - (hasTunnel ? tunnel.overhead : 0), hasIpv6 ? minIpv6Mtu : 0);
-    const ofPods = rangesOfPods(clusterPodCidrs, hostNetworks, all.flatMap(podCidrsOf));
-    masquerade.setPodCidrs(ofPods);
-    firewall.setPodCidrs(ofPods);
-    if (!isEncrypted) firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
-    const ingress = isEncrypted ? undefined : ingressSourceOf(options, podCidrs, peers);
-    await masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel, ingress);
-    const restored = await restorePodLinks(netlink, await readPodAttachments(ipamDir));
-    if (restored.length > 0) logger.warn({ links: restored }, 'restored routes to pods that another program removed');
-    if (hasShapers) {
-      hasShapers = false;
-      if (await removeUnusedShapers(netlink)) hasShapers = true;
-    }
+    const ofPods = rangesOfPods(this.#clusterPodCidrs, hostNetworks, all.flatMap(podCidrsOf));
+    this.#masquerade.setPodCidrs(ofPods);
+    this.#firewall.setPodCidrs(ofPods);
+    if (!isEncrypted) this.#firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
+    const ingress = isEncrypted ? undefined : ingressSourceOf(this.#options, podCidrs, peers);
+    await this.#masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel, ingress);
+    await this.#syncPodLinks();
     let failure: string | undefined;
     try {
-      if (isEncrypted) wireguardPeers = (await encryption.syncLink(own, all, mtu)).sort();
-      else tunnelIndex = await syncRoutes({ netlink, own, peers, uplink, mtu });
-      await syncThrowRoutes(netlink, clusterPodCidrs);
+      if (isEncrypted) this.#wireguardPeers = (await this.#encryption.syncLink(own, all, mtu)).sort();
+      else this.#tunnelIndex = await syncRoutes({ netlink, own, peers, uplink, mtu });
+      await syncThrowRoutes(netlink, this.#clusterPodCidrs);
     } catch (error) {
       failure = errorMessage(error);
       throw error;
     } finally {
-      paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure, blocked: firewall.problem() });
-      if (isEncrypted) firewall.setTunnelPeers(wireguardPeers, tunnel);
+      const blocked = this.#firewall.problem();
+      this.#paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure, blocked });
+      if (isEncrypted) this.#firewall.setTunnelPeers(this.#wireguardPeers, tunnel);
       // A failed route to another node does not keep pods from starting here.
-      const written = await writeCniConfig({
-        confDir: options.cniConfDir,
-        ipamDir,
-        podCidrs,
-        mtu,
-        portmapBackend: await portmapBackend,
-      });
-      if (written) logger.info({ podCidrs, mtu }, 'pod network configured');
-      markReady();
+      await this.#configureCni(podCidrs, mtu);
     }
-  };
-  const loop = new SyncLoop({ sync, ...rounds, logger });
-  const podRanges = clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
-  const concerns = ({ kind, name }: KernelEvent): boolean =>
-    // IPv4 routes vanish without an event of their own when a link goes down or loses its address.
-    kind === 'link' ||
-    kind === 'address' ||
-    (kind === 'route' && podRanges.some((range) => prefixContains(range, name))) ||
-    (kind === 'policy-route' && clusterPodCidrs.some((cidr) => cidrCovers(name, cidr))) ||
-    (kind === 'neighbour' && Number(name) === tunnelIndex);
-  const watch = watchKernel({
-    netlink,
-    concerns: (event) => {
-      hasShapers ||= event.kind === 'overflow' || event.name.startsWith(shaperPrefix);
-      return [masquerade.notice(event), encryption.notice(event), concerns(event)].includes(true);
-    },
-    poll: async () => differingSysctls(sysctls).join(),
-    onChange: () => loop.request(),
-    logger,
-  });
-  const unsubscribe = nodeInformer.addHandler({
-    onAdd: () => loop.request(),
-    onUpdate: (node, old) => {
-      if (identity(node) !== identity(old) || pathIdentity(node) !== pathIdentity(old)) loop.request();
-    },
-    onDelete: () => loop.request(),
-  });
-  const started = Promise.all([informers.start(), encryption.start()]).then(
-    () => {
-      synced = true;
-      loop.request();
-    },
-    (error: unknown) => logger.error({ err: error }, 'pod networking cannot read Nodes'),
-  );
-  return {
-    ready,
-    problem: () => encryption.problem(),
-    async stop() {
-      unsubscribe();
-      watch.stop();
-      if (options.informers === undefined) await informers.stop();
-      await loop.stop();
-      await Promise.all([encryption.stop(), paths.stop()]);
-      await started;
-      await Promise.all([firewall.stop(), hostPorts.stop()]);
-    },
-  };
+  }
+
+  async #syncPodLinks(): Promise<void> {
+    const { netlink } = this.#sources;
+    const restored = await restorePodLinks(netlink, await readPodAttachments(this.#ipamDir));
+    if (restored.length > 0)
+      this.#options.logger.warn({ links: restored }, 'restored routes to pods that another program removed');
+    if (!this.#hasShapers) return;
+    this.#hasShapers = false;
+    if (await removeUnusedShapers(netlink)) this.#hasShapers = true;
+  }
+
+  async #configureCni(podCidrs: string[], mtu: number): Promise<void> {
+    const written = await writeCniConfig({
+      confDir: this.#options.cniConfDir,
+      ipamDir: this.#ipamDir,
+      podCidrs,
+      mtu,
+      portmapBackend: await this.#portmapBackend,
+    });
+    if (written) this.#options.logger.info({ podCidrs, mtu }, 'pod network configured');
+    this.#markReady();
+  }
 }
 
 /** Takes away what the network made in this network namespace; links of pods go with the pods. */

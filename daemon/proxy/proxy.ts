@@ -14,7 +14,7 @@ import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
-import { watchKernel } from '../netlink/kernel-watch.ts';
+import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../netlink/sysctls.ts';
 import { apiEndpointTranslator } from './api-endpoints.ts';
@@ -80,146 +80,203 @@ let sharedMetrics: ProxyMetrics | undefined;
 
 /** The service proxy of this node, in the network namespace of this process. Its rules stay when it stops. */
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
-  const { client, logger, nodeName, nodeIps } = options;
   const netlink = options.netlink ?? loadNetlink();
   sharedMetrics ??= createProxyMetrics(registry);
   const metrics = sharedMetrics;
   const backend = await selectBackend(options.backend, {
     netlink,
-    logger,
+    logger: options.logger,
     clusterPodCidrs: options.clusterPodCidr.split(','),
-    nodeIps,
+    nodeIps: options.nodeIps,
   });
-  const sysctls = allowLoopbackNodePorts(logger);
-  const routes = new ServiceRoutes(netlink, nodeIps);
+  const proxy = new ServiceProxy(options, netlink, backend, metrics);
+  await proxy.start();
+  return proxy;
+}
 
-  const health = new ProxyHealth();
-  const healthChecks = new HealthCheckServers(logger, health);
-  const table = createServiceTable(options);
-  let programmed: ServiceRules = { ports: new Map() };
-  let triggers: number[] = [];
-  let nodeEligible = true;
-  let informersReady = false;
-  let kernelChanged = false;
-  let verifiedAt = Number.NEGATIVE_INFINITY;
-  const maxInterval = options.maxSyncInterval ?? 30_000;
-  let firstSync: () => void = () => {};
-  const synced = new Promise<void>((resolve) => {
-    firstSync = resolve;
-  });
+class ServiceProxy implements Proxy {
+  readonly mode: RuleBackend['name'];
+  readonly synced: Promise<void>;
+  readonly #options: ProxyOptions;
+  readonly #netlink: Netlink;
+  readonly #backend: RuleBackend;
+  readonly #metrics: ProxyMetrics;
+  readonly #sysctls: Sysctls;
+  readonly #routes: ServiceRoutes;
+  readonly #health = new ProxyHealth();
+  readonly #healthChecks: HealthCheckServers;
+  readonly #table: ServiceTable;
+  readonly #verifyIntervalMs: number;
+  readonly #loop: SyncLoop;
+  readonly #watch: KernelWatch;
+  readonly #informers: SharedInformers;
+  readonly #translateApiEndpoints: (recheck: boolean) => void;
+  readonly #nodeBalancer: NodeBalancer | undefined;
+  readonly #unsubscribe: readonly (() => void)[];
+  #markSynced: () => void = () => {};
+  #healthServer: Server | undefined;
+  #metricsServer: Awaited<ReturnType<typeof listenForMetrics>>;
+  #excludeMetrics: (() => void) | undefined;
+  #started: Promise<void> | undefined;
+  #programmed: ServiceRules = { ports: new Map() };
+  /** The times of the endpoint changes that are not programmed yet. */
+  #triggers: number[] = [];
+  #isNodeEligible = true;
+  #areInformersReady = false;
+  #hasKernelChanged = false;
+  #verifiedAt = Number.NEGATIVE_INFINITY;
 
-  const sync = async (): Promise<void> => {
-    if (!informersReady) return;
+  constructor(options: ProxyOptions, netlink: Netlink, backend: RuleBackend, metrics: ProxyMetrics) {
+    const {
+      client,
+      logger,
+      nodeIps,
+      minSyncInterval: minInterval = 20,
+      maxSyncInterval: maxInterval = 30_000,
+    } = options;
+    this.mode = backend.name;
+    this.synced = new Promise((resolve) => {
+      this.#markSynced = resolve;
+    });
+    this.#options = options;
+    this.#netlink = netlink;
+    this.#backend = backend;
+    this.#metrics = metrics;
+    this.#sysctls = allowLoopbackNodePorts(logger);
+    this.#routes = new ServiceRoutes(netlink, nodeIps);
+    this.#healthChecks = new HealthCheckServers(logger, this.#health);
+    this.#table = createServiceTable(options);
+    this.#verifyIntervalMs = maxInterval;
+    this.#loop = new SyncLoop({ sync: () => this.#sync(), failure, minInterval, maxInterval, logger });
+    this.#watch = watchKernel({
+      netlink,
+      concerns: (event) => backend.notice(event) || this.#routes.concerns(event),
+      poll: async () => `${differingSysctls(this.#sysctls)} ${await backend.poll?.()}`,
+      onChange: () => {
+        this.#hasKernelChanged = true;
+        this.#loop.request();
+      },
+      logger,
+    });
+    this.#informers = options.informers ?? createSharedInformers(client, logger);
+    this.#translateApiEndpoints = apiEndpointTranslator(this.#informers, this.#table, options.dialledServers);
+    this.#nodeBalancer = options.nodeBalancer?.(this.#informers, () => this.#request());
+    this.#unsubscribe = this.#follow();
+  }
+
+  /** Opens the health and metrics ports, and starts the informers without waiting for them. */
+  async start(): Promise<void> {
+    const { logger } = this.#options;
+    this.#healthServer = await listen(this.#options, this.#health, () => this.#isNodeEligible);
+    this.#metricsServer = await listenForMetrics(this.#options, this.mode);
+    this.#excludeMetrics = includeInApiMetrics(() => registry.metrics());
+    this.#started = this.#informers.start().then(
+      () => {
+        this.#areInformersReady = true;
+        logger.info({ backend: this.mode }, 'service proxy started');
+        this.#request();
+      },
+      (error: unknown) => logger.error({ err: error }, 'the proxy cannot read Services'),
+    );
+  }
+
+  problem(): string | undefined {
+    return this.#loop.problem;
+  }
+
+  avoid(silentNodes: ReadonlySet<string>): void {
+    if (this.#table.setSilentNodes(silentNodes)) this.#request();
+  }
+
+  async stop(): Promise<void> {
+    this.#excludeMetrics?.();
+    this.#watch.stop();
+    for (const stop of this.#unsubscribe) stop();
+    if (this.#options.informers === undefined) await this.#informers.stop();
+    await this.#started;
+    await this.#loop.stop();
+    await this.#nodeBalancer?.stop();
+    this.#healthChecks.stop();
+    this.#metricsServer?.close();
+    this.#healthServer?.close();
+    this.#healthServer?.closeAllConnections();
+  }
+
+  /** Follows Services, EndpointSlices and this node. Returns the functions that unsubscribe. */
+  #follow(): (() => void)[] {
+    const request = (): void => this.#request();
+    const remember = (slice: EndpointSlice): void => {
+      const trigger = Date.parse(slice.metadata.annotations?.[changeTriggerAnnotation] ?? '');
+      // What happened before the start says nothing about how fast this proxy is.
+      if (this.#areInformersReady && !Number.isNaN(trigger)) this.#triggers.push(trigger);
+    };
+    const nodeChanged = (node: Node): void => {
+      this.#isNodeEligible = takesLoadBalancerTraffic(node);
+      if (this.#table.setNode(node)) request();
+    };
+    return [
+      ...followServices(this.#informers, this.#table, this.#metrics, { request, remember }),
+      this.#informers
+        .informer(nodes, { fieldSelector: `metadata.name=${this.#options.nodeName}` })
+        .addHandler({ onAdd: nodeChanged, onUpdate: nodeChanged }),
+    ];
+  }
+
+  #request(): void {
+    this.#metrics.lastQueued.setToCurrentTime();
+    this.#health.queued();
+    this.#loop.request();
+  }
+
+  async #sync(): Promise<void> {
+    if (!this.#areInformersReady) return;
     const start = performance.now();
-    const seen = triggers;
-    triggers = [];
-    const verify = kernelChanged || start - verifiedAt >= maxInterval;
-    kernelChanged = false;
-    if (verify) verifiedAt = start;
+    const triggers = this.#triggers;
+    this.#triggers = [];
+    const verify = this.#hasKernelChanged || start - this.#verifiedAt >= this.#verifyIntervalMs;
+    this.#hasKernelChanged = false;
+    if (verify) this.#verifiedAt = start;
     try {
-      if (nodeBalancer !== undefined) table.setNodeFrontends(await nodeBalancer.frontends());
-      translateApiEndpoints(verify);
-      const desired = table.rules();
-      if (verify && applySysctls(sysctls).length > 0) watch.wrote();
-      const lost = verify && !(await backend.intact());
-      if (lost && programmed.ports.size > 0) logger.warn('restoring Service rules that another program changed');
-      const applied = await backend.sync(desired);
-      if (backend.poll !== undefined && applied.added + applied.removed > 0) watch.wrote();
-      // UDP flows that began while the rules were lost would stay untranslated.
-      const before = lost ? { ports: new Map() } : programmed;
-      const forgotten = await forgetStaleConnections(netlink, before, desired, nodeIps);
-      for (const [family, count] of forgotten) {
-        metrics.cleanedConntrackEntries.inc({ ip_family: family === 'ip' ? 'IPv4' : 'IPv6' }, count);
-      }
-      programmed = desired;
-      healthChecks.sync(table.healthChecks());
-      await routes.sync(desired, verify);
-      const seconds = (performance.now() - start) / 1000;
-      observeSync(metrics, seconds, applied.full, seen);
-      countLocalPolicies(metrics, desired);
-      health.updated();
-      if (applied.added + applied.removed > 0) {
-        logger.debug({ ...applied, ports: desired.ports.size, milliseconds: seconds * 1000 }, 'kernel programmed');
-      }
-      for (const port of applied.conflicts)
-        logger.warn({ port }, "a Service's address and port are already used by another Service");
-      firstSync();
+      await this.#program(verify, start, triggers);
     } catch (error) {
-      triggers = [...seen, ...triggers];
-      kernelChanged ||= verify;
-      metrics.syncFailures.inc();
+      this.#triggers = [...triggers, ...this.#triggers];
+      this.#hasKernelChanged ||= verify;
+      this.#metrics.syncFailures.inc();
       throw error;
     }
-  };
-  const loop = new SyncLoop({ sync, failure, minInterval: options.minSyncInterval ?? 20, maxInterval, logger });
-  const watch = watchKernel({
-    netlink,
-    concerns: (event) => backend.notice(event) || routes.concerns(event),
-    poll: async () => `${differingSysctls(sysctls)} ${await backend.poll?.()}`,
-    onChange: () => {
-      kernelChanged = true;
-      loop.request();
-    },
-    logger,
-  });
-  const request = () => {
-    metrics.lastQueued.setToCurrentTime();
-    health.queued();
-    loop.request();
-  };
+  }
 
-  const informers = options.informers ?? createSharedInformers(client, logger);
-  const translateApiEndpoints = apiEndpointTranslator(informers, table, options.dialledServers);
-  const nodeBalancer = options.nodeBalancer?.(informers, request);
-  const remember = (slice: EndpointSlice) => {
-    const trigger = Date.parse(slice.metadata.annotations?.[changeTriggerAnnotation] ?? '');
-    // What happened before the start says nothing about how fast this proxy is.
-    if (informersReady && !Number.isNaN(trigger)) triggers.push(trigger);
-  };
-  const nodeChanged = (node: Node) => {
-    nodeEligible = takesLoadBalancerTraffic(node);
-    if (table.setNode(node)) request();
-  };
-
-  const unsubscribe = [
-    ...followServices(informers, table, metrics, { request, remember }),
-    informers.informer(nodes, { fieldSelector: `metadata.name=${nodeName}` }).addHandler({
-      onAdd: (node) => nodeChanged(node),
-      onUpdate: (node) => nodeChanged(node),
-    }),
-  ];
-  const healthServer = await listen(options, health, () => nodeEligible);
-  const metricsServer = await listenForMetrics(options, backend.name);
-  const excludeMetrics = includeInApiMetrics(() => registry.metrics());
-  const started = informers.start().then(
-    () => {
-      informersReady = true;
-      logger.info({ backend: backend.name }, 'service proxy started');
-      request();
-    },
-    (error: unknown) => logger.error({ err: error }, 'the proxy cannot read Services'),
-  );
-  return {
-    mode: backend.name,
-    synced,
-    problem: () => loop.problem,
-    avoid(silentNodes) {
-      if (table.setSilentNodes(silentNodes)) request();
-    },
-    async stop() {
-      excludeMetrics();
-      watch.stop();
-      for (const stop of unsubscribe) stop();
-      if (options.informers === undefined) await informers.stop();
-      await started;
-      await loop.stop();
-      await nodeBalancer?.stop();
-      healthChecks.stop();
-      metricsServer?.close();
-      healthServer?.close();
-      healthServer?.closeAllConnections();
-    },
-  };
+  /** Writes the table's rules to the kernel. With `verify`, it first checks that the kernel still has the previous ones. */
+  async #program(verify: boolean, start: number, triggers: readonly number[]): Promise<void> {
+    const { logger, nodeIps } = this.#options;
+    if (this.#nodeBalancer !== undefined) this.#table.setNodeFrontends(await this.#nodeBalancer.frontends());
+    this.#translateApiEndpoints(verify);
+    const desired = this.#table.rules();
+    if (verify && applySysctls(this.#sysctls).length > 0) this.#watch.wrote();
+    const lost = verify && !(await this.#backend.intact());
+    if (lost && this.#programmed.ports.size > 0) logger.warn('restoring Service rules that another program changed');
+    const applied = await this.#backend.sync(desired);
+    if (this.#backend.poll !== undefined && applied.added + applied.removed > 0) this.#watch.wrote();
+    // UDP flows that began while the rules were lost would stay untranslated.
+    const before = lost ? { ports: new Map() } : this.#programmed;
+    const forgotten = await forgetStaleConnections(this.#netlink, before, desired, nodeIps);
+    for (const [family, count] of forgotten) {
+      this.#metrics.cleanedConntrackEntries.inc({ ip_family: family === 'ip' ? 'IPv4' : 'IPv6' }, count);
+    }
+    this.#programmed = desired;
+    this.#healthChecks.sync(this.#table.healthChecks());
+    await this.#routes.sync(desired, verify);
+    const seconds = (performance.now() - start) / 1000;
+    observeSync(this.#metrics, seconds, applied.full, triggers);
+    countLocalPolicies(this.#metrics, desired);
+    this.#health.updated();
+    if (applied.added + applied.removed > 0) {
+      logger.debug({ ...applied, ports: desired.ports.size, milliseconds: seconds * 1000 }, 'kernel programmed');
+    }
+    for (const port of applied.conflicts)
+      logger.warn({ port }, "a Service's address and port are already used by another Service");
+    this.#markSynced();
+  }
 }
 
 function createServiceTable({ client, nodeName, nodeIps, reserved, logger }: ProxyOptions): ServiceTable {

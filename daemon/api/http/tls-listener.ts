@@ -1,6 +1,16 @@
-import { createServer as createHttp1Server, type IncomingMessage, ServerResponse } from 'node:http';
+import {
+  createServer as createHttp1Server,
+  type Server as HttpServer,
+  type IncomingMessage,
+  ServerResponse,
+} from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import {
+  createServer as createTlsServer,
+  type SecureContextOptions,
+  type TLSSocket,
+  type Server as TlsServer,
+} from 'node:tls';
 import { Counter } from 'prom-client';
 import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import { backgroundWork } from '../../lib/background-work.ts';
@@ -74,8 +84,8 @@ function readThroughStream(socket: TLSSocket): void {
   socket.on('data', listener).off('data', listener);
 }
 
-/** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
-export async function listen(options: ListenerOptions): Promise<Listener> {
+/** Returns an HTTP/1.1 server that listens on no port: it is handed its connections. */
+function createHttp1(options: ListenerOptions): HttpServer {
   const { logger } = options;
   const http1 = guardListeners(
     logger,
@@ -106,29 +116,33 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       `HTTP/1.1 ${tooLarge ? '431 Request Header Fields Too Large' : '400 Bad Request'}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${tooLarge ? '431 Request Header Fields Too Large' : '400 Bad Request'}`,
     );
   });
+  return http1;
+}
 
-  const http2 = new Set<Http2Connection>();
-  const serveHttp2 = (socket: TLSSocket): void => {
-    const connection = new Http2Connection(socket, {
-      side: 'server',
-      ...http2Limits,
-      // The answers of one request batch do not wait for the next to be served.
-      defer: afterMicrotasks,
-      // curl 7 drops an answer that comes together with that.
-      dismissAfterMs: 250,
-      onStream(stream, headers) {
-        options.onExchange(new Http2Exchange(stream, headers, socket));
-        return stream.handler;
-      },
-      onClose(error) {
-        http2.delete(connection);
-        if (error !== undefined) logger.debug({ err: error }, 'HTTP/2 connection');
-      },
-    });
-    http2.add(connection);
-    if (!tls.listening) connection.drain();
-  };
+/** Serves HTTP/2 on `socket`. The connection is in `open` until it closes. */
+function serveHttp2(socket: TLSSocket, open: Set<Http2Connection>, options: ListenerOptions): Http2Connection {
+  const connection = new Http2Connection(socket, {
+    side: 'server',
+    ...http2Limits,
+    // The answers of one request batch do not wait for the next to be served.
+    defer: afterMicrotasks,
+    // curl 7 drops an answer that comes together with that.
+    dismissAfterMs: 250,
+    onStream(stream, headers) {
+      options.onExchange(new Http2Exchange(stream, headers, socket));
+      return stream.handler;
+    },
+    onClose(error) {
+      open.delete(connection);
+      if (error !== undefined) options.logger.debug({ err: error }, 'HTTP/2 connection');
+    },
+  });
+  open.add(connection);
+  return connection;
+}
 
+function createTls(options: ListenerOptions): TlsServer {
+  const { logger } = options;
   const context = (): SecureContextOptions => ({
     cert: options.tls.cert,
     key: options.tls.key,
@@ -149,6 +163,19 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   );
   keepPeerChains(tls);
   followRenewals(tls, options.tls.renewals, context);
+  tls.on('tlsClientError', (error) => {
+    handshakeErrors.inc();
+    logger.debug({ err: error }, 'TLS handshake failed');
+  });
+  return tls;
+}
+
+/** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
+export async function listen(options: ListenerOptions): Promise<Listener> {
+  const { logger } = options;
+  const http1 = createHttp1(options);
+  const http2 = new Set<Http2Connection>();
+  const tls = createTls(options);
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
   tls.on('connection', (socket: Socket) => {
@@ -161,18 +188,16 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   tls.on('secureConnection', (socket) => {
     guardListeners(logger, socket);
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
-    if (socket.alpnProtocol === 'h2') serveHttp2(socket);
-    else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
+    if (socket.alpnProtocol === 'h2') {
+      const connection = serveHttp2(socket, http2, options);
+      if (!tls.listening) connection.drain();
+    } else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
       tunnels.add(socket.once('close', () => tunnels.delete(socket)));
       options.onTunnel?.(socket);
     } else {
       http1.emit('connection', socket);
       readThroughStream(socket);
     }
-  });
-  tls.on('tlsClientError', (error) => {
-    handshakeErrors.inc();
-    logger.debug({ err: error }, 'TLS handshake failed');
   });
 
   await new Promise<void>((resolve, reject) => {

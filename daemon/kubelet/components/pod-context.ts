@@ -81,20 +81,34 @@ const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => (
   runtimeSocket: publicSocketName(options.host.runtimeSocket),
 });
 
-interface ImageParts {
-  readonly runtime: ContainerRuntime;
+type Runtime = KubeletNeeds<'runtime'>['runtime'];
+
+interface ImageSources {
   readonly sources: ConfigSource;
   readonly events: KubeletEvents;
-  readonly importedImages: ImportedImages;
+  readonly onImport: () => void;
 }
 
-function imageManagerFor(
-  { runtime, sources, events, importedImages }: ImageParts,
-  runtimeName: string,
-  { options, settings }: Pick<KubeletComponentContext, 'options' | 'settings'>,
-): ImageManager {
+interface ImageParts {
+  readonly images: ImageManager;
+  readonly importedImages: ImportedImages;
+  readonly imageVolumes: VolumePlugin;
+}
+
+function createImageParts(
+  { cri: runtime, version: { runtimeName }, containerdStore, imageStore, layers }: Runtime,
+  { sources, events, onImport }: ImageSources,
+  { options, settings }: KubeletComponentContext,
+): ImageParts {
+  const importedImages = new ImportedImages({
+    runtime,
+    store: imageStore,
+    layers,
+    file: importRecordFile(options.dataDir),
+    onImport,
+  });
   const privateRegistry = createPrivateRegistry(settings.privateRegistry, options.dataDir, options.logger);
-  const images = createImageManager(
+  const manager = createImageManager(
     runtime,
     sources,
     events,
@@ -104,16 +118,79 @@ function imageManagerFor(
     runtimeName,
     privateRegistry.advice,
   );
-  return options.offline === undefined ? images : preferringLocalImages(images);
+  const images = options.offline === undefined ? manager : preferringLocalImages(manager);
+  return { images, importedImages, imageVolumes: imageVolumesFor(containerdStore, runtimeName, { images, runtime }) };
+}
+
+interface PluginSources extends Pick<KubeletContext, 'paths' | 'watched' | 'events' | 'runtimeFeatures'> {
+  readonly onDraDriver: () => void;
+}
+
+/** The parts that talk to device plugins, DRA drivers and CSI drivers. */
+function createPluginParts(
+  { paths, watched, events, runtimeFeatures, onDraDriver }: PluginSources,
+  { options: { client, nodeName, host, logger }, later }: KubeletComponentContext,
+): { readonly devices: DeviceManager; readonly draDrivers: DraDrivers; readonly storage: Csi } {
+  const node = later('node');
+  const devices = new DeviceManager({
+    directory: join(paths.root, 'device-plugins'),
+    logger,
+    onChange: () => void node().registration.refresh(),
+  });
+  const draDrivers = new DraDrivers({ client, nodeName, paths, logger, clock: systemClock, onRegister: onDraDriver });
+  const storage = createCsi({
+    otherPlugins: { DRAPlugin: draDrivers, DevicePlugin: devices.pluginHandler((path) => fromCustomary(paths, path)) },
+    hasSeLinux: async () => (await runtimeFeatures()).seLinux,
+    shareMounts: host.shareMounts,
+    client,
+    watched,
+    nodeName,
+    paths,
+    events,
+    logger,
+    reportNode: () => node().registration.refresh(),
+  });
+  return { devices, draDrivers, storage };
+}
+
+/** The fields of the context that need only the kubelet's options and the runtime. */
+function independentFields(
+  { cri, version, socket, metrics, cgroups, imageDirectories }: Runtime,
+  { options, settings }: KubeletComponentContext,
+) {
+  const { client, logger } = options;
+  return {
+    client,
+    logger,
+    settings,
+    runtime: cri,
+    runtimeName: version.runtimeName,
+    runtimeSocket: socket,
+    metrics,
+    cgroups,
+    imageDirectories,
+    cdiProblem: () => cdiProblem(cri, socket),
+    localPathUsage: new LocalPathUsage({ dataDir: resolve(options.dataDir), logger }),
+    crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
+    sandboxQueue: createSandboxQueue(systemClock),
+    clusterDns: { servers: options.clusterDns, domain: options.clusterDomain, resolvConf: options.resolvConf },
+    bindSubPath: options.host.bindSubPath,
+    allowedSysctls: options.allowedUnsafeSysctls ?? [],
+    bandwidthLimiter: options.bandwidthLimiter,
+    simulation: options.simulation,
+    // A static pod runs also when there is no API to read policies from.
+    isolate: async (pod, ips) => (isStatic(pod) ? undefined : options.isolate?.(pod, ips)),
+    mayHaveNetworkPolicies: options.mayHaveNetworkPolicies ?? (() => true),
+  } satisfies Partial<KubeletContext>;
 }
 
 export function createPodParts(
-  {
-    runtime: { cri: runtime, version, metrics, socket, cgroups, imageStore, layers, imageDirectories, containerdStore },
-    events,
-  }: KubeletNeeds<'runtime' | 'events'>,
-  { options, settings, runtimeError, later, onStop, signal }: KubeletComponentContext,
+  needs: KubeletNeeds<'runtime' | 'events'>,
+  component: KubeletComponentContext,
 ): PodParts {
+  const { events } = needs;
+  const { cri: runtime, metrics, socket, cgroups } = needs.runtime;
+  const { options, settings, runtimeError, later, onStop, signal } = component;
   const { client, nodeName, host, logger } = options;
   const podObjects = options.podObjects?.(client) ?? client;
   const [node, podSources] = [later('node'), later('pod-sources')];
@@ -135,68 +212,22 @@ export function createPodParts(
   const freezes = new PodFreezes();
   const probes = new ProbeManager({ runtime, events, freezes, hostIps, logger, onChange: (uid) => workers.wake(uid) });
   const runtimeFeatures = cachedFeatures(() => runtime.features());
-  const devices = new DeviceManager({
-    directory: join(paths.root, 'device-plugins'),
-    logger,
-    onChange: () => void node().registration.refresh(),
-  });
-  const draDrivers = new DraDrivers({
-    client,
-    nodeName,
-    paths,
-    logger,
-    clock: systemClock,
-    onRegister: () => workers.wakeAll(),
-  });
-  const storage = createCsi({
-    otherPlugins: { DRAPlugin: draDrivers, DevicePlugin: devices.pluginHandler((path) => fromCustomary(paths, path)) },
-    hasSeLinux: async () => (await runtimeFeatures()).seLinux,
-    shareMounts: host.shareMounts,
-    client,
-    watched,
-    nodeName,
-    paths,
-    events,
-    logger,
-    reportNode: () => node().registration.refresh(),
-  });
-  const importedImages = new ImportedImages({
-    runtime,
-    store: imageStore,
-    layers,
-    file: importRecordFile(options.dataDir),
-    onImport: () => workers.wakeAll(),
-  });
-  const imageManager = imageManagerFor(
-    { runtime, sources: sources.config, events, importedImages },
-    version.runtimeName,
-    {
-      options,
-      settings,
-    },
-  );
+  const wakeAll = (): void => workers.wakeAll();
+  const pluginSources = { paths, watched, events, runtimeFeatures, onDraDriver: wakeAll };
+  const { devices, draDrivers, storage } = createPluginParts(pluginSources, component);
+  const imageSources = { sources: sources.config, events, onImport: wakeAll };
+  const { images, importedImages, imageVolumes } = createImageParts(needs.runtime, imageSources, component);
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
-  const imageVolumes = imageVolumesFor(containerdStore, version.runtimeName, { images: imageManager, runtime });
   const localPaths = new LocalPathGuard({ ...options, watched, reportRoom: () => node().reportRoom() });
+  const preparedClaims = new PreparedClaims(join(paths.root, 'prepared-claims.json'), logger);
   const context: KubeletContext = {
-    client,
+    ...independentFields(needs.runtime, component),
     watched,
-    runtime,
-    runtimeName: version.runtimeName,
-    runtimeSocket: socket,
     events,
-    logger,
-    metrics,
     paths,
-    settings,
     config: sources.config,
     devices,
-    claims: new ClaimManager(
-      podObjects,
-      draDrivers,
-      new PreparedClaims(join(paths.root, 'prepared-claims.json'), logger),
-    ),
-    cdiProblem: () => cdiProblem(runtime, socket),
+    claims: new ClaimManager(podObjects, draDrivers, preparedClaims),
     volumes: createVolumeManager(
       paths,
       sources.volumes,
@@ -207,33 +238,20 @@ export function createPodParts(
       localPaths,
     ),
     localPaths,
-    localPathUsage: new LocalPathUsage({ dataDir: resolve(options.dataDir), logger }),
     freezes,
-    images: imageManager,
-    imageDirectories,
+    images,
     importedImages,
     probes,
     status: new StatusManager(client, logger, (pod) => (isStatic(pod) ? podSources().staticPods?.mirrorOf(pod) : pod)),
-    crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
-    clusterDns: { servers: options.clusterDns, domain: options.clusterDomain, resolvConf: options.resolvConf },
     hostIps,
     node: { memoryBytes: resources.memoryBytes, cgroup2, hasSwapController },
-    cgroups,
-    bindSubPath: host.bindSubPath,
-    allowedSysctls: options.allowedUnsafeSysctls ?? [],
-    bandwidthLimiter: options.bandwidthLimiter,
-    simulation: options.simulation,
     runtimeFeatures,
     services: () => serviceInformer.lister.list(),
     allocatable: () => ({ ...resources.allocatable, ...devices.count('healthy') }),
     nodeObject: async (now) =>
       now ? client.get(nodes, { name: nodeName }).catch(() => node().registration.node) : node().registration.node,
-    podRanges: new PodRanges(options.podCidrs ?? (() => []), () => workers.wakeAll()),
+    podRanges: new PodRanges(options.podCidrs ?? (() => []), wakeAll),
     networkProblem: () => health.networkProblem ?? context.podRanges.problem,
-    // A static pod runs also when there is no API to read policies from.
-    isolate: async (pod, ips) => (isStatic(pod) ? undefined : options.isolate?.(pod, ips)),
-    mayHaveNetworkPolicies: options.mayHaveNetworkPolicies ?? (() => true),
-    sandboxQueue: createSandboxQueue(systemClock),
     pressures: () => health.pressures,
     isShuttingDown: () => health.isShuttingDown,
     expireVolumeSources: sources.expire,
@@ -241,7 +259,7 @@ export function createPodParts(
     forgetTokens: (uid) => tokens.forget(uid),
   };
   const workers = new PodWorkers(context);
-  health.onNetworkReady = () => workers.wakeAll();
+  health.onNetworkReady = wakeAll;
   onStop(() => context.status.stop());
   onStop(() => workers.stop());
   onStop(() => probes.stop());

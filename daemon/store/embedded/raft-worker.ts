@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parentPort, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { AlarmRequest } from '../../../proto/generated/etcd/messages.ts';
 import { type HashAnswer, type LeaderQuestion, LeaderQuestion_Kind } from '../../../proto/generated/raft/messages.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -56,118 +56,145 @@ async function run(): Promise<void> {
     await store.appendLog(entries, { term: 1, vote: 0n, commit: entries.length });
   }
 
-  let peers: PeerServer | undefined;
-  let driver: RaftDriver | undefined;
-  let duties: LeaderDuties | undefined;
-  let stopping = false;
-  const life = new AbortController();
-  const termEnd = new TermEnd();
-  let belonged = setup.knownPeers.length === 0;
-  const aloneFlag = new Int32Array(setup.alone);
-  const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
+  await new LocalMember(setup, store, logger).start(port);
+}
 
-  const answerAsLeader = ({ kind, id }: LeaderQuestion): number => {
-    if (driver === undefined || duties === undefined || driver.node.raft.role !== 'leader') return notLeading;
-    if (kind === LeaderQuestion_Kind.CAUGHT_UP) return driver.isCaughtUp(Number(id)) ? 1 : 0;
-    if (kind === LeaderQuestion_Kind.SILENCE) return driver.silenceOf(Number(id)) ?? -1;
-    const lease = BigInt.asIntN(64, id);
-    return kind === LeaderQuestion_Kind.RENEW_LEASE ? duties.renew(lease) : duties.timeToLive(lease);
-  };
-  const askLeader = (question: LeaderQuestion): number | Promise<number> => {
-    const leader = driver?.node.raft.leader ?? 0;
-    if (leader === setup.memberId) return answerAsLeader(question);
-    return peers === undefined || leader === 0 || stopping ? notLeading : peers.ask(leader, question, termEnd.signal);
-  };
+/** This server's member of the Raft group. */
+class LocalMember {
+  readonly #setup: RaftThreadSetup;
+  readonly #store: NativeStore;
+  readonly #logger: Logger;
+  /** Aborted when the member begins to stop. */
+  readonly #life = new AbortController();
+  readonly #termEnd = new TermEnd();
+  readonly #aloneFlag: Int32Array;
+  #peers: PeerServer | undefined;
+  /** A peer's question may arrive before the driver exists. */
+  #driver: RaftDriver | undefined;
+  #duties: LeaderDuties | undefined;
+  #corruptionCheck: CorruptionCheck | undefined;
+  #hasBelonged: boolean;
 
-  const setPeers = () => {
-    const recorded = loadMembers(store);
-    const others = [...setup.knownPeers, ...recorded].filter((member) => member.id !== setup.memberId);
-    peers?.setPeers(new Map(others.map((member) => [member.id, member.peerUrls])));
-  };
+  constructor(setup: RaftThreadSetup, store: NativeStore, logger: Logger) {
+    this.#setup = setup;
+    this.#store = store;
+    this.#logger = logger;
+    this.#aloneFlag = new Int32Array(setup.alone);
+    this.#hasBelonged = setup.knownPeers.length === 0;
+  }
 
-  if (setup.peer !== undefined) {
+  /** Starts Raft, and serves the main thread on `port`. */
+  async start(port: MessagePort): Promise<void> {
+    const [setup, store, logger] = [this.#setup, this.#store, this.#logger];
+    if (setup.peer !== undefined) await this.#connectPeers(setup.peer);
+    const peers = this.#peers;
+    const driver = this.#createDriver();
+    this.#driver = driver;
+    this.#duties = new LeaderDuties({ store, setup, logger, propose: (commands) => driver.propose(commands) });
+    this.#corruptionCheck = startCorruptionCheck({ setup, driver, peers }, store, logger);
+    this.#setPeers();
+    driver.start();
+    const ask = (question: LeaderQuestion): Promise<number> =>
+      // The caller times out first, with an error of its own.
+      askUntilAnswered(() => this.#askLeader(question), 2 * requestTimeout, this.#life.signal);
+    port.on('message', messageHandler({ setup, driver, peers, ask, stop: () => this.#stop(port) }));
+    tell({ type: 'started', peerAddress: peers?.address });
+  }
+
+  async #stop(port: MessagePort): Promise<void> {
+    if (this.#life.signal.aborted) return;
+    this.#life.abort();
+    this.#duties?.stop();
+    this.#corruptionCheck?.stop();
+    await this.#driver?.stop();
+    await this.#peers?.stop();
+    this.#store.close();
+    tell({ type: 'stopped' });
+    port.close();
+  }
+
+  async #connectPeers(peer: NonNullable<RaftThreadSetup['peer']>): Promise<void> {
+    const [setup, store] = [this.#setup, this.#store];
     // Only a member with peers pays for loading the transport.
     const { connectPeers } = await import('../../raft/peer-transport.ts');
-    peers = await connectPeers({
+    this.#peers = await connectPeers({
       id: setup.memberId,
       clusterId: setup.clusterId,
-      ...setup.peer,
-      logger,
-      handler: () => driver,
+      ...peer,
+      logger: this.#logger,
+      handler: () => this.#driver,
       takeSnapshot: () => {
-        const config = driver!.config;
+        const config = this.#driver!.config;
         return { config, snapshot: store.snapshot() };
       },
       installSnapshot: () => snapshotInstall(store, setup),
-      answer: (question) => answerAsLeader(question),
+      answer: (question) => this.#answerAsLeader(question),
       hashKv: (revision) => hashKv(store, revision),
       statusOf: storeCallStatus,
     });
   }
 
-  driver = new RaftDriver({
-    id: setup.memberId,
-    disk: store,
-    onSynced: (milliseconds) => fsyncs.observe(milliseconds / 1000),
-    ...(peers === undefined ? {} : { transport: peers }),
-    heartbeatInterval: setup.heartbeatInterval,
-    electionTimeout: setup.electionTimeout,
-    proposalNumber: proposalNumberOf(BigInt(setup.memberId)),
-    keepEntries: setup.peer === undefined ? 500 : 5000,
-    onApplied: (results) => {
-      // What other members proposed nobody here waits for.
-      if (anyMine(results)) tell(results);
-    },
-    onReadable: (reads) => tell({ type: 'readable', reads }),
-    onState: (state) => {
-      duties?.follow(state);
-      termEnd.follow(state.term);
-      const { voters, votersOutgoing } = state.config;
-      const alone = voters.length === 1 && voters[0] === setup.memberId && votersOutgoing.length === 0;
-      Atomics.store(aloneFlag, 0, alone && state.leading ? 1 : 0);
-      tell({ type: 'state', state });
-    },
-    onConfig: (config) => {
-      // From here on others may lead; whether this member still is alone is told with the next state.
-      if (config.voters.length > 1) Atomics.store(aloneFlag, 0, 0);
-      setPeers();
-      const { voters, votersOutgoing, learners } = config;
-      const member = [...voters, ...votersOutgoing, ...learners].includes(setup.memberId);
-      // Who joins reads of the time before it belonged.
-      if (!member && belonged && voters.length > 0) tell({ type: 'removed' });
-      belonged ||= member;
-    },
-    describeChange,
-    onFatal: (error) => tell({ type: 'fatal', message: describeFailure(error) }),
-  });
-  duties = new LeaderDuties({
-    store,
-    setup,
-    logger,
-    propose: (commands) => driver.propose(commands),
-  });
-  const corruption = startCorruptionCheck({ setup, driver, peers }, store, logger);
-  setPeers();
-  driver.start();
+  #createDriver(): RaftDriver {
+    const setup = this.#setup;
+    const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
+    return new RaftDriver({
+      id: setup.memberId,
+      disk: this.#store,
+      onSynced: (milliseconds) => fsyncs.observe(milliseconds / 1000),
+      ...(this.#peers === undefined ? {} : { transport: this.#peers }),
+      heartbeatInterval: setup.heartbeatInterval,
+      electionTimeout: setup.electionTimeout,
+      proposalNumber: proposalNumberOf(BigInt(setup.memberId)),
+      keepEntries: setup.peer === undefined ? 500 : 5000,
+      onApplied: (results) => {
+        // What other members proposed nobody here waits for.
+        if (anyMine(results)) tell(results);
+      },
+      onReadable: (reads) => tell({ type: 'readable', reads }),
+      onState: (state) => {
+        this.#duties?.follow(state);
+        this.#termEnd.follow(state.term);
+        const { voters, votersOutgoing } = state.config;
+        const alone = voters.length === 1 && voters[0] === setup.memberId && votersOutgoing.length === 0;
+        Atomics.store(this.#aloneFlag, 0, alone && state.leading ? 1 : 0);
+        tell({ type: 'state', state });
+      },
+      onConfig: (config) => {
+        // From here on others may lead; whether this member still is alone is told with the next state.
+        if (config.voters.length > 1) Atomics.store(this.#aloneFlag, 0, 0);
+        this.#setPeers();
+        const { voters, votersOutgoing, learners } = config;
+        const member = [...voters, ...votersOutgoing, ...learners].includes(setup.memberId);
+        // Who joins reads of the time before it belonged.
+        if (!member && this.#hasBelonged && voters.length > 0) tell({ type: 'removed' });
+        this.#hasBelonged ||= member;
+      },
+      describeChange,
+      onFatal: (error) => tell({ type: 'fatal', message: describeFailure(error) }),
+    });
+  }
 
-  const stop = async () => {
-    if (stopping) return;
-    stopping = true;
-    life.abort();
-    duties.stop();
-    corruption?.stop();
-    await driver.stop();
-    await peers?.stop();
-    store.close();
-    tell({ type: 'stopped' });
-    port.close();
-  };
+  #setPeers(): void {
+    const { knownPeers, memberId } = this.#setup;
+    const others = [...knownPeers, ...loadMembers(this.#store)].filter((member) => member.id !== memberId);
+    this.#peers?.setPeers(new Map(others.map((member) => [member.id, member.peerUrls])));
+  }
 
-  const ask = (question: LeaderQuestion): Promise<number> =>
-    // The caller times out first, with an error of its own.
-    askUntilAnswered(() => askLeader(question), 2 * requestTimeout, life.signal);
-  port.on('message', messageHandler({ setup, driver, peers, ask, stop }));
-  tell({ type: 'started', peerAddress: peers?.address });
+  #answerAsLeader({ kind, id }: LeaderQuestion): number {
+    const [driver, duties] = [this.#driver, this.#duties];
+    if (driver === undefined || duties === undefined || driver.node.raft.role !== 'leader') return notLeading;
+    if (kind === LeaderQuestion_Kind.CAUGHT_UP) return driver.isCaughtUp(Number(id)) ? 1 : 0;
+    if (kind === LeaderQuestion_Kind.SILENCE) return driver.silenceOf(Number(id)) ?? -1;
+    const lease = BigInt.asIntN(64, id);
+    return kind === LeaderQuestion_Kind.RENEW_LEASE ? duties.renew(lease) : duties.timeToLive(lease);
+  }
+
+  #askLeader(question: LeaderQuestion): number | Promise<number> {
+    const leader = this.#driver?.node.raft.leader ?? 0;
+    if (leader === this.#setup.memberId) return this.#answerAsLeader(question);
+    if (this.#peers === undefined || leader === 0 || this.#life.signal.aborted) return notLeading;
+    return this.#peers.ask(leader, question, this.#termEnd.signal);
+  }
 }
 
 function snapshotInstall(
