@@ -28,8 +28,8 @@ import { ipamDirOf, networkName } from '../network/cni-config.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { serviceAccount, systemUser } from './identities.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { shareWatches } from './shared-watches.ts';
 
 /** How the parts of an agent reach the API, each as itself, and what the kubelet shows to those who reach it. */

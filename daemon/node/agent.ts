@@ -40,8 +40,8 @@ import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/polic
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
 import type { AgentAccess } from './agent-access.ts';
-import type { NodeContext, NodeNeeds, NodeParts } from './components.ts';
 import { networkAnnotations } from './network-annotations.ts';
+import type { NodeContext, NodeNeeds, NodeParts } from './node-env.ts';
 import { runsHaproxy, servesIngress } from './routes.ts';
 import { reportRoute } from './support/report.ts';
 

@@ -7,7 +7,7 @@ import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import type { ContainerRuntime } from '../kubelet/runtime.ts';
 import { readRuntimeRecord, writeRuntimeRecord } from '../kubelet/runtime-record.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { NodeContext } from './components.ts';
+import type { NodeContext } from './node-env.ts';
 import { hasOwnContainerd, podUidsOf, withRuntime } from './resume-runtime.ts';
 
 const ownContainerd: RuntimeOptions = { docker: false, containerRuntimeEndpoint: '' };

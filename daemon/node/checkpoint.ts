@@ -1,7 +1,7 @@
 import { removeCheckpoint } from '../cluster/checkpoint/files.ts';
 import { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
 import { startPeriodicCheck } from '../lib/periodic.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 const memberCheckMs = 5000;
 

@@ -46,8 +46,8 @@ import { keyFileOf } from '../network/wireguard/key.ts';
 import { writeReport } from '../network/wireguard/node-report.ts';
 import { removeWireguardFiles } from '../network/wireguard/wireguard.ts';
 import { cleanupBackends } from '../proxy/backends.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<unknown>>> = {
   async dns({ runDir, clusterDns, podCidr }) {

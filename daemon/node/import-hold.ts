@@ -1,7 +1,7 @@
 // Keeps the leader's components stopped while `balsactl migrate import` holds the cluster.
 import { describeHold } from '../cluster/import-hold.ts';
 import { holdsCluster, importKey, readImportRecord } from '../store/import-record.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 export interface ImportHold {
   readonly problem: string | undefined;

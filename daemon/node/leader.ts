@@ -31,9 +31,9 @@ import { startNodeBalancerController } from '../loadbalancer/node-balancer-contr
 import { startScheduler } from '../scheduler/scheduler.ts';
 import { holdsCluster, readImportRecord } from '../store/import-record.ts';
 import { TraefikSwitch } from '../traefik/traefik-switch.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator, serviceAccount, systemUser } from './identities.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { gatewayPool, serversHaveIngressPort } from './routes.ts';
 import { ownApi } from './server-control.ts';
 

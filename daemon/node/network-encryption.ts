@@ -3,8 +3,8 @@ import { loadNetlink } from '../netlink/netlink.ts';
 import { writeEncryptionSetting } from '../network/wireguard/setting.ts';
 import { requireWireguard } from '../network/wireguard/wg.ts';
 import { guardAfterReboot } from '../network/wireguard/wireguard.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 /** Before any pod starts, and before the cluster's setting is written: refuses an option that this node cannot honour. */
 export async function prepareNetworkEncryption(_: unknown, { settings, logger }: NodeContext): Promise<void> {

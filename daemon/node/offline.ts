@@ -11,8 +11,8 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { whileServerListens } from './listening-servers.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { offlineComponents } from './offline-components.ts';
 
 /** How long a starting node waits for a server, or a server for its quorum, before it starts from its checkpoint. */

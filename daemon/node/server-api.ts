@@ -27,9 +27,9 @@ import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { apiOptionsOf } from './api-options.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 import { writeK3sKubeconfig } from './k3s-files.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: string; ca: string } =>
   live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.cas.ca.cert });

@@ -12,9 +12,9 @@ import { BackupController } from '../volumes/backups/backup-controller.ts';
 import { backupStatuses } from '../volumes/backups/backup-report.ts';
 import { resticActions } from '../volumes/backups/repository-actions.ts';
 import { type RoundWatch, watchRounds } from '../volumes/backups/round-watch.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 export async function startVolumeBackups(
   { store: { running }, leader, informers }: NodeNeeds<'store' | 'leader' | 'informers'>,

@@ -18,8 +18,8 @@ import { version } from '../lib/version.ts';
 import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { runCallersJob } from '../volumes/copy/job-stream.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf } from './server-api.ts';
 import { reportOf } from './support/report.ts';
 

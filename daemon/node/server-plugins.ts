@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { PluginHost } from '../plugins/plugin-host.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { SharedPlugins } from './shared-plugins.ts';
 
 export async function startPlugins(

@@ -23,7 +23,7 @@ import { DivergedMemberError } from '../store/embedded/diverged-member.ts';
 import { type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 /** How long a start waits to hear from the other servers that this one was removed. */
 const membershipCheckTimeoutMs = 1500;

@@ -8,9 +8,9 @@ import { importSteps } from '../volumes/copy/import-steps.ts';
 import { moveSteps } from '../volumes/copy/move-steps.ts';
 import { VolumeOperationController } from '../volumes/operation-controller.ts';
 import { secondCopySteps } from '../volumes/second-copies.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf } from './server-api.ts';
 
 export async function startVolumeOperations(

@@ -1,8 +1,8 @@
 // The wiring of the cluster's settings.
 import { ServerSettings } from '../cluster/settings/server-settings.ts';
 import { kebab } from '../config/options.ts';
-import type { NodeContext, NodeNeeds } from './components.ts';
 import { removeDisabledParts } from './disabled-parts.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 const inCertificates = ['tlsSan', 'apiAddress', 'clusterDomain', 'certificateLifetime'];
 

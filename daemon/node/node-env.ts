@@ -1,0 +1,99 @@
+import type { ApiServer } from '../api/api-server.ts';
+import type { ComponentReport } from '../apimachinery/component-report.ts';
+import type { SharedInformers } from '../client/informer.ts';
+import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
+import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
+import type { NodeRemoval } from '../cluster/control/node-removal.ts';
+import type { MembershipCheck } from '../cluster/join/membership-check.ts';
+import type { Membership } from '../cluster/join/membership-file.ts';
+import type { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
+import type { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
+import type { NodeSettings } from '../cluster/settings/node-settings.ts';
+import type { ServerSettings } from '../cluster/settings/server-settings.ts';
+import type { Startup } from '../cluster/startup.ts';
+import type { Config } from '../config/config.ts';
+import type { Router } from '../haproxy/router.ts';
+import type { Containerd } from '../kubelet/containerd.ts';
+import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
+import type { Kubelet } from '../kubelet/kubelet.ts';
+import type { ComponentContext, ComponentStatus, Stoppable } from '../lib/components/component.ts';
+import type { Logger } from '../lib/logger.ts';
+import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
+import type { PluginHost } from '../plugins/plugin-host.ts';
+import type * as agent from './agent.ts';
+import type * as access from './agent-access.ts';
+import type { ImportHold } from './import-hold.ts';
+import type { Leader } from './leader.ts';
+import type { LeaderWatchdog } from './leader-watchdog.ts';
+import type { OfflineMode } from './offline.ts';
+import type { EarlyControl } from './server-control.ts';
+import type { Certificates, ServerStore } from './server-store.ts';
+import type { SharedPlugins } from './shared-plugins.ts';
+
+/** What every component of a node is given. */
+export interface NodeEnv {
+  /** The cluster's options in it change when the row `applied-settings` starts. */
+  readonly config: Config;
+  readonly settings: NodeSettings;
+  readonly membership: Membership | undefined;
+  readonly startup: Startup;
+  /** The URLs of the cluster's API servers; kept up to date in place. */
+  readonly servers: string[];
+  /** Returns a logger with another `component` than the row's name. Its uncaught errors and health checks are still the row's. */
+  readonly log: (component: string) => Logger;
+  readonly node: {
+    isLeader: boolean;
+    /** `balsactl migrate import` has paused the leader's components. */
+    isHeldByImport?: boolean;
+    /** Set while the embedded store runs. */
+    isOnlyServer?: () => Promise<boolean>;
+    /** Set while the API server runs. */
+    removal: NodeRemoval | undefined;
+    kubeletDialer?: ApiServer['kubeletDialer'] | undefined;
+    /** Set on a server that has had a quorum. */
+    serverSettings?: ServerSettings;
+    sharedPlugins?: SharedPlugins;
+    /** Set on a server. */
+    plugins?: PluginHost;
+    /** Set on a server. */
+    leaderWatchdog?: LeaderWatchdog;
+    readonly offline: OfflineMode;
+    readonly components: () => readonly ComponentStatus[];
+    /** What the Node says of the components. Absent in a test cluster. */
+    readonly componentReport?: () => ComponentReport;
+    readonly failedServerComponents: () => string | undefined;
+  };
+}
+
+/** What rows give to the rows below. */
+export interface NodeParts {
+  containerd: Containerd | undefined;
+  'cri-dockerd': CriDockerd | undefined;
+  plugins: PluginHost | undefined;
+  certificates: Certificates;
+  'secrets-encryption': SecretsKeys;
+  store: ServerStore;
+  snapshots: RunningSchedule;
+  'early-control': EarlyControl;
+  'membership-check': MembershipCheck;
+  settings: ServerSettings | undefined;
+  'applied-settings': unknown;
+  api: ApiServer;
+  'certificate-changes': RotationSecretFollower;
+  'import-hold': ImportHold;
+  leader: Leader;
+  informers: SharedInformers;
+  'plugin-controllers': Stoppable | undefined;
+  'agent-certificates': access.AgentPki;
+  'agent-membership-check': MembershipCheck | undefined;
+  checkpoint: CheckpointWriter | undefined;
+  access: access.AgentAccess;
+  addresses: string[];
+  'network-policy': NetworkPolicyEnforcer;
+  kubelet: Kubelet;
+  proxy: agent.Proxy;
+  haproxy: Router;
+}
+
+export type NodeNeeds<Name extends keyof NodeParts> = Pick<NodeParts, Name>;
+export type NodeContext = NodeEnv & ComponentContext<NodeParts>;

@@ -1,0 +1,149 @@
+import { isApiError } from '../apimachinery/api-error.ts';
+import type { ApiAddressHolder } from '../cluster/api-address.ts';
+import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
+import type { RoundWatch } from '../volumes/backups/round-watch.ts';
+import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
+import { fromServer } from './load-server.ts';
+import { setNetworkEncryption } from './network-encryption.ts';
+import { watchOptions } from './option-warnings.ts';
+import { applySettings, followSettings } from './settings.ts';
+
+/** The rows that bring up the store and the API server. */
+export const serverComponents = {
+  // They load beside the store. The API waits for them, so that it admits no request without them.
+  plugins: on('server', {
+    mode: 'parallel',
+    // Each plug-in restarts by itself, and none may take the API down.
+    onUncaught: 'report',
+    start: fromServer(({ plugins }) => plugins.startPlugins),
+    children: (host) => host.components(),
+  }),
+  // A restart of this row or of `store` would take the member out of its quorum. A store that fails ends the process.
+  certificates: on('server', {
+    onUncaught: 'report',
+    start: fromServer(({ store }) => store.openCertificates),
+    health: ({ rotation }) => rotation.problem(),
+  }),
+  'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
+  store: on('server', {
+    onUncaught: 'report',
+    needs: ['certificates'],
+    start: fromServer(({ store }) => store.startStore),
+  }),
+  // Runs the pods while the rows below wait for a quorum or a server.
+  offline: on('agent', {
+    when: startsOffline,
+    mode: 'background',
+    needs: ['containerd', 'store'],
+    start(needs, context) {
+      const running = context.node.offline.start(needs, context);
+      return { stop: () => running.stop(), status: () => context.node.offline.status };
+    },
+    health: (offline) => offline.status(),
+  }),
+  snapshots: on('server', {
+    when: embedsStore,
+    needs: ['store'],
+    start: fromServer(({ control }) => control.startSnapshots),
+    health: (schedule) => schedule.problem(),
+    advisoryHealth: (schedule) => schedule.localProblem(),
+  }),
+  'early-control': on('server', {
+    needs: ['certificates', 'secrets-encryption', 'store', 'snapshots'],
+    ignores: isApiError,
+    start: fromServer(({ control }) => control.startEarlyControl),
+  }),
+  'membership-check': on('server', {
+    needs: ['certificates', 'store'],
+    start: fromServer(({ store }) => store.checkServerMembership),
+  }),
+  quorum: on('server', {
+    needs: ['store', 'membership-check', 'secrets-encryption'],
+    start: fromServer(({ store }) => store.joinQuorum),
+  }),
+  online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
+  settings: on('server', { needs: ['store'], start: followSettings }),
+  'applied-settings': on('any', { needs: ['settings', 'certificates', 'secrets-encryption'], start: applySettings }),
+  options: on('any', {
+    needs: ['applied-settings'],
+    start: (_, { config, logger }) => watchOptions(config, logger),
+    warning: (options) => options.warning(),
+  }),
+  'shared-plugins': on('server', {
+    needs: ['plugins', 'store'],
+    start: fromServer(({ plugins }) => plugins.sharePlugins),
+    children: (shared) => shared.problems(),
+  }),
+  api: on('server', {
+    needs: ['applied-settings', 'plugins', 'certificates', 'store', 'secrets-encryption'],
+    ignores: isApiError,
+    start: fromServer(({ api }) => api.startApi),
+    children: (server) => server.components(),
+  }),
+  // The next server may restart its API.
+  'settings-served': on('server', { needs: ['settings', 'api'], start: ({ settings }) => settings?.serving() }),
+  'plugin-clients': on('server', {
+    needs: ['plugins', 'api'],
+    start: ({ plugins, api }) => plugins?.connect(api),
+  }),
+  'api-address': on('server', {
+    when: (config) => config.apiAddress !== undefined,
+    needs: ['store', 'api'],
+    start: fromServer(({ api }) => api.startApiAddress),
+    health: (holder: ApiAddressHolder) => holder.problem(),
+  }),
+  'node-metrics': on('server', { needs: ['api'], start: fromServer(({ api }) => api.startNodeMetrics) }),
+  'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
+  'certificate-changes': on('server', {
+    needs: ['certificates', 'store', 'api'],
+    start: fromServer(({ api }) => api.followCertificateChanges),
+  }),
+  'cluster-defaults': on('server', {
+    needs: ['store', 'api'],
+    start: fromServer(({ api }) => api.applyClusterDefaults),
+  }),
+  'network-encryption': on('server', {
+    when: (config) => config.networkEncryption !== undefined,
+    needs: ['api'],
+    start: setNetworkEncryption,
+  }),
+} satisfies NodeRows;
+
+/** The rows that serve `balsactl`, joining nodes and the manifest directory, and that watch backups. */
+export const controlComponents = {
+  'backup-rounds': on('server', {
+    when: backsUp,
+    needs: ['api'],
+    start: async (needs, context) => (await import('./server-backups.ts')).startRoundWatch(needs, context),
+    health: (watch: RoundWatch) => watch.problem(),
+  }),
+  'control-access': on('server', { needs: ['store', 'api'], start: fromServer(({ control }) => control.provideApi) }),
+  // These two started early, without the API. They stop here, before it.
+  'snapshot-schedule': on('server', {
+    onUncaught: 'report',
+    when: embedsStore,
+    needs: ['snapshots'],
+    start({ snapshots }) {
+      snapshots.poll();
+      return snapshots;
+    },
+  }),
+  control: on('server', {
+    needs: ['early-control'],
+    ignores: isApiError,
+    async start({ 'early-control': server }) {
+      await server.open();
+      return server;
+    },
+  }),
+  join: on('server', {
+    needs: ['certificates', 'secrets-encryption', 'store', 'api', 'certificate-changes'],
+    start: fromServer(({ control }) => control.startJoin),
+    health: (join) => join.problem,
+  }),
+  manifests: on('server', {
+    needs: ['certificates', 'store', 'api'],
+    start: fromServer(({ control }) => control.startManifests),
+    children: (manifests) => manifests.failures(),
+  }),
+} satisfies NodeRows;
