@@ -93,3 +93,7 @@ export async function unlessNotFound<T>(request: Promise<T>): Promise<T | undefi
     throw error;
   }
 }
+
+/** For a reference that a pod may mark `optional`: only such an object may be missing. */
+export const unlessOptional = <T>(optional: boolean | undefined, request: Promise<T>): Promise<T | undefined> =>
+  optional === true ? unlessNotFound(request) : request;

@@ -1,6 +1,6 @@
 // Every node answers at the DNS address, so a scrape of it reaches only the scraper's own node. Each node therefore also serves
 // its metrics at its pods' gateway address: that is reachable wherever a CoreDNS pod would be, and opens no port on the uplink.
-import { isApiError } from '../apimachinery/api-error.ts';
+import { unlessNotFound } from '../apimachinery/api-error.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Endpoints, Node, Service } from '../apimachinery/types/core-v1.ts';
@@ -37,13 +37,10 @@ function endpointsOf({ metadata: { labels, uid = '' } }: Service, all: readonly 
 
 /** Writes the Endpoints of the DNS Service, unless that is another DNS's. */
 export async function syncMetricsTargets(client: ApiClient, all: readonly Node[]): Promise<void> {
-  const ifMissing = (error: unknown): undefined => {
-    if (!isApiError(error, 'NotFound')) throw error;
-  };
-  const service = await client.get(services, dnsServiceName).catch(ifMissing);
+  const service = await unlessNotFound(client.get(services, dnsServiceName));
   if (service === undefined || !isOwnDnsService(service) || service.spec?.selector !== undefined) return;
   const wanted = endpointsOf(service, all);
-  const current = await client.get(endpoints, dnsServiceName).catch(ifMissing);
+  const current = await unlessNotFound(client.get(endpoints, dnsServiceName));
   const content = ({ subsets = [], metadata }: Endpoints): unknown[] => [subsets, metadata.ownerReferences];
   if (current === undefined) await client.create(endpoints, wanted);
   else if (!equalJson(content(current), content(wanted)))

@@ -2,7 +2,7 @@
 import { link, lstat, mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { defaultDataDir, defaultRunDir } from '../config/default-directories.ts';
-import { ifMissing } from './files.ts';
+import { ifMissing } from '../lib/errors.ts';
 
 export const hostNetnsDirectory = '/run/netns';
 

@@ -2,8 +2,9 @@
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { ifMissing } from '../lib/errors.ts';
 import { isRunning } from '../lib/processes.ts';
-import { ifMissing, namesIn } from './files.ts';
+import { namesIn } from './files.ts';
 
 /**
  * Returns the name of the snapshotter that has this directory, or undefined if the directory is not in its default place.

@@ -1,15 +1,8 @@
 import { readdir, rm } from 'node:fs/promises';
+import { ifMissing } from '../lib/errors.ts';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../lib/run-program.ts';
 import { isBelow, mountSuffixes, refuseMountsBelow } from './mount-table.ts';
-
-/** For `catch`: a file that is not there returns `fallback`; any other error is thrown again. */
-export const ifMissing =
-  <T>(fallback: T) =>
-  (error: NodeJS.ErrnoException): T => {
-    if (error.code === 'ENOENT') return fallback;
-    throw error;
-  };
 
 /** The names in a directory; none when it does not exist. */
 export const namesIn = (directory: string): Promise<string[]> => readdir(directory).catch(ifMissing([]));

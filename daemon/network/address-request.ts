@@ -1,12 +1,8 @@
 import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ifMissing } from '../lib/errors.ts';
 import { formatIp, parseIp } from '../lib/ip.ts';
 import { networkName } from './cni-config.ts';
-
-const unlessMissing = (error: NodeJS.ErrnoException): undefined => {
-  if (error.code === 'ENOENT') return undefined;
-  throw error;
-};
 
 /**
  * Has the `host-local` plugin give these addresses, if they are free, to the sandbox that `create` makes. CRI has no way to ask for an
@@ -27,10 +23,10 @@ export async function withNextAddresses<T>(
       if (ip === undefined) throw new Error(`${JSON.stringify(address)} is not an IP address`);
       // A power cut can leave a lease without its owner's id, and nothing releases that.
       const lease = join(directory, formatIp(ip));
-      if ((await stat(lease).catch(unlessMissing))?.size === 0) await rm(lease);
+      if ((await stat(lease).catch(ifMissing(undefined)))?.size === 0) await rm(lease);
       // The IPv4 range is the first of the CNI configuration.
       const cursor = join(directory, `last_reserved_ip.${ip.family === 4 ? 0 : 1}`);
-      cursors.set(cursor, await readFile(cursor, 'utf8').catch(unlessMissing));
+      cursors.set(cursor, await readFile(cursor, 'utf8').catch(ifMissing(undefined)));
       await writeFile(cursor, formatIp({ ...ip, value: ip.value - 1n }));
     }
     return await create();

@@ -3,6 +3,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { cniResultsDirectories } from '../lib/cni-results.ts';
+import { ifMissing } from '../lib/errors.ts';
 import { networkName } from './cni-config.ts';
 
 export interface PortMapping {
@@ -61,7 +62,7 @@ export async function releaseLeakedAddresses(ipamDir: string, sandboxIds: readon
 async function listResults(): Promise<string[]> {
   const files: string[] = [];
   for (const directory of cniResultsDirectories)
-    for (const name of (await readdir(directory).catch(unlessGone)) ?? []) files.push(path.join(directory, name));
+    for (const name of await readdir(directory).catch(ifMissing([]))) files.push(path.join(directory, name));
   return files;
 }
 
@@ -74,7 +75,7 @@ interface Lease {
 async function readLeases(ipamDir: string): Promise<Lease[]> {
   const directory = path.join(ipamDir, networkName);
   const leases: Lease[] = [];
-  for (const address of ((await readdir(directory).catch(unlessGone)) ?? []).filter(isIP)) {
+  for (const address of (await readdir(directory).catch(ifMissing([]))).filter(isIP)) {
     const file = path.join(directory, address);
     const [containerId = '', ifName = 'eth0'] = textOf(file)?.trim().split(/\s+/) ?? [];
     leases.push({ file, containerId, ifName });
@@ -102,16 +103,11 @@ function parseCachedResult(text: string): Pick<PodAttachment, 'portMappings' | '
   return cached.result === undefined ? undefined : { portMappings, result: cached.result };
 }
 
-function unlessGone(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-  throw error;
-}
-
 /** Synchronous: while pods start, two small files of each are read every second, and trips to the thread pool would cost far more. */
 function textOf(file: string): string | undefined {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    return unlessGone(error);
+    return ifMissing(undefined)(error);
   }
 }

@@ -2,12 +2,12 @@ import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { parseDirectoryName } from '../apimachinery/local-path.ts';
 import { stagingName } from '../apimachinery/volume-operation.ts';
-import { ifMissing } from '../kubelet/files.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
 import { snapshotsName } from '../kubelet/volume-jobs/view/view-paths.ts';
 import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';
 import { identitiesName, identityFile } from '../kubelet/volumes/local-path-identity.ts';
 import { imagesName } from '../kubelet/volumes/local-path-image.ts';
+import { ifMissing } from '../lib/errors.ts';
 import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 
 /** What `--clean` does with the volumes of this host, by their real paths. */

@@ -2,7 +2,7 @@ import { readlinkSync } from 'node:fs';
 import { readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Config } from '../config/config.ts';
-import { ifMissing } from '../kubelet/files.ts';
+import { ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
 

@@ -1,6 +1,6 @@
 // The objects that Balsa keeps in the cluster for a plug-in: its ClusterRole, the binding, and its CRD.
 import { setTimeout as delay } from 'node:timers/promises';
-import { isApiError } from '../apimachinery/api-error.ts';
+import { unlessNotFound } from '../apimachinery/api-error.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
@@ -17,11 +17,6 @@ export const identityOf = (plugin: string): Identity => ({
   name: `system:plugin:${plugin}`,
   groups: ['system:plugins', 'system:authenticated'],
 });
-
-function unlessNotFound(error: unknown): undefined {
-  if (isApiError(error, 'NotFound')) return undefined;
-  throw error;
-}
 
 function apply<T extends KubernetesObject>(
   client: ApiClient,
@@ -50,8 +45,8 @@ export async function grantPermissions(client: ApiClient, plugin: string, rules:
 export async function revokePermissions(client: ApiClient, plugin: string): Promise<void> {
   const key = { name: identityOf(plugin).name };
   for (const resource of [clusterrolebindings, clusterroles] as Resource[]) {
-    const found = await client.get(resource, key).catch(unlessNotFound);
-    if (found?.metadata?.labels?.[pluginLabel] === plugin) await client.delete(resource, key).catch(unlessNotFound);
+    const found = await unlessNotFound(client.get(resource, key));
+    if (found?.metadata?.labels?.[pluginLabel] === plugin) await unlessNotFound(client.delete(resource, key));
   }
 }
 
@@ -60,7 +55,7 @@ export class ForeignCrdError extends Error {}
 /** Throws if the API would refuse the CRD, or if one of its name exists that no plug-in has made. */
 export async function checkCrd(client: ApiClient, plugin: string, crd: CustomResourceDefinition): Promise<void> {
   const name = crd.metadata!.name!;
-  const present = await client.get(customresourcedefinitions, { name }).catch(unlessNotFound);
+  const present = await unlessNotFound(client.get(customresourcedefinitions, { name }));
   if (present !== undefined && present.metadata?.labels?.[pluginLabel] === undefined)
     throw new ForeignCrdError(
       `the CRD ${name} exists and is not a plug-in's; to hand it over, run kubectl label crd ${name} ${pluginLabel}=${plugin}`,

@@ -1,5 +1,6 @@
 import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { decodeBlock, type Entry, encodeBlock } from './entry.ts';
 
 /** A revision of the store, and when it was the newest. */
@@ -34,13 +35,6 @@ function hashOf(key: string): number {
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   return (hash >>> 2) | 1;
 }
-
-const ifMissing =
-  <T>(fallback: T) =>
-  (error: NodeJS.ErrnoException): T => {
-    if (error.code === 'ENOENT') return fallback;
-    throw error;
-  };
 
 /** A run of changes in two append-only files. A block is written before its index rows, so a torn write loses only itself. */
 export class Segment implements Span {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf, isControlledBy } from '../../apimachinery/owner-reference.ts';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
@@ -32,12 +32,10 @@ export function releaseOrphanPods(context: ControllerContext): void {
     if (pod === undefined || !seemsOrphaned(pod)) return;
     const name = controllerOf(pod)?.name;
     const job =
-      name === undefined
-        ? undefined
-        : await context.client.get(jobs, { ...objectKey(pod), name }).catch(ignoreNotFound);
+      name === undefined ? undefined : await unlessNotFound(context.client.get(jobs, { ...objectKey(pod), name }));
     // The cache may never see a short-lived Job, so no event is certain to follow.
     if (isCountedBy(job, pod)) queue.addRateLimited(key);
-    else await removeTracking(context, pod, { ifUnchanged: true }).catch(ignoreNotFound);
+    else await unlessNotFound(removeTracking(context, pod, { ifUnchanged: true }));
   });
   const check = (pod: Pod): void => {
     if (seemsOrphaned(pod)) queue.add(keyOf(pod));
@@ -54,9 +52,4 @@ export function releaseOrphanPods(context: ControllerContext): void {
 
 function isCountedBy(job: Job | undefined, pod: Pod): boolean {
   return job !== undefined && isControlledBy(pod, job) && (isManagedExternally(job) || !isJobFinished(job));
-}
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!isApiError(error, 'NotFound')) throw error;
-  return undefined;
 }

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import {
   accountNameAnnotation,
   accountUidAnnotation,
@@ -12,10 +12,6 @@ import type { ControllerContext } from '../controller-context.ts';
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const accountNameOf = ({ metadata }: Secret): string => metadata.annotations?.[accountNameAnnotation] ?? '';
 
-function unlessGone(error: unknown): undefined {
-  if (!isApiError(error, 'NotFound')) throw error;
-}
-
 /** Puts a token into each Secret that asks for one, and deletes those whose service account is gone. */
 export function startTokensController(context: ControllerContext, workers: number): void {
   const { client } = context;
@@ -23,7 +19,7 @@ export function startTokensController(context: ControllerContext, workers: numbe
   if (signToken === undefined) return;
   // Not from a cache: account and Secret mostly come from one file, a moment apart.
   const accountOf = (namespace: string, name: string) =>
-    client.get(serviceaccounts, { namespace, name }).catch(unlessGone);
+    unlessNotFound(client.get(serviceaccounts, { namespace, name }));
 
   const queue = context.reconciler('serviceaccount_tokens_secret', workers, async (key) => {
     const secret = tokens.lister.get(key);
@@ -32,7 +28,7 @@ export function startTokensController(context: ControllerContext, workers: numbe
     const account = await accountOf(namespace, accountNameOf(secret));
     const accountUid = account?.metadata.uid ?? '';
     if (account === undefined || (annotations[accountUidAnnotation] || accountUid) !== accountUid) {
-      await client.delete(secrets, { namespace, name }, { preconditions: { uid, resourceVersion } }).catch(unlessGone);
+      await unlessNotFound(client.delete(secrets, { namespace, name }, { preconditions: { uid, resourceVersion } }));
       return;
     }
     const { data = {} } = secret;

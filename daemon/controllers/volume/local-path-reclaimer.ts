@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
 import {
   deleteOrderAnnotation,
@@ -71,7 +71,7 @@ export class LocalPathReclaimer {
     const value = ordered.sort().slice(0, maxToldVolumes).join();
     if (node === undefined || toldTo(node) === value) return;
     const patch = { metadata: { annotations: { [orderedVolumesAnnotation]: value === '' ? null : value } } };
-    await this.#context.client.patch(nodes, { name }, patch, { type: 'merge' }).catch(unlessGone);
+    await unlessNotFound(this.#context.client.patch(nodes, { name }, patch, { type: 'merge' }));
   }
 
   /** Brings finalizer and order in line with the volume's spec. Returns whether it changed the object. */
@@ -130,20 +130,16 @@ export class LocalPathReclaimer {
     const { uid = '', resourceVersion = '', finalizers = [] } = volume.metadata;
     if (!isTerminating(volume)) {
       const options = { preconditions: { uid, resourceVersion } };
-      await this.#context.client.delete(persistentvolumes, objectKey(volume), options).catch(unlessGone);
+      await unlessNotFound(this.#context.client.delete(persistentvolumes, objectKey(volume), options));
     } else if (finalizers.includes(localPathFinalizer))
       await this.#update(volume, { ...volume.metadata, finalizers: otherFinalizers(volume) });
   }
 
   async #update(volume: PersistentVolume, metadata: PersistentVolume['metadata']): Promise<void> {
-    await this.#context.client.update(persistentvolumes, { ...volume, metadata }).catch(unlessGone);
+    await unlessNotFound(this.#context.client.update(persistentvolumes, { ...volume, metadata }));
   }
 
   #warn(volume: PersistentVolume, message: string): void {
     this.#context.event(persistentvolumes, volume, 'Warning', 'VolumeFailedDelete', message);
   }
-}
-
-function unlessGone(error: unknown): void {
-  if (!isApiError(error, 'NotFound')) throw error;
 }

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { DNSConfig } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { decodeText } from '../../apimachinery/text-file.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { ifMissing } from '../files.ts';
+import { ifMissing } from '../../lib/errors.ts';
 
 const MAX_NAMESERVERS = 3;
 const MAX_SEARCHES = 32;

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessOptional } from '../../apimachinery/api-error.ts';
 import type { ConfigMap, Container, EnvVarSource, Pod, Secret, Service } from '../../apimachinery/types/core-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-error.ts';
@@ -11,15 +11,6 @@ import { serviceEnvironment } from './service-environment.ts';
 export interface ConfigSource {
   configMap(namespace: string, name: string): Promise<ConfigMap>;
   secret(namespace: string, name: string): Promise<Secret>;
-}
-
-async function unlessMissing<T>(optional: boolean | undefined, object: Promise<T>): Promise<T | undefined> {
-  try {
-    return await object;
-  } catch (error) {
-    if (optional === true && isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
 }
 
 export const decodeSecret = (value: string): Buffer => Buffer.from(value, 'base64');
@@ -41,7 +32,7 @@ async function referencedValue(from: EnvVarSource, field: string, sources: Sourc
   if (from.resourceFieldRef !== undefined) return resourceValue(pod, from.resourceFieldRef, facts, container);
   if (from.configMapKeyRef !== undefined) {
     const { name = '', key, optional } = from.configMapKeyRef;
-    const map = await unlessMissing(optional, config.configMap(namespace, name)).catch(
+    const map = await unlessOptional(optional, config.configMap(namespace, name)).catch(
       ifObjectMissing('ConfigMap', name, `${field}.configMapKeyRef.name`),
     );
     const value = own(map?.data, key);
@@ -54,7 +45,7 @@ async function referencedValue(from: EnvVarSource, field: string, sources: Sourc
   }
   if (from.secretKeyRef !== undefined) {
     const { name = '', key, optional } = from.secretKeyRef;
-    const secret = await unlessMissing(optional, config.secret(namespace, name)).catch(
+    const secret = await unlessOptional(optional, config.secret(namespace, name)).catch(
       ifObjectMissing('Secret', name, `${field}.secretKeyRef.name`),
     );
     const value = own(secret?.data, key);
@@ -73,13 +64,13 @@ async function addEnvFrom(into: Map<string, string>, { container, pod, config }:
   const namespace = pod.metadata?.namespace ?? '';
   for (const [index, { prefix = '', configMapRef, secretRef }] of (container.envFrom ?? []).entries()) {
     if (configMapRef !== undefined) {
-      const map = await unlessMissing(
+      const map = await unlessOptional(
         configMapRef.optional,
         config.configMap(namespace, configMapRef.name ?? ''),
       ).catch(ifObjectMissing('ConfigMap', configMapRef.name ?? '', `envFrom[${index}].configMapRef.name`));
       for (const [key, value] of Object.entries(map?.data ?? {})) into.set(prefix + key, value);
     } else if (secretRef !== undefined) {
-      const secret = await unlessMissing(secretRef.optional, config.secret(namespace, secretRef.name ?? '')).catch(
+      const secret = await unlessOptional(secretRef.optional, config.secret(namespace, secretRef.name ?? '')).catch(
         ifObjectMissing('Secret', secretRef.name ?? '', `envFrom[${index}].secretRef.name`),
       );
       for (const [key, value] of Object.entries(secret?.data ?? {}))

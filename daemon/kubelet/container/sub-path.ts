@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import {
   hasType,
   type IsolatedFiles,
@@ -9,7 +10,6 @@ import {
   type OpenFile,
 } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { ifMissing } from '../files.ts';
 import { isBelow, unmountBelow } from '../mount-table.ts';
 
 /** Makes a directory with the mode and owner of its parent. */

@@ -1,7 +1,7 @@
 // What the kernel makes of the first bytes of a program.
 import { readdir } from 'node:fs/promises';
+import { ifMissing } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
-import { ifMissing } from '../files.ts';
 import type { ContainerFiles, Entry } from './container-files.ts';
 
 export type ExecutableFormat =

@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { parseSocketTables } from '../../lib/socket-tables.ts';
-import { ifMissing } from '../files.ts';
 import { type ProbeFailure, resolvePort } from '../probes/handlers.ts';
 import type { ProbeKind } from '../probes/results.ts';
 import type { ContainerRuntime } from '../runtime.ts';

@@ -1,9 +1,10 @@
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { emptyDirectory, ifMissing, namesIn } from '../files.ts';
+import { emptyDirectory, namesIn } from '../files.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
 import { upperDirectoryOf } from '../mount-table.ts';
 import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isInUserNamespace } from '../../lib/id-maps.ts';
 import { effectiveSecurityContext } from '../container/security-context.ts';
-import { ifMissing } from '../files.ts';
 import { type Refusal, rejected } from './admission.ts';
 
 /** The first field that asks for an AppArmor profile. */

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { decodeProtectedHeader } from 'jose';
 import type { Pod, VolumeProjection } from '../../apimachinery/types/core-v1.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { hasReached, type Step } from '../../transport/tls/rotation-step.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { ifMissing } from '../files.ts';
 import { type KubeletPaths, volumeDirectory } from '../paths.ts';
 import { isRunning } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';

@@ -1,7 +1,7 @@
 // The jobs on a copy of a volume: a directory of the volume on another node, as one has that was given up and has returned.
 import { generationOf, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { ifMissing } from '../files.ts';
 import { openDirectory, removeDirectory } from '../volumes/local-path-backing.ts';
 import { recordDirectory, removeRecord } from '../volumes/local-path-directories.ts';
 import { recordDisk } from '../volumes/local-path-disks.ts';

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { labels } from '../container/labels.ts';
-import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
 import { isRuntimeError } from '../runtime.ts';
 import { removeDirectory } from '../volumes/local-path-backing.ts';

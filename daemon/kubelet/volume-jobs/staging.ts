@@ -2,9 +2,9 @@
 import { basename, dirname, join } from 'node:path';
 import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { ifMissing } from '../files.ts';
 import {
   makeDirectory,
   openDirectory,

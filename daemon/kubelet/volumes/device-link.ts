@@ -1,8 +1,8 @@
 import { mkdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { uidOf } from '../container/labels.ts';
-import { ifMissing } from '../files.ts';
 import { isBelow } from '../mount-table.ts';
 import { volumeDevicesDirectory } from '../paths.ts';
 import type { VolumeRequest } from './plugin.ts';

@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
+import { ifMissing } from '../../lib/errors.ts';
 import { type FileType, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { fromCustomary } from '../customary-root.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
-import { ifMissing } from '../files.ts';
 import type { KubeletPaths } from '../paths.ts';
 import type { VolumePlugin } from './plugin.ts';
 

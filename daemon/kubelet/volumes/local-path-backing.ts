@@ -4,9 +4,9 @@ import { isAccepted } from '../../apimachinery/local-path.ts';
 import { enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { stagingName } from '../../apimachinery/volume-operation.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { ifMissing } from '../files.ts';
 import { mountsBelow, refuseMountsBelow } from '../mount-table.ts';
 import {
   applyImageSize,

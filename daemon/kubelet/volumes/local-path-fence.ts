@@ -1,8 +1,8 @@
 // A fence keeps this node's pods off a volume that an operation has taken, whatever the checkpoint or an earlier read says.
 import { mkdir, readlink, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { ifMissing } from '../files.ts';
 
 /** A symbolic link for each volume, to the operation's ID. A link takes no block, so a volume can leave a full disk. */
 const fencesDirectory = (dataDir: string): string => join(dataDir, 'kubelet');

@@ -1,8 +1,8 @@
 // The identity of a local-path volume: a file beside its directory, so on the same disk and out of the pod's sight.
 import { basename, dirname, join } from 'node:path';
 import type { LocalPath } from '../../apimachinery/local-path.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { type FileStatus, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { ifMissing } from '../files.ts';
 import { mountImageOf } from './local-path-image.ts';
 
 export const identitiesName = '.balsa-identities';

@@ -2,11 +2,10 @@
 // start on it while the image is not mounted. See docs/internals/storage.md.
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { errorMessage } from '../../lib/errors.ts';
+import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
-import { ifMissing } from '../files.ts';
 import { mountsBelow, refuseMountsBelow } from '../mount-table.ts';
 import { defaultVolumesDirectory, recordedParents } from './local-path-directories.ts';
 import { formatImage, growImage, ifShutDown, keepReserved, unmountImage } from './xfs-image.ts';

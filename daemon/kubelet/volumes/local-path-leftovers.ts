@@ -3,8 +3,8 @@ import { basename, dirname, join } from 'node:path';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { operationOf, stagingName } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { ifMissing } from '../files.ts';
 import { defaultEntries, exists, recordedParents } from './local-path-directories.ts';
 import { isAbsent } from './local-path-guard.ts';
 

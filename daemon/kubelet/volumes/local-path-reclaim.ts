@@ -19,9 +19,9 @@ import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { leftoversAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { ifMissing } from '../files.ts';
 import { refuseMountsBelow } from '../mount-table.ts';
 import type { ObjectReader } from '../watched-objects.ts';
 import { removeDirectory } from './local-path-backing.ts';

@@ -1,9 +1,9 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { localPathOf } from '../../apimachinery/local-path.ts';
-import { errorMessage } from '../../lib/errors.ts';
+import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { ifMissing, namesIn } from '../files.ts';
+import { namesIn } from '../files.ts';
 import { isBelow, isMountPoint, isSourceDeleted, mountsBelow, unmountBelow } from '../mount-table.ts';
 import { podsDirectory } from '../paths.ts';
 import { checkHostPath } from './host-path.ts';

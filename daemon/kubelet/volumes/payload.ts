@@ -1,6 +1,6 @@
 import files, { chmod, chown, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessOptional } from '../../apimachinery/api-error.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from '../../apimachinery/types/core-v1.ts';
 import { fieldValue, resourceValue } from '../container/downward.ts';
 import { decodeSecret } from '../container/environment.ts';
@@ -35,15 +35,6 @@ function selectKeys(
     else if (optional !== true) throw missing(item.key, index);
   }
   return result;
-}
-
-async function unlessOptional<T>(optional: boolean | undefined, object: Promise<T>): Promise<T | undefined> {
-  try {
-    return await object;
-  } catch (error) {
-    if (optional === true && isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
 }
 
 export async function configMapPayload(request: VolumeRequest, source: KeyedSource, mode: number): Promise<Payload> {

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { ifMissing } from '../files.ts';
 import { fileSystemOptionsOf, mountPointOf } from '../mount-table.ts';
 import { fileSystemUsage } from './volume-usage.ts';
 import { mebibytes, runXfsProgram, xfsValue } from './xfs-programs.ts';

@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
-import { ifMissing, removeTree } from '../files.ts';
+import { removeTree } from '../files.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { traitsOf } from '../runtime-traits.ts';

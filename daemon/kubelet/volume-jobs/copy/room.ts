@@ -3,10 +3,10 @@
 import { dirname } from 'node:path';
 import { enforcesSize, sizeOf } from '../../../apimachinery/local-path-size.ts';
 import type { CopySize } from '../../../apimachinery/volume-copy.ts';
+import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
 import { every } from '../../../lib/periodic.ts';
-import { ifMissing } from '../../files.ts';
 import { findFileSystems } from '../../node/file-systems.ts';
 import { freeSpaceAt, keptBytesOn } from '../../node/free-space.ts';
 import { measureLocalPath } from '../../volumes/local-path-measure.ts';

@@ -4,9 +4,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unlessAborted } from '../../../lib/bounded-wait.ts';
+import { ifMissing } from '../../../lib/errors.ts';
 import { ProgramError, runProgram } from '../../../lib/run-program.ts';
 import { CGROUP_ROOT, type CgroupHost, podCgroupPaths } from '../../container/cgroups.ts';
-import { ifMissing } from '../../files.ts';
 import { within } from './locks.ts';
 import { startWatchdog } from './watchdog.ts';
 

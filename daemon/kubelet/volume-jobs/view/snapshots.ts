@@ -1,8 +1,8 @@
 // The ways in which a file system can keep one instant of a volume.
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
-import { ifMissing } from '../../files.ts';
 import { isBelow, mountOf } from '../../mount-table.ts';
 import { removeDirectory } from '../../volumes/local-path-backing.ts';
 import { identitiesDirectory } from '../../volumes/local-path-identity.ts';

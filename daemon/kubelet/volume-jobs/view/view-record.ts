@@ -1,8 +1,9 @@
 // What a view has yet to undo is on disk before it is done, so that a kubelet can undo it after a crash.
 import { readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { ifMissing } from '../../../lib/errors.ts';
 import { isDiskFull, replaceFileAsync } from '../../../lib/replace-file.ts';
-import { ifMissing, namesIn } from '../../files.ts';
+import { namesIn } from '../../files.ts';
 import type { Freeze } from './freezer.ts';
 import type { PodHook } from './run-hook.ts';
 import { viewRecordsDirectory } from './view-paths.ts';
