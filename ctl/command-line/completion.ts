@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { shellQuote } from '../../daemon/lib/shell-quote.ts';
 import { UsageError } from './usage-error.ts';
 
 /** One command that can be typed: its words after the program's name, what may follow, and its options. */
@@ -27,8 +28,6 @@ const resources =
   'replicasets persistentvolumeclaims persistentvolumes serviceaccounts events endpointslices networkpolicies';
 const takesResource = ['get', 'describe', 'why', 'delete', 'scale', 'edit', 'explain', 'label', 'annotate'];
 
-const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-
 function bash(name: string, places: readonly Place[]): string {
   const offers = (place: Place): string =>
     [
@@ -36,12 +35,14 @@ function bash(name: string, places: readonly Place[]): string {
       ...place.options.flatMap((option) => option.flags),
       ...(takesResource.includes(place.words.join(' ')) ? [resources] : []),
     ].join(' ');
-  const cases = places.map((place) => `    ${quoted(place.words.join(' '))}) offers=${quoted(offers(place))} ;;`);
+  const cases = places.map(
+    (place) => `    ${shellQuote(place.words.join(' '))}) offers=${shellQuote(offers(place))} ;;`,
+  );
   const valued = places.flatMap((place) => place.options.filter((option) => option.takesValue));
   const values = [...new Set(valued.flatMap((option) => option.flags))].sort().join('|');
   return `# bash completion of ${name}: source <(${name} completion bash)
 _${name}() {
-  local word path='' skip='' offers='' current="\${COMP_WORDS[COMP_CWORD]}" known=${quoted(
+  local word path='' skip='' offers='' current="\${COMP_WORDS[COMP_CWORD]}" known=${shellQuote(
     `|${places.map((place) => place.words.join(' ')).join('|')}|`,
   )}
   for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
@@ -79,14 +80,14 @@ function fish(name: string, places: readonly Place[]): string {
     const notYet =
       words.length === 0 || others === '' ? here : `${here}; and not __fish_seen_subcommand_from ${others}`;
     return [
-      ...next.map((each) => `-n ${quoted(notYet)} -f -a ${each.name} -d ${quoted(each.description)}`),
-      ...(takesResource.includes(words.join(' ')) ? [`-n ${quoted(here)} -f -a ${quoted(resources)}`] : []),
+      ...next.map((each) => `-n ${shellQuote(notYet)} -f -a ${each.name} -d ${shellQuote(each.description)}`),
+      ...(takesResource.includes(words.join(' ')) ? [`-n ${shellQuote(here)} -f -a ${shellQuote(resources)}`] : []),
       ...options.map((option) => {
         const flags = option.flags.map((flag) =>
           flag.startsWith('--') ? `-l ${flag.slice(2)}` : `-s ${flag.slice(1)}`,
         );
-        const scope = words.length === 0 ? '' : `-n ${quoted(here)} `;
-        return `${scope}${flags.join(' ')}${option.takesValue ? ' -r' : ''} -d ${quoted(option.description)}`;
+        const scope = words.length === 0 ? '' : `-n ${shellQuote(here)} `;
+        return `${scope}${flags.join(' ')}${option.takesValue ? ' -r' : ''} -d ${shellQuote(option.description)}`;
       }),
     ];
   });

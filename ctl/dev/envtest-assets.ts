@@ -5,11 +5,11 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { replaceFile } from '../../daemon/lib/replace-file.ts';
+import { shellQuote } from '../../daemon/lib/shell-quote.ts';
 import { programArguments } from '../../sdk/test-cluster/launch.ts';
 
 const marker = '# Written by balsactl dev envtest.';
 const header = `#!/bin/sh\n${marker}\n`;
-const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 /** envtest runs `--help` before each start, so the shell answers that. The variables are `lazyCas` of launch.ts, unless set. */
 const nodeScript = (name: string, args: readonly string[]): string => `${header}case $1 in -h | --help)
@@ -19,7 +19,7 @@ esac
 unset NODE_EXTRA_CA_CERTS NODE_V8_COVERAGE
 export NODE_OPTIONS=--use-openssl-ca SSL_CERT_FILE="\${SSL_CERT_FILE:-/dev/null}" SSL_CERT_DIR="\${SSL_CERT_DIR:-/etc/ssl/certs}"
 export ENVTEST_PID=$PPID
-exec ${[process.execPath, ...args].map(quote).join(' ')} "$@"
+exec ${[process.execPath, ...args].map(shellQuote).join(' ')} "$@"
 `;
 
 /** Suites put the assets on their PATH, so this passes over copies of itself. */

@@ -1,4 +1,6 @@
 // Gathers the parts of a bundle. Whatever fails becomes a line in the index.
+
+import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Event, Namespace, Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
@@ -96,9 +98,6 @@ async function readObjects(collected: Collected, api: ApiReader, members: readon
   return nodes;
 }
 
-const isReady = ({ status }: Node): boolean =>
-  status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
-
 /** Rejects if the caller is no administrator. */
 async function askNodes(
   collected: Collected,
@@ -148,7 +147,7 @@ async function collectFromCluster(
     if (first.status.apiError === '') nodes = await readObjects(collected, { client, timeoutMs }, members);
     else collected.missing.push({ part: 'cluster/events.txt, and the agents', reason: first.status.apiError });
     // Nodes that are down take the longest, and must not use up the time of the others.
-    const inTurn = [...nodes.filter(isReady), ...nodes].map(({ metadata }) => metadata.name ?? '');
+    const inTurn = [...nodes.filter(isNodeReady), ...nodes].map(({ metadata }) => metadata.name ?? '');
     await askNodes(collected, servers, [...new Set([...members, ...inTurn])], options);
   } finally {
     client.close();

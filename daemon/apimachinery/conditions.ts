@@ -1,5 +1,5 @@
 import { formatTime } from './time.ts';
-import type { Pod } from './types/core-v1.ts';
+import type { Node, Pod } from './types/core-v1.ts';
 
 /** What conditions of all kinds have in common. */
 export interface AnyCondition {
@@ -46,6 +46,10 @@ export function withCondition<C extends AnyCondition>(
       : (condition.lastTransitionTime ?? formatTime(now));
   const next = { ...condition, lastTransitionTime };
   return old === undefined ? [...list, next] : list.map((entry) => (entry === old ? next : entry));
+}
+
+export function isNodeReady(node: Node): boolean {
+  return isConditionTrue(node.status?.conditions, 'Ready');
 }
 
 export function isPodReady(pod: Pod): boolean {

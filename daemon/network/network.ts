@@ -1,3 +1,4 @@
+import { isNodeReady } from '../apimachinery/conditions.ts';
 import { internalIpsOf, podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
@@ -22,7 +23,6 @@ import { detectPortmapBackend, keepHostPorts } from './host-ports.ts';
 import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
 import { describeOverlaps, findOverlaps, rangesOfPods } from './overlap.ts';
 import { findingsOn } from './paths/node-writer.ts';
-import { isReady } from './paths/path-checks.ts';
 import { PathMonitor } from './paths/path-monitor.ts';
 import { type Peer, peersOf } from './paths/peers.ts';
 import { readPodAttachments } from './pod-attachments.ts';
@@ -325,7 +325,7 @@ function ingressSourceOf(
   return ingressUid === undefined || to.length === 0 ? undefined : { uid: ingressUid(), from, to };
 }
 
-const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), isReady(node)]);
+const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), isNodeReady(node)]);
 
 /** What of a node the network depends on: nodes are updated every few seconds, and mostly it is not this. */
 function identity(node: Node): string {

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeVolume, RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -35,9 +36,6 @@ async function nodeObject(client: ApiClient, name: string): Promise<Node | undef
   }
 }
 
-const isReady = (node: Node): boolean =>
-  node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
-
 /** Only administrators, and an agent about itself. A server leaves with its administrator's certificate. */
 function admit(caller: Identity, node: string, isServer: boolean): void {
   const isItself = caller.name === `system:node:${node}` && caller.groups.includes('system:nodes');
@@ -60,7 +58,7 @@ async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void>
 
 function strandingRefusal(name: string, node: Node | undefined, volumes: readonly NodeVolume[]): Error {
   const rescue =
-    node !== undefined && isReady(node)
+    node !== undefined && isNodeReady(node)
       ? `Move them: balsactl node drain ${name} --move-volumes`
       : `Restore their backups on another node: balsactl volume restore --from-node ${name} --to <node>`;
   const text = `${name} has the only copy of these volumes: ${describeVolumes(volumes)}`;
@@ -87,7 +85,7 @@ export async function* removeNode(
   if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes);
   if (volumes.length > 0)
     yield { text: `these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}` };
-  if (node !== undefined && isReady(node)) {
+  if (node !== undefined && isNodeReady(node)) {
     const left = await retryOnSlowStore(() => drain(client, name, drainSeconds));
     yield { text: left.length === 0 ? 'its pods have gone elsewhere' : `pods left behind: ${left.join(', ')}` };
   }

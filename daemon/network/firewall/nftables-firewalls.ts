@@ -1,5 +1,6 @@
 import { cidrCovers } from '../../lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
 import { mayAcceptPods, type Rule } from './nftables-rules.ts';
 
@@ -107,7 +108,7 @@ function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
 }
 
 const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');
-const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : shellQuote(word));
 
 /** Empty on a host without `nft`, and for a table that does not exist. */
 async function list(...what: string[]): Promise<Entry[]> {

@@ -1,5 +1,4 @@
-import { isConditionTrue } from '../../apimachinery/conditions.ts';
-import type { Node } from '../../apimachinery/types/core-v1.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
 import { type Peer, probeAddress, tunnelAddress } from './peers.ts';
 import { probePort, type SendProbe } from './probe.ts';
@@ -20,11 +19,9 @@ export interface CheckedPath extends Path {
 const checkedNodes = 8;
 const smallPacketBytes = 100;
 
-export const isReady = (node: Node): boolean => isConditionTrue(node.status?.conditions, 'Ready');
-
 /** The paths to the Ready nodes that follow this one by name, in a ring: each node is checked by as many as it checks. */
 export function pathsToCheck(ownName: string, peers: readonly Peer[], isEncrypted: boolean): Path[] {
-  const able = peers.filter(({ node, report, ownCidr }) => report && ownCidr && isReady(node));
+  const able = peers.filter(({ node, report, ownCidr }) => report && ownCidr && isNodeReady(node));
   const names = [...new Set(able.map(({ node }) => node.metadata.name!))].sort();
   const ring = [...names.filter((name) => name > ownName), ...names.filter((name) => name < ownName)];
   return ring.slice(0, checkedNodes).flatMap((name) =>

@@ -1,7 +1,8 @@
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { endpointAt, type WireguardPeer } from './peers.ts';
-import { isReady, offeredRelays, relaysOn, withRelays } from './relays.ts';
+import { offeredRelays, relaysOn, withRelays } from './relays.ts';
 import { type DevicePeer, hasSession } from './wg.ts';
 
 export interface PathPlan {
@@ -41,7 +42,7 @@ export class Paths {
     const isHeard = ({ publicKey }: WireguardPeer): boolean => heard.has(publicKey);
     const silent = peers.filter((peer) => !isHeard(peer));
     // A node that comes back gets its full time again.
-    const idOf = ({ publicKey, ips, node }: WireguardPeer): string => `${publicKey} ${ips} ${isReady(node)}`;
+    const idOf = ({ publicKey, ips, node }: WireguardPeer): string => `${publicKey} ${ips} ${isNodeReady(node)}`;
     this.#silentSince = new Map(silent.map(idOf).map((id) => [id, this.#silentSince.get(id) ?? now]));
     const silentMs = (peer: WireguardPeer): number => now - (this.#silentSince.get(idOf(peer)) ?? now);
 
@@ -55,7 +56,7 @@ export class Paths {
     };
     const planned = withRelays(own, peers, silent).map(withEndpoint);
     // The pods of a node whose daemon is down keep their relay, and so do this node's over its own restart.
-    const awaited = silent.filter(({ node }) => isReady(node) || relaysOn(node).length > 0);
+    const awaited = silent.filter(({ node }) => isNodeReady(node) || relaysOn(node).length > 0);
     const needsRelay = awaited.some((peer) => relaysOn(own).length > 0 || silentMs(peer) >= relayAfterMs);
     const isOverdue = (peer: WireguardPeer): boolean => silentMs(peer) > handshakeTimeoutMs;
     const pollMs = awaited.every(isOverdue) ? 5000 : 1000;
@@ -64,9 +65,9 @@ export class Paths {
       relays: (needsRelay && offeredRelays(peers.filter(isHeard))) || undefined,
       unreachable: planned
         .flatMap((peer) => (peer.podCidrs.length > 0 && isOverdue(peer) ? peer.node : []))
-        .filter(isReady),
+        .filter(isNodeReady),
       // A checkpoint's Nodes have no conditions.
-      pollMs: awaited.length > 0 || (!isReady(own) && silent.length > 0) ? pollMs : undefined,
+      pollMs: awaited.length > 0 || (!isNodeReady(own) && silent.length > 0) ? pollMs : undefined,
     };
   }
 

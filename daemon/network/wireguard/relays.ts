@@ -1,6 +1,7 @@
 // WireGuard takes a pod's packets only from the peer that it routes the pod to, so two nodes must choose the same relay.
 // Each lists on its Node the relays that it has a session with, and both compute their choice from the two lists.
 import { isIPv4 } from 'node:net';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { relaysAnnotation } from '../../apimachinery/network-encryption.ts';
 import { externalIpsOf, internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
@@ -14,14 +15,11 @@ const privateRanges = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.
 
 const nameOf = (node: Node): string => node.metadata.name ?? '';
 
-export const isReady = (node: Node): boolean =>
-  node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
-
 const isPublic = (ip: string): boolean => isIPv4(ip) && !privateRanges.some((range) => prefixContains(range, ip));
 
 /** Most important first. A relay sees the traffic, and no node can make itself a server. */
 const preferences: readonly ((node: Node) => boolean)[] = [
-  isReady,
+  isNodeReady,
   (node) => node.metadata.labels?.['node-role.kubernetes.io/control-plane'] !== undefined,
   (node) => externalIpsOf(node).length > 0 || internalIpsOf(node).some(isPublic),
 ];

@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -13,7 +14,6 @@ import { guardTableName, hasGuardTable, removeGuardTable, writeGuardTable } from
 import { ensureKeyPair, type KeyPair, keyFileOf } from './key.ts';
 import { type PathPlan, Paths } from './paths.ts';
 import { canonicalPodCidrs, isConfigured, type WireguardPeer, wireguardConfig, wireguardPeers } from './peers.ts';
-import { isReady } from './relays.ts';
 import { type Device, ensureLink, findLink, linkName, readDevice, removeLink, syncDevice, wg } from './wg.ts';
 
 export interface WireguardOptions {
@@ -34,7 +34,7 @@ export interface WireguardState {
 const configFileOf = (dataDir: string): string => path.join(dataDir, 'cni/wireguard.conf');
 
 function describe(nodes: readonly Node[], what: (names: string) => string): string[] {
-  const names = nodes.filter(isReady).map(({ metadata }) => metadata.name);
+  const names = nodes.filter(isNodeReady).map(({ metadata }) => metadata.name);
   const more = names.length > 5 ? ` and ${names.length - 5} more` : '';
   return names.length === 0 ? [] : [what(`${names.slice(0, 5).join(', ')}${more}`)];
 }
