@@ -3,7 +3,7 @@ import { controlSequence } from './terminal.ts';
 
 const width = 30;
 /** Milliseconds between two drawings. */
-const interval = 100;
+const intervalMs = 100;
 
 const clearLine = (): string => controlSequence('\r\x1b[K');
 
@@ -33,7 +33,7 @@ export function showProgress(what: string, expected: () => number): Progress {
   return {
     add(bytes) {
       done += bytes;
-      if (!shown || performance.now() - drawn < interval) return;
+      if (!shown || performance.now() - drawn < intervalMs) return;
       drawn = performance.now();
       process.stderr.write(`${clearLine()}${progressLine(what, done, expected())}`);
     },

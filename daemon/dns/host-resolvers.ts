@@ -4,7 +4,7 @@ import { readTextFile } from '../apimachinery/text-file.ts';
 import { errorMessage } from '../lib/errors.ts';
 
 /** Milliseconds between two looks at the file. */
-const checkInterval = 5000;
+const checkIntervalMs = 5000;
 
 /**
  * The host's resolvers from resolv.conf, read again when the file changes. `own`: addresses where this very server answers, which
@@ -16,7 +16,7 @@ export function hostResolvers(own: readonly string[], chosen?: string): () => re
   let checkedAt = Number.NEGATIVE_INFINITY;
   let modified = -1;
   return () => {
-    if (performance.now() - checkedAt < checkInterval) return resolvers;
+    if (performance.now() - checkedAt < checkIntervalMs) return resolvers;
     try {
       const { mtimeMs } = statSync(file);
       if (mtimeMs !== modified) {

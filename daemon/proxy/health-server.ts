@@ -5,7 +5,7 @@ import { guardListeners } from '../lib/uncaught-errors.ts';
 import type { HealthCheck } from './service-rules.ts';
 
 /** How old the state of the kernel may get before the proxy calls itself unhealthy, in milliseconds. */
-const staleAfter = 120_000;
+const staleAfterMs = 120_000;
 
 /** Whether the proxy keeps up: healthy unless a request to sync has waited for too long. */
 export class ProxyHealth {
@@ -32,7 +32,7 @@ export class ProxyHealth {
 
   isHealthy(): boolean {
     if (this.#lastUpdated === undefined) return false;
-    return this.#oldestPending === undefined || this.#now() - this.#oldestPending < staleAfter;
+    return this.#oldestPending === undefined || this.#now() - this.#oldestPending < staleAfterMs;
   }
 }
 

@@ -17,14 +17,14 @@ import { toWire } from './wire-message.ts';
 /** Messages that wait for a slow peer before further ones are dropped: Raft sends again what matters. */
 const maxWaiting = 4096;
 /** Milliseconds between two attempts to reach a peer that could not be reached. */
-const reconnectDelay = 200;
+const reconnectDelayMs = 200;
 /** Milliseconds after which a connection that broke is tried again, to see whether the peer has ended: by then all that it had open is closed. */
-const probeDelay = 20;
+const probeDelayMs = 20;
 /** Bytes of entries after which a batch of messages is sent, and the next begun. */
 const batchBytes = 256 * 1024;
-const questionTimeout = 5_000;
+const questionTimeoutMs = 5_000;
 /** A checksum takes as long as reading all keys. */
-const hashTimeout = 300_000;
+const hashTimeoutMs = 300_000;
 
 export const transportPath = '/balsa.raft.v1.Transport';
 export const clusterHeader = 'balsa-cluster';
@@ -112,7 +112,7 @@ export class PeerLink {
   #open(): boolean {
     const now = performance.now();
     if (now < this.#retryAt) return false;
-    this.#retryAt = now + reconnectDelay;
+    this.#retryAt = now + reconnectDelayMs;
     const stream = this.#session.upload(`${transportPath}/Messages`);
     const lost = (error?: unknown) => {
       if (this.#stream === stream) this.#lost(error);
@@ -140,7 +140,7 @@ export class PeerLink {
     this.#told = true;
     this.#options.unreachable();
     if (error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED') this.#options.gone();
-    else if (this.#heard) setTimeout(() => this.#probe(), probeDelay).unref();
+    else if (this.#heard) setTimeout(() => this.#probe(), probeDelayMs).unref();
     this.#heard = false;
   }
 
@@ -160,7 +160,7 @@ export class PeerLink {
     stream?.end();
     setTimeout(
       guarded(this.#options.logger, () => session.close()),
-      questionTimeout,
+      questionTimeoutMs,
     ).unref();
     if (waiting.length > 0) this.send(waiting);
   }
@@ -210,13 +210,13 @@ export class PeerLink {
   /** `notLeading` when the peer is not the leader. */
   async ask(question: LeaderQuestion, signal: AbortSignal): Promise<number> {
     const request = LeaderQuestion.encode(question).finish();
-    const response = await this.#session.call(`${transportPath}/Ask`, request, questionTimeout, signal);
+    const response = await this.#session.call(`${transportPath}/Ask`, request, questionTimeoutMs, signal);
     return Number(LeaderAnswer.decode(response).value);
   }
 
   async hashKv(revision: number): Promise<HashAnswer> {
     const request = HashQuestion.encode({ revision: BigInt(revision) }).finish();
-    return HashAnswer.decode(await this.#session.call(`${transportPath}/HashKv`, request, hashTimeout));
+    return HashAnswer.decode(await this.#session.call(`${transportPath}/HashKv`, request, hashTimeoutMs));
   }
 
   close(): void {

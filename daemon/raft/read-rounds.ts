@@ -3,7 +3,7 @@ import type { RaftNode } from './raft-node.ts';
 import type { ReadState } from './read-index.ts';
 
 /** Milliseconds after which a read whose confirmation may have been lost is asked for again. */
-const readRetry = 500;
+const readRetryMs = 500;
 
 interface WaitingRead {
   readonly read: number;
@@ -43,7 +43,7 @@ export class ReadRounds {
 
   /** Asks again for what may have been lost, and gives up what nobody waits for any more. */
   retry(now: number): void {
-    this.askAgain(now, readRetry);
+    this.askAgain(now, readRetryMs);
   }
 
   /** Asks again for all that was asked for so long ago and is not confirmed. */

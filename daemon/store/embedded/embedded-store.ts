@@ -41,21 +41,21 @@ import { DiskGuard } from './disk-guard.ts';
 import { MembershipChanges } from './membership.ts';
 import type { NativeStore, NativeWatchHub, RequestKind } from './native.ts';
 import type { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix, requestTimeout } from './raft-thread-protocol.ts';
+import { type MemberRecord, memberKeyPrefix, requestTimeoutMs } from './raft-thread-protocol.ts';
 
 /** What `status` says the store is compatible with. */
 export const etcdVersion = '3.6.0';
 /** Bytes a request may have, as etcd's `--max-request-bytes`. */
 export const maxRequestBytes = 1.5 * 1024 * 1024;
 /** Milliseconds between two progress reports to a watcher that asked for them. */
-const progressInterval = 10 * 60 * 1000;
+const progressIntervalMs = 10 * 60 * 1000;
 
 /**
  * Followers can commit and apply an entry while the leader's own disk still writes it. So a confirmed read says whether a lease exists,
  * and a leader that disagrees is asked again after this pause.
  */
 async function waitForLeaderToApply(askedSince: number): Promise<void> {
-  if (performance.now() - askedSince > requestTimeout) throw storeError('timeout');
+  if (performance.now() - askedSince > requestTimeoutMs) throw storeError('timeout');
   await delay(50);
 }
 
@@ -85,7 +85,7 @@ export class EmbeddedStore implements Store {
     this.clusterId = clusterId;
     this.#hub = native.createWatchHub((deliver) => thread.failOnThrow(deliver));
     this.membership = new MembershipChanges(thread, clusterId, () => this.members());
-    this.#progressTimer = every(progressInterval, {}, () => {
+    this.#progressTimer = every(progressIntervalMs, {}, () => {
       for (const [id, { progress }] of this.#watches) if (progress) this.#hub.requestProgress(id);
     });
   }

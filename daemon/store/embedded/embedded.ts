@@ -311,7 +311,7 @@ function listenUrls(listen: Listen | undefined): string[] {
 }
 
 /** Milliseconds between two attempts of a member to make itself known. */
-const publishInterval = 500;
+const publishIntervalMs = 500;
 
 /** Tells the cluster this member's name and URLs: whoever added it could not know them all, and its address may have changed. */
 async function publish(store: EmbeddedStore, options: EmbeddedStoreOptions, signal: AbortSignal): Promise<void> {
@@ -327,6 +327,6 @@ async function publish(store: EmbeddedStore, options: EmbeddedStoreOptions, sign
     } catch (error) {
       if (!signal.aborted) options.logger.debug({ err: error }, 'cannot publish this member to the cluster yet');
     }
-    await new Promise((resolve) => setTimeout(resolve, publishInterval).unref());
+    await new Promise((resolve) => setTimeout(resolve, publishIntervalMs).unref());
   }
 }

@@ -10,7 +10,7 @@ import type { RaftThreadSetup } from './raft-thread-protocol.ts';
 import { SpaceReclaim } from './space-reclaim.ts';
 
 /** Milliseconds between two looks at the leases, as often as etcd looks. */
-const leaseInterval = 500;
+const leaseIntervalMs = 500;
 /** How many leases are revoked, or checkpointed, at a time. */
 const leaseBatch = 500;
 /** A store with fewer revisions than this in the interval is idle, and drops its caches if they hold more than `idleCacheBytes`. */
@@ -36,7 +36,9 @@ export class LeaderDuties {
 
   constructor(around: Surroundings) {
     this.#around = around;
-    this.#timers.push(every(leaseInterval, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()));
+    this.#timers.push(
+      every(leaseIntervalMs, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()),
+    );
     this.#timers.push(every(2000, { logger: this.#around.logger, isAligned: true }, () => this.#mindSpace()));
     this.#reclaim = new SpaceReclaim(around.store, around.setup.dataDir, (revision) => this.#compact(revision));
     this.#timers.push(every(2000, { logger: around.logger, isAligned: true }, () => this.#reclaimSpace()));

@@ -48,7 +48,7 @@ export interface MemberRecord {
 }
 
 /** Milliseconds after which a request is given up, as etcd's server gives up: five seconds and two election timeouts. */
-export const requestTimeout = 7_000;
+export const requestTimeoutMs = 7_000;
 
 /** To the store's thread. A bare ArrayBuffer is a batch of proposals. */
 export type ToRaftThread =

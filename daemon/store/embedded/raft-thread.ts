@@ -19,7 +19,7 @@ import {
   type PeerSetup,
   packBatch,
   type RaftThreadSetup,
-  requestTimeout,
+  requestTimeoutMs,
   type ToRaftThread,
 } from './raft-thread-protocol.ts';
 
@@ -284,7 +284,7 @@ export class RaftThread {
   }
 
   #giveUp(): void {
-    const limit = performance.now() - requestTimeout;
+    const limit = performance.now() - requestTimeoutMs;
     let count = 0;
     for (const waiting of [this.#proposals, this.#reads, this.#requests] as InFlight<number, Pending<never>>[]) {
       for (const pending of waiting.takeWhile(({ since }) => since <= limit)) {

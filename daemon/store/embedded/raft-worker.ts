@@ -24,7 +24,7 @@ import {
   type MemberRecord,
   memberKeyPrefix,
   type RaftThreadSetup,
-  requestTimeout,
+  requestTimeoutMs,
   type ToRaftThread,
   unpackBatch,
 } from './raft-thread-protocol.ts';
@@ -96,7 +96,7 @@ class LocalMember {
     driver.start();
     const ask = (question: LeaderQuestion): Promise<number> =>
       // The caller times out first, with an error of its own.
-      askUntilAnswered(() => this.#askLeader(question), 2 * requestTimeout, this.#life.signal);
+      askUntilAnswered(() => this.#askLeader(question), 2 * requestTimeoutMs, this.#life.signal);
     port.on('message', messageHandler({ setup, driver, peers, ask, stop: () => this.#stop(port) }));
     tell({ type: 'started', peerAddress: peers?.address });
   }

@@ -26,7 +26,7 @@ interface EarlierRole {
   readonly permissions: readonly { readonly type: 0 | 1 | 2; readonly key: string; readonly rangeEnd: string }[];
 }
 
-const retryInterval = 500;
+const retryIntervalMs = 500;
 
 /** The earlier records as they are kept now; undefined: there are none, or they have been carried over. */
 function carriedOver(records: Records): MetaUpdate | undefined {
@@ -83,7 +83,7 @@ export async function migrateAuth(store: EmbeddedStore, signal: AbortSignal, log
     } catch (error) {
       if (signal.aborted) return;
       logger.debug({ err: error }, 'cannot migrate the etcd users and roles yet');
-      await delay(retryInterval, undefined, { ref: false });
+      await delay(retryIntervalMs, undefined, { ref: false });
     }
   }
 }

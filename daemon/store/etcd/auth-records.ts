@@ -10,7 +10,7 @@ export const rootName = 'root';
 /** What tokens are signed with; the same on every member, and gone when authentication is turned off. */
 const secretKey = 'token-secret';
 /** Milliseconds a token is good for. */
-const tokenLifetime = 5 * 60 * 1000;
+const tokenLifetimeMs = 5 * 60 * 1000;
 
 /** etcd's words for what can be wrong with users, roles and tokens. */
 export const authErrors = {
@@ -136,7 +136,9 @@ export class AuthRecords {
       // Refused when another member was first: its secret is as good.
       await this.#write([{ key: secretKey, value: randomBytes(32) }], [], { key: secretKey, value: Buffer.alloc(0) });
     }
-    const body = Buffer.from(JSON.stringify([user.name.toString(), Date.now() + tokenLifetime])).toString('base64url');
+    const body = Buffer.from(JSON.stringify([user.name.toString(), Date.now() + tokenLifetimeMs])).toString(
+      'base64url',
+    );
     return `${body}.${this.#sign(body, user)}`;
   }
 

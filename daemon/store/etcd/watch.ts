@@ -14,7 +14,7 @@ import type { ServiceMethods } from './services.ts';
 /** The id of a watch that could not be made, and of a progress report for the whole stream. */
 const noWatch = -1n;
 /** Milliseconds between two reports to an idle watch that asked for them. */
-const progressInterval = 10 * 60 * 1000;
+const progressIntervalMs = 10 * 60 * 1000;
 /** Bytes beyond which a response is split for a client that takes fragments. */
 const fragmentBytes = maxRequestBytes + 512 * 1024;
 
@@ -55,7 +55,7 @@ class WatchStream {
     this.#hub = hub;
     this.#gate = gate;
     this.#call = call;
-    this.#timer = every(progressInterval, {}, () => this.#reportIdle());
+    this.#timer = every(progressIntervalMs, {}, () => this.#reportIdle());
     call.onMessage = (message) => this.#receive(WatchRequest.decode(message));
     call.onEnd = () => {
       // A client that has nothing more to ask still wants its events, until it cancels the call.
@@ -196,7 +196,7 @@ class WatchStream {
   }
 
   #reportIdle(): void {
-    const limit = performance.now() - progressInterval;
+    const limit = performance.now() - progressIntervalMs;
     for (const watch of this.#watches.values()) {
       if (watch.progressNotify && watch.idleSince <= limit) this.#hub.requestProgress(watch.native);
     }

@@ -27,7 +27,7 @@ interface Watch {
 }
 
 /** Milliseconds before a broken stream is opened again. */
-const reconnectDelay = 250;
+const reconnectDelayMs = 250;
 
 /** All watches on one stream, which is opened again where it broke; each goes on after the last revision it has delivered. */
 export class ExternalWatches {
@@ -100,7 +100,7 @@ export class ExternalWatches {
       if (!this.#closed)
         this.#reconnect = setTimeout(
           guarded(this.#logger, () => this.#connect()),
-          reconnectDelay,
+          reconnectDelayMs,
         );
       return;
     } finally {
@@ -117,7 +117,7 @@ export class ExternalWatches {
       this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream failed; reconnecting');
       this.#reconnect = setTimeout(
         guarded(this.#logger, () => this.#connect()),
-        reconnectDelay,
+        reconnectDelayMs,
       );
     };
     stream.on('error', (error: ServiceError) => lost(error.message));

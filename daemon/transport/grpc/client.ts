@@ -38,8 +38,8 @@ export interface GrpcSessionOptions {
  * Milliseconds between two pings of a connection, and how long the two kernels may take to make one. After a network has been down,
  * TCP by itself tries again ever more rarely: what does not get through is given up, and made again.
  */
-const pingInterval = 1_000;
-const connectTimeout = 2_000;
+const pingIntervalMs = 1_000;
+const connectTimeoutMs = 2_000;
 
 /** `grpc-timeout` has at most eight digits. */
 const maxTimeoutValue = 99_999_999;
@@ -177,7 +177,7 @@ export class GrpcSession {
     const { isThirdParty = false } = this.#options;
     const socket = this.#connect();
     if (!isThirdParty) {
-      const made = within(connectTimeoutFor(this.#address.host, connectTimeout), () =>
+      const made = within(connectTimeoutFor(this.#address.host, connectTimeoutMs), () =>
         socket.destroy(new Error('no connection in time')),
       );
       socket.once('connect', made);
@@ -195,7 +195,7 @@ export class GrpcSession {
         this.#open.delete(connection);
       },
     });
-    const timer = isThirdParty ? undefined : every(pingInterval, {}, () => this.#ping(connection));
+    const timer = isThirdParty ? undefined : every(pingIntervalMs, {}, () => this.#ping(connection));
     this.#open.add(connection);
     this.#connection = connection;
     return connection;
