@@ -50,7 +50,7 @@ await each(
 );
 const filled = (performance.now() - began) / 1000;
 printNote(
-  `${podCount.toLocaleString('en')} pods created in ${filled.toFixed(0)} s: ${mebibytes()} MiB resident (${before} before; goal: under 1,536)`,
+  `${podCount.toLocaleString('en')} pods created in ${filled.toFixed(0)} s: ${mebibytes()} MiB resident (${before} before)`,
 );
 
 const writes = {
@@ -73,8 +73,8 @@ rows.begin();
 const alone = await bench.run({ ...writes, body: body('alone') });
 const perSecond = alone.count / alone.seconds / 2;
 printHead(`${clients} writers, alone`);
-await rows.print('as fast as they can', '', alone);
-printHead('at half that rate (goal: p99 under 50 ms)');
+await rows.print('as fast as they can', alone);
+printHead('at half that rate');
 for (const [index, [name, accept]] of Object.entries(accepts).entries()) {
   rows.begin();
   const lists =
@@ -83,8 +83,8 @@ for (const [index, [name, accept]] of Object.entries(accepts).entries()) {
       : bench.run({ protocol: 'http/1.1', method: 'GET', path: '/api/v1/pods', accept, clients: 1 });
   const written = await bench.run({ ...writes, body: body(`during-${index}`), perSecond });
   const listed = await lists;
-  await rows.print(`writes, ${name}`, '', written);
-  if (listed !== undefined) await rows.print(`the ${name}`, '', listed);
+  await rows.print(`writes, ${name}`, written);
+  if (listed !== undefined) await rows.print(`the ${name}`, listed);
 }
 printNote(`${mebibytes()} MiB resident`);
 
@@ -105,7 +105,7 @@ const reader = bench.server.clientCertificate(`user-${bindings - 1}`, []);
 printHead('get by a user of RBAC');
 rows.begin();
 const get = { protocol: 'http/1.1', method: 'GET', path: '/api/v1/namespaces/written/configmaps/read' } as const;
-await rows.print(`one of ${bindings.toLocaleString('en')} role bindings`, '', await bench.run({ ...get, ...reader }));
+await rows.print(`one of ${bindings.toLocaleString('en')} role bindings`, await bench.run({ ...get, ...reader }));
 
 const definitions = sized(100, 10);
 await each(definitions, (index) =>
@@ -139,7 +139,7 @@ await each(definitions, (index) =>
 printHead(`with ${definitions} CRDs`);
 for (const path of ['/apis', '/apis/bench1.example.com/v1', '/openapi/v3']) {
   rows.begin();
-  await rows.print(path, '', await bench.run({ protocol: 'http/1.1', method: 'GET', path }));
+  await rows.print(path, await bench.run({ protocol: 'http/1.1', method: 'GET', path }));
 }
 await bench.stop();
 process.exit(0);

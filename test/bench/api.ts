@@ -17,7 +17,6 @@ import { sized } from './common/size.ts';
 /**
  * Requests per second of the API server at 32 clients, over each protocol, with the load generator in another process on
  * the same machine; `half p99` is the latency at half that rate. `BALSA_BENCH_ONLY='get|list'`: rows whose name begins so.
- * `BALSA_BENCH_HALF=goal`: the latency at half of a row's goal, where it has one.
  */
 const only = (process.env['BALSA_BENCH_ONLY'] ?? '').split('|');
 const isWanted = (title: string): boolean => only.some((start) => title.startsWith(start));
@@ -39,8 +38,6 @@ const deletable = sized(160_000, 3000);
 
 interface Row {
   readonly name: string;
-  readonly goal?: string;
-  readonly http2Goal?: string;
   readonly load: Omit<Load, 'protocol'>;
   /** The namespace whose objects it deletes. */
   readonly empties?: string;
@@ -57,29 +54,24 @@ const patch = (type: string, body: string): Row['load'] => ({
 const rows: readonly Row[] = [
   {
     name: 'get',
-    goal: '15,000',
-    http2Goal: '9,000',
     load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps/item-0' },
   },
   {
     name: 'create',
-    goal: '5,000',
     load: { method: 'POST', path: '/api/v1/namespaces/created/configmaps', body: configMap('{p}-{n}') },
   },
   {
     name: 'update',
     load: { method: 'PUT', path: item, wrap: itemCount, body: configMap('item-{w}', { labels: { n: '{n}' } }) },
   },
-  { name: 'patch (merge)', goal: '5,000', load: patch('merge-patch+json', labels) },
-  { name: 'patch (strategic)', goal: '5,000', load: patch('strategic-merge-patch+json', labels) },
+  { name: 'patch (merge)', load: patch('merge-patch+json', labels) },
+  { name: 'patch (strategic)', load: patch('strategic-merge-patch+json', labels) },
   {
     name: 'patch (JSON)',
-    goal: '5,000',
     load: patch('json-patch+json', '[{"op":"add","path":"/data/n","value":"{n}"}]'),
   },
   {
     name: 'apply',
-    goal: '5,000',
     load: {
       ...patch('apply-patch+yaml', configMap('item-{w}', { labels: { applied: '{n}' } })),
       path: `${item}?fieldManager=bench&force=true`,
@@ -92,19 +84,17 @@ const rows: readonly Row[] = [
   },
   {
     name: `list ${figure(itemCount)} x 1 KiB`,
-    goal: '150',
     load: { method: 'GET', path: '/api/v1/namespaces/lists/configmaps' },
   },
 ];
 
 const measurements = rows
-  .flatMap(({ name, goal = '', http2Goal = goal, load, empties }) =>
+  .flatMap(({ name, load, empties }) =>
     (['http/1.1', 'h2'] as const).map((protocol) => {
       // `{p}`: names of one protocol are not those of the other.
       const own = (text: string) => text.replaceAll('{p}', protocol === 'h2' ? 'h2' : 'h1');
       return {
         title: `${name}, ${protocol === 'h2' ? 'HTTP/2' : 'HTTP/1.1'}`,
-        goal: protocol === 'h2' ? http2Goal : goal,
         load: { ...load, protocol, path: own(load.path), body: load.body && own(load.body) },
         empties: empties && own(empties),
       };
@@ -119,12 +109,11 @@ printNote(
 await printFloor(bench);
 printHead('request');
 const printed = new Rows();
-for (const { title, goal, load, empties } of measurements) {
+for (const { title, load, empties } of measurements) {
   if (empties !== undefined) await fillConfigMaps(client, empties, deletable);
   const result = await bench.run(load, () => printed.begin());
-  const ofGoal = goal !== '' && process.env['BALSA_BENCH_HALF'] === 'goal';
-  const perSecond = (ofGoal ? Number(goal.replace(',', '')) : result.count / result.seconds) / 2;
-  await printed.print(title, goal, result, {
+  const perSecond = result.count / result.seconds / 2;
+  await printed.print(title, result, {
     async half() {
       let before = bench.disturbances();
       const paced = await bench.run({ ...load, perSecond, from: result.next }, () => {
@@ -168,7 +157,7 @@ for (const watchers of sized([100, 5000], [100])) {
       );
     },
   );
-  await printed.print(title, '55,000', result, {
+  await printed.print(title, result, {
     count: watchers * changes,
     seconds: (performance.now() - began) / 1000,
   });

@@ -140,7 +140,6 @@ export async function fillConfigMaps(client: ApiClient, namespace: string, count
 
 const columns = [
   'per s',
-  'goal',
   'p50 ms',
   'p99 ms',
   'half p99',
@@ -181,7 +180,6 @@ export class Rows {
    */
   async print(
     name: string,
-    goal: string,
     result: LoadResult,
     {
       count = result.count,
@@ -201,7 +199,6 @@ export class Rows {
     const atHalf = await half?.();
     const cells = [
       Math.round(count / seconds).toLocaleString('en'),
-      goal,
       result.p50.toFixed(2),
       result.p99.toFixed(2),
       atHalf?.p99.toFixed(2) ?? '',
