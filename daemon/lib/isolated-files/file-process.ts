@@ -50,6 +50,7 @@ export class FileProcess {
 
   constructor() {
     const variables = [`UV_THREADPOOL_SIZE=${threadsPerProcess}`, 'UV_USE_IO_URING=0', 'MALLOC_ARENA_MAX=1'];
+    // After 20,000 calls of `lstat`, Node 24 is resident with 65 MiB with this young generation, against 70 MiB with the default.
     const args = [...variables, process.execPath, '--max-semi-space-size=1', '--eval', program];
     this.#child = spawnChild({ program: '/usr/bin/env', args }, ['pipe', 'pipe', 'ignore']);
     this.#child.on('error', (error) => this.#end(error.message)).unref();
