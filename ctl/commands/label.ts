@@ -8,7 +8,7 @@ import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
 /** `key=value` sets, `key-` takes away (null). Throws an Error that says so. */
-export function parseChanges(texts: readonly string[]): Readonly<Record<string, string | null>> {
+function parseChanges(texts: readonly string[]): Readonly<Record<string, string | null>> {
   return Object.fromEntries(
     texts.map((text) => {
       const [, key, value] = /^([^=]+?)(?:=(.*)|-)$/s.exec(text) ?? [];

@@ -23,7 +23,7 @@ interface Target {
 }
 
 /** `8080`, `8080:80` or `:80` (any free port here). Throws an Error that says so. */
-export function parsePorts(text: string): { readonly local: number; readonly remote: number } {
+function parsePorts(text: string): { readonly local: number; readonly remote: number } {
   const [, local, remote] = /^(?:(\d*):)?(\d+)$/.exec(text) ?? [];
   const numbers = { local: Number(local ?? remote), remote: Number(remote) };
   if (remote === undefined || numbers.remote < 1 || numbers.remote > 65535 || numbers.local > 65535)

@@ -13,7 +13,7 @@ import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts'
 const levelColours: Readonly<Record<string, Colour>> = { warn: 'yellow', error: 'red', fatal: 'red', debug: 'blue' };
 
 /** A line of balsad's log for people: time, level, component, message and what else it says. */
-export function formatLogLine(line: string, withColour: boolean): string {
+function formatLogLine(line: string, withColour: boolean): string {
   let entry: Record<string, unknown>;
   try {
     entry = JSON.parse(line) as Record<string, unknown>;

@@ -18,7 +18,7 @@ import { type Health, idOf, type Row } from './protocol.ts';
 
 type Facts = Omit<Row, 'id'>;
 
-export const idOfObject = ({ kind = '', metadata }: KubernetesObject): string =>
+const idOfObject = ({ kind = '', metadata }: KubernetesObject): string =>
   idOf({ kind, namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' });
 
 /** Without registry, path and digest, which would fill a card. */

@@ -8,7 +8,7 @@ import type { K3sSettings } from '../../daemon/config/k3s/settings.ts';
 import { replaceFile } from '../../daemon/lib/replace-file.ts';
 
 export const copiesDirectory = '/etc/balsa/k3s';
-export const copiedK3sConfig = join(copiesDirectory, 'config.yaml');
+const copiedK3sConfig = join(copiesDirectory, 'config.yaml');
 
 /** The keys whose value is a path that is read, and the flags of components that end in one. */
 const inputKey =

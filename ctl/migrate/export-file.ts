@@ -98,7 +98,7 @@ export function readExport(path: string): ClusterExport {
 }
 
 /** Only an earlier export of the same cluster may be replaced. */
-export function checkReplaceable(path: string, clusterUid: string): void {
+function checkReplaceable(path: string, clusterUid: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined || (found.isFile() && found.size === 0)) return;
   const refusal = (what: string, cause?: unknown): Error =>

@@ -63,7 +63,7 @@ export function conflict(resource: GroupResource, name: string, why: string): Ap
   );
 }
 
-export const optimisticLockMessage =
+const optimisticLockMessage =
   'the object has been modified; please apply your changes to the latest version and try again';
 
 export function modified(resource: GroupResource, name: string): ApiError {

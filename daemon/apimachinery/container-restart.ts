@@ -1,7 +1,7 @@
 import type { Container, ContainerRestartRule, PodSpec } from './types/core-v1.ts';
 
 /** The first of a container's rules that means an exit code. */
-export function restartRule(container: Container, exitCode: number): ContainerRestartRule | undefined {
+function restartRule(container: Container, exitCode: number): ContainerRestartRule | undefined {
   return container.restartPolicyRules?.find(({ exitCodes }) => {
     const listed = exitCodes?.values?.includes(exitCode) ?? false;
     return exitCodes?.operator === 'NotIn' ? !listed : listed;

@@ -1,7 +1,7 @@
 import type { IntOrString } from './types/intstr.ts';
 
 /** A value that is neither an integer nor a percentage; the message is the one Kubernetes answers. */
-export class IntOrStringError extends Error {
+class IntOrStringError extends Error {
   override readonly name = 'IntOrStringError';
 }
 

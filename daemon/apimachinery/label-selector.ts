@@ -56,7 +56,7 @@ export class LabelMatcher {
   }
 }
 
-export const matchEverything: LabelMatcher = new LabelMatcher([]);
+const matchEverything: LabelMatcher = new LabelMatcher([]);
 export const matchNothing: LabelMatcher = new LabelMatcher([], true);
 
 function satisfies({ key, operator, values }: Requirement, labels: Labels | undefined): boolean {

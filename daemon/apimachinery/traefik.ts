@@ -31,8 +31,8 @@ export function isForTraefik({ metadata, spec }: Ingress, classes: readonly Ingr
   );
 }
 
-export const traefikApiVersion = 'traefik.io/v1alpha1';
-export const traefik2ApiVersion = 'traefik.containo.us/v1alpha1';
+const traefikApiVersion = 'traefik.io/v1alpha1';
+const traefik2ApiVersion = 'traefik.containo.us/v1alpha1';
 
 /** What to do about an object of one of Traefik's API versions that the cluster does not serve. */
 export const missingApiAdvice: ReadonlyMap<string, string> = new Map([

@@ -4,7 +4,7 @@ import { apiError, isApiError } from '../apimachinery/api-error.ts';
 import { acceptOrderFor, type LocalPath, localPathOf } from '../apimachinery/local-path.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumes } from '../apimachinery/types/resources.ts';
+import { persistentvolumes } from '../apimachinery/types/resources.ts';
 import {
   describeOperation,
   type Outcome,
@@ -12,7 +12,6 @@ import {
   operationOf,
   outcomesAnnotation,
   outcomesOf,
-  runsVolumeJobs,
   stepsOf,
   type VolumeOperation,
 } from '../apimachinery/volume-operation.ts';
@@ -98,12 +97,6 @@ const isSame = (
   operation.backup === backup &&
   operation.source.node === source.node &&
   operation.target.node === target.node;
-
-/** Rejects unless the node exists and its release takes part in operations. */
-export async function requireVolumeJobs(client: ApiClient, name: string): Promise<void> {
-  if (!runsVolumeJobs(await client.get(nodes, { name })))
-    throw apiError('BadRequest', `the balsad of node ${name} is too old for this: upgrade it`);
-}
 
 /** The operation for an order: the one in flight if that is the same. Throws if another is, or the volume is not a bound local-path one. */
 export function operationFor(volume: PersistentVolume, order: Order): VolumeOperation {

@@ -12,7 +12,7 @@ export interface KubeletEvents {
 }
 
 /** `spec.containers{web}`, by the list that the container is in. */
-export function containerFieldPath(pod: Pod, name: string): string {
+function containerFieldPath(pod: Pod, name: string): string {
   const lists = ['containers', 'initContainers', 'ephemeralContainers'] as const;
   const list = lists.find((one) => pod.spec?.[one]?.some((container) => container.name === name));
   return list === undefined ? '' : `spec.${list}{${name}}`;

@@ -49,7 +49,7 @@ export function isProxied(service: Service): boolean {
   return !isLeftAlone(service.metadata?.labels);
 }
 
-export const isProxiedSlice = ({ metadata }: EndpointSlice): boolean => !isLeftAlone(metadata.labels);
+const isProxiedSlice = ({ metadata }: EndpointSlice): boolean => !isLeftAlone(metadata.labels);
 
 /** The rules of one Service on this node, given all its EndpointSlices. Pure. */
 export function serviceRules(

@@ -24,7 +24,7 @@ const types = new Map(Object.entries(wireTypes).map(([type, wire]) => [wire, typ
 const nothing = Buffer.alloc(0);
 
 /** A message that cannot be what another member sent. */
-export class WireMessageError extends Error {
+class WireMessageError extends Error {
   override readonly name = 'WireMessageError';
 }
 

@@ -5,7 +5,7 @@ import { isResticError } from './errors.ts';
 /** restic keeps the repository's index and directory listings there, and fetches again what is missing. */
 const maxCacheBytes = 1 << 30;
 
-export const cacheDirectoryOf = (dataDir: string): string => join(dataDir, 'restic-cache');
+const cacheDirectoryOf = (dataDir: string): string => join(dataDir, 'restic-cache');
 
 let users = 0;
 /** restic syncs nothing in its cache, and fails for good on a file that a power cut or a kill has left empty. */

@@ -60,7 +60,7 @@ export function podInfoOf(pod: Pod): PodInfo {
   return info;
 }
 
-export function podPriority(pod: Pod): number {
+function podPriority(pod: Pod): number {
   return pod.spec.priority ?? 0;
 }
 

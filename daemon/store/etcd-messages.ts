@@ -34,7 +34,7 @@ const sortOrders = { none: 0, ascend: 1, descend: 2 } as const;
 const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
 const compareResults = { equal: 0, greater: 1, less: 2, not_equal: 3 } as const;
 
-export function rangeToWire(request: RangeRequest): WireRangeRequest {
+function rangeToWire(request: RangeRequest): WireRangeRequest {
   return {
     key: request.key,
     rangeEnd: request.rangeEnd ?? empty,

@@ -71,7 +71,7 @@ export const quoted = (name: string | undefined): string => JSON.stringify(name?
 const timeOf = (date: string | Date): string => new Date(date).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /** Returns how a certificate is not valid now, as in `expired on ...`. */
-export function dateProblem(certificate: X509Certificate, now = new Date()): string | undefined {
+function dateProblem(certificate: X509Certificate, now = new Date()): string | undefined {
   if (isValidAt(certificate, now)) return undefined;
   const { validFrom, validTo } = certificate;
   const problem =

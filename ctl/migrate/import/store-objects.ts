@@ -23,7 +23,7 @@ const isRefusal = (error: unknown): boolean =>
   hasCode(error, status.INVALID_ARGUMENT, status.NOT_FOUND, status.PERMISSION_DENIED, status.UNKNOWN);
 
 /** The paths of the values that `stored` lacks. The API leaves out empty values, which are no loss. */
-export function lostFields(sent: unknown, stored: unknown, path = ''): string[] {
+function lostFields(sent: unknown, stored: unknown, path = ''): string[] {
   const hasContent = (value: unknown): boolean =>
     typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
   if (stored === undefined || stored === null) return hasContent(sent) ? [path] : [];

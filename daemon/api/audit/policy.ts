@@ -5,9 +5,9 @@ import { parseConfigFile } from '../config-files/config-file.ts';
 import { checkShape, FieldError, type Shape } from '../config-files/shape.ts';
 import { type RequestInfo, selectedResource } from '../filters/request-info.ts';
 
-export const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
+const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 export type AuditLevel = (typeof auditLevels)[number];
-export const auditStages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
+const auditStages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
 export type AuditStage = (typeof auditStages)[number];
 
 interface GroupResources {

@@ -23,7 +23,7 @@ const refOf = (flavour: Flavour, name: string): string =>
   `${flavour === 'v2' ? '#/definitions/' : '#/components/schemas/'}${name}`;
 
 /** `com.example.v1.Widget` of `example.com`, `v1`, `Widget`. */
-export function definitionName(group: string, version: string, kind: string): string {
+function definitionName(group: string, version: string, kind: string): string {
   return [...group.split('.').reverse(), version, kind].join('.');
 }
 

@@ -11,7 +11,7 @@ const scalars: Readonly<Record<string, Held>> = {
 };
 
 /** How server-side apply sees a value of a schema: by its list and map types. */
-export function shapeOfSchema(schema: JsonSchema | undefined): Shape {
+function shapeOfSchema(schema: JsonSchema | undefined): Shape {
   if (schema === undefined || schema['x-kubernetes-int-or-string'] === true) return leaf;
   if (schema.type === 'array') return listShape(schema);
   if (schema.type !== 'object') {

@@ -23,7 +23,7 @@ const eventStart = {
   DELETED: '{"type":"DELETED","object":',
 } as const;
 
-export function partialMetadata(object: KubernetesObject): KubernetesObject {
+function partialMetadata(object: KubernetesObject): KubernetesObject {
   return { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata: object.metadata ?? {} };
 }
 
@@ -78,7 +78,7 @@ export function listTable(page: ListPage, includeObject: IncludeObject): object 
   );
 }
 
-export function objectTable(
+function objectTable(
   row: ResourceDescriptor,
   object: KubernetesObject,
   includeObject: IncludeObject,

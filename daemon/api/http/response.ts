@@ -14,7 +14,7 @@ import { errorFormat, type Representation } from './negotiate.ts';
 const gzipFrom = 128 * 1024;
 
 /** A warning as the `Warning` header carries it. */
-export function warningHeader(text: string): string {
+function warningHeader(text: string): string {
   return `299 - "${text.replace(/[\\"]/g, '\\$&').replace(/[\r\n]+/g, ' ')}"`;
 }
 

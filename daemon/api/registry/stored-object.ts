@@ -16,7 +16,7 @@ import { keepUnpacked, unpackedTextOf } from './unpacked-texts.ts';
  * The bytes an object is stored as are the bytes a client gets, but for the resource version, which only the store
  * knows: it is spliced in at the start of `metadata`. For that, stored text always begins with this prefix.
  */
-export function textPrefix(row: ResourceDescriptor): string {
+function textPrefix(row: ResourceDescriptor): string {
   return `{"kind":${JSON.stringify(row.handle.kind)},"apiVersion":${JSON.stringify(apiVersionOf(row.handle))},"metadata":{`;
 }
 

@@ -4,8 +4,8 @@ import { CelCostError } from './errors.ts';
  * What expressions may cost. Kubernetes counts steps of evaluation and gives up on an expression after a million (about a
  * tenth of a second) and on an object after ten million: no rule of a user's may hold up the API.
  */
-export const callLimit = 1_000_000;
-export const objectLimit = 10_000_000;
+const callLimit = 1_000_000;
+const objectLimit = 10_000_000;
 
 /** Steps for making a literal, whatever it holds. */
 export const creationCosts = { list: 10, map: 30, message: 40 } as const;

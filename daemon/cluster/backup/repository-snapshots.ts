@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Repository } from '../../config/backup-config.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../restic/backups.ts';
+import { type Backup, type BackupFacts, shortId, tagFlags } from '../../restic/backups.ts';
 import { parseMessage } from '../../restic/errors.ts';
 import { type ResticOptions, runRestic } from '../../restic/run-restic.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
@@ -46,12 +46,6 @@ export function saveClusterSnapshot(repository: Repository, { facts, take, ...op
     }
   });
 }
-
-/** Newest first, of every cluster that uses the repository: `cluster` and `incarnation` tell them apart. */
-export const listClusterSnapshots = (
-  repository: Repository,
-  options: Pick<ResticOptions, 'signal' | 'dataDir'> = {},
-): Promise<Backup[]> => listBackups(repository, { kind: 'cluster' }, options);
 
 /** Fetches a snapshot to a file without a name in $TMPDIR, verifies it, and gives `use` its path and label. */
 export function withClusterSnapshot<T>(

@@ -31,7 +31,7 @@ export interface GraphWork {
 }
 
 /** Whether the reference leads from the dependent to this owner. A copy in another namespace has the right UID, but does not. */
-export function resolvesTo(dependent: GraphNode, reference: OwnerReference, owner: GraphNode): boolean {
+function resolvesTo(dependent: GraphNode, reference: OwnerReference, owner: GraphNode): boolean {
   return (
     reference.uid === owner.uid &&
     reference.name === owner.name &&

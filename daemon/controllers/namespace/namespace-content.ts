@@ -118,7 +118,7 @@ async function listMetadata(client: ApiClient, resource: Resource, namespace: st
   return (await client.list(resource, { namespace, metadataOnly: true })).items;
 }
 
-export function groupResource(resource: Resource): string {
+function groupResource(resource: Resource): string {
   return `${resource.resource}.${resource.group}`;
 }
 

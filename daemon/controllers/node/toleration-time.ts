@@ -6,7 +6,7 @@ import { notReadyTaint, unreachableTaint } from './node-taints.ts';
 export type TaintTimers = ReadonlyMap<string, number>;
 
 /** How long the pod may stay under this taint, in milliseconds. As upstream, the first toleration that matches decides. */
-export function tolerationMs(pod: Pod, taint: Taint): number {
+function tolerationMs(pod: Pod, taint: Taint): number {
   if (taint.effect !== 'NoExecute') return Infinity;
   const toleration = pod.spec?.tolerations?.find((each) => tolerates(each, taint));
   return toleration === undefined ? 0 : Math.max(0, toleration.tolerationSeconds ?? Infinity) * 1000;

@@ -4,7 +4,7 @@ import { statefulsets } from '../../apimachinery/types/resources.ts';
 import { podFromTemplate } from '../workload/pod-control.ts';
 import { templateOf } from '../workload/revision-history.ts';
 
-export const revisionLabel = 'controller-revision-hash';
+const revisionLabel = 'controller-revision-hash';
 const podNameLabel = 'statefulset.kubernetes.io/pod-name';
 const podIndexLabel = 'apps.kubernetes.io/pod-index';
 

@@ -14,7 +14,7 @@ import { joinKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 
 export const claimFinalizer = 'kubernetes.io/pvc-protection';
-export const volumeFinalizer = 'kubernetes.io/pv-protection';
+const volumeFinalizer = 'kubernetes.io/pv-protection';
 
 /** For a user that only a fresh list had: the informer may never report its deletion. */
 const recheckMs = 10_000;

@@ -30,7 +30,7 @@ export interface HistoryOwner extends KubernetesObject {
 }
 
 /** The patch that brings an owner's template back: what `kubectl rollout undo` applies. */
-export function templatePatch(template: PodTemplateSpec): Record<string, unknown> {
+function templatePatch(template: PodTemplateSpec): Record<string, unknown> {
   return { spec: { template: { ...structuredClone(template), $patch: 'replace' } } };
 }
 

@@ -13,7 +13,7 @@ import { linuxResources, type NodeResources } from './resources.ts';
 import { containerSecurityContext } from './security-context.ts';
 
 /** Path of a container's log below the sandbox's log directory. */
-export function containerLogPath(name: string, restartCount: number): string {
+function containerLogPath(name: string, restartCount: number): string {
   return `${name}/${restartCount}.log`;
 }
 

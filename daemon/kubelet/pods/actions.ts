@@ -48,7 +48,7 @@ const nothing: PodActions = {
 };
 
 /** Whether the pod needs another sandbox, and its number. */
-export function sandboxChange(pod: Pod, runtime: PodRuntime): { changed: boolean; attempt: number } {
+function sandboxChange(pod: Pod, runtime: PodRuntime): { changed: boolean; attempt: number } {
   const [newest] = runtime.sandboxes;
   if (newest === undefined) return { changed: true, attempt: 0 };
   const next = { changed: true, attempt: (newest.metadata?.attempt ?? 0) + 1 };

@@ -66,7 +66,7 @@ function dialError(error: NodeJS.ErrnoException, address: string): string {
 }
 
 /** The URL an `httpGet` names, for probes and hooks alike. */
-export function httpGetUrl(action: HTTPGetAction, container: Container, podIp: string): URL {
+function httpGetUrl(action: HTTPGetAction, container: Container, podIp: string): URL {
   const host = action.host === undefined || action.host === '' ? podIp : action.host;
   const scheme = (action.scheme ?? 'HTTP').toLowerCase();
   const path = action.path === undefined || action.path === '' ? '/' : action.path;

@@ -34,7 +34,7 @@ const guards: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The subresources of `nodes` that guard a path: who may use any of them is let in. */
-export function subresourcesOf(path: string): readonly string[] {
+function subresourcesOf(path: string): readonly string[] {
   const first = /^\/([^/?]*)/.exec(path)?.[1] ?? '';
   return Object.hasOwn(guards, first) ? own(guards, first)! : ['proxy'];
 }

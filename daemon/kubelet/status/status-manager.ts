@@ -77,7 +77,7 @@ function overdue(before: PodStatus | undefined, { conditions }: PodStatus): stri
 }
 
 /** Conditions merge field by field: one that no longer has a reason must say so. */
-export function withRemovals<C extends { type: string; reason?: string; message?: string }>(
+function withRemovals<C extends { type: string; reason?: string; message?: string }>(
   before: readonly C[] | undefined,
   conditions: readonly C[] | undefined,
 ): object[] {

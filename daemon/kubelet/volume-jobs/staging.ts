@@ -91,7 +91,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
 }
 
 /** Writes a file system's cache to its disk. */
-export const syncFileSystem = (path: string, signal: AbortSignal): Promise<unknown> =>
+const syncFileSystem = (path: string, signal: AbortSignal): Promise<unknown> =>
   runProgram('sync', ['-f', path], { signal, timeoutMs: syncTimeoutMs });
 
 /** Declares the new files whole, once they are on disk. */

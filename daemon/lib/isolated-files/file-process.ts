@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { spawnChild } from '../supervisor/spawn-child.ts';
 
-export const threadsPerProcess = 128;
+const threadsPerProcess = 128;
 /** Longer than the usual intervals of scrapes and volume checks, which would otherwise each start a process. */
 const idleTimeoutMs = 90_000;
 

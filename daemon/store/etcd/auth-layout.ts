@@ -7,7 +7,7 @@ export const userPrefix = 'authUsers/';
 export const rolePrefix = 'authRoles/';
 
 /** Where the first versions kept them, in JSON of their own. */
-export const earlierStateKey = 'auth/state';
+const earlierStateKey = 'auth/state';
 export const earlierUserPrefix = 'auth/user/';
 export const earlierRolePrefix = 'auth/role/';
 

@@ -13,7 +13,7 @@ const secretKey = 'token-secret';
 const tokenLifetimeMs = 5 * 60 * 1000;
 
 /** etcd's words for what can be wrong with users, roles and tokens. */
-export const authErrors = {
+const authErrors = {
   rootUserNotExist: [grpcStatus.failedPrecondition, 'root user does not exist'],
   rootRoleNotExist: [grpcStatus.failedPrecondition, 'root user does not have root role'],
   userExists: [grpcStatus.failedPrecondition, 'user name already exists'],

@@ -113,7 +113,7 @@ const nothing = Buffer.alloc(0);
 const sizeOf = ({ key, value }: Element): number => elementBytes + key.length + value.length;
 
 /** Gathers entries into leaves, and builds the tree above them at the end. */
-export class BucketWriter {
+class BucketWriter {
   readonly #write: (flags: number, elements: readonly Element[]) => number;
   readonly #ended: (root: number) => void;
   readonly #leaves: Child[] = [];

@@ -14,7 +14,7 @@ export class PolicyEvaluationError extends Error {
 }
 
 /** The expressions about one request have cost too much together: none of them counts. */
-export class OutOfBudgetError extends PolicyEvaluationError {
+class OutOfBudgetError extends PolicyEvaluationError {
   override readonly name = 'OutOfBudgetError';
 
   constructor() {

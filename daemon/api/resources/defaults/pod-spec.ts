@@ -4,7 +4,7 @@ import { defaultContainer, defaultRequestsFromLimits } from './containers.ts';
 import { defaultVolume } from './volumes.ts';
 
 /** What holds for the spec of a pod and of a template alike (`SetDefaults_PodSpec`). */
-export function defaultPodSpec(spec: PodSpec): void {
+function defaultPodSpec(spec: PodSpec): void {
   spec.containers ??= [];
   for (const container of spec.containers) defaultContainer(container);
   for (const container of spec.initContainers ?? []) defaultContainer(container);

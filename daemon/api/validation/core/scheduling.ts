@@ -58,7 +58,7 @@ export function validateTolerations(
 const nodeOperators = ['In', 'NotIn', 'Exists', 'DoesNotExist', 'Gt', 'Lt'];
 
 /** `isHard`: of a preference the values are not looked at. */
-export function validateNodeSelectorTerm(term: NodeSelectorTerm, field: string, errors: Errors, isHard = true): void {
+function validateNodeSelectorTerm(term: NodeSelectorTerm, field: string, errors: Errors, isHard = true): void {
   for (const [index, { key, operator, values = [] }] of (term.matchExpressions ?? []).entries()) {
     const at = `${field}.matchExpressions[${index}]`;
     validateNodeRequirement(operator, values, at, errors);

@@ -9,7 +9,7 @@ import { readCredentials } from './credentials.ts';
 import { httpFetch } from './http-fetch.ts';
 
 /** Says what failed and where. It has no cause: a server's error document may quote the access key and the signature. */
-export class BucketError extends Error {
+class BucketError extends Error {
   override readonly name = 'BucketError';
 }
 

@@ -57,7 +57,7 @@ export const latestOf = (backups: readonly VisibleBackup[]): VisibleBackup | und
   backups.find(({ origin }) => origin !== 'other cluster');
 
 /** The namespace's backup with that ID, or without one the claim's latest. */
-export async function chooseBackup(
+async function chooseBackup(
   server: BackupServer,
   caller: Identity,
   name: ClaimName,
@@ -102,7 +102,7 @@ export async function orderRestore(
 }
 
 /** Lets a claim with `dataSourceRef` name a backup that the caller may see. */
-export async function allowDataSource(client: ApiClient, caller: Identity, backup: VisibleBackup): Promise<void> {
+async function allowDataSource(client: ApiClient, caller: Identity, backup: VisibleBackup): Promise<void> {
   if (isForeign(backup)) await grantBackup(client, backup.namespace ?? '', backup.id, caller.name);
 }
 

@@ -34,7 +34,7 @@ export interface Place {
 const fileSystems = { xfs: 0x58465342, btrfs: 0x9123683e, bcachefs: 0xca451a4e };
 const subvolumeInode = 256;
 /** More files are not cloned within the limit of a freeze, so their pods are spared the attempt. */
-export const maxClonedFiles = 20_000;
+const maxClonedFiles = 20_000;
 
 /** The file behind a loop device; empty for any other device. */
 const backingFileOf = async (device: string): Promise<string> =>
