@@ -11,7 +11,7 @@ import { isRuntimeError } from '../runtime.ts';
 import { removeDirectory } from '../volumes/local-path-backing.ts';
 import { removeRecord } from '../volumes/local-path-directories.ts';
 import { addFence, fenceOf, removeFence } from '../volumes/local-path-fence.ts';
-import { inspectVolume, removeIdentity, whyMissing } from '../volumes/local-path-identity.ts';
+import { generationOnDisk, inspectVolume, removeIdentity, whyMissing } from '../volumes/local-path-identity.ts';
 import { podsUsingDirectory } from '../volumes/local-path-users.ts';
 import type { JobContext } from './job.ts';
 
@@ -74,7 +74,7 @@ export async function removeSource(context: JobContext): Promise<void> {
   const isThere = await isolatedFiles(source.path, { signal }).lstat(source.path).catch(ifMissing(undefined));
   if (isThere !== undefined) {
     const isCopied =
-      (await fenceOf(dataDir, source.volume)) === id && (await inspectVolume(source, signal)).generation < generation;
+      (await fenceOf(dataDir, source.volume)) === id && (await generationOnDisk(source.path, signal)) < generation;
     if (!isCopied) throw new Error(`${source.path} is kept: it may have changed since it was copied`);
     const user = await userOf(context);
     if (user !== undefined) throw new Error(`${source.path} is kept: the pod ${user} uses it`);

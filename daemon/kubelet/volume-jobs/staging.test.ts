@@ -6,22 +6,28 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
-import { localPathObject, makeOrderAnnotation } from '../../apimachinery/local-path.ts';
+import { type LocalPath, localPathObject, makeOrderAnnotation } from '../../apimachinery/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { committed, operationOf } from '../../apimachinery/volume-operation.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { changeVolume, finished, orderOperation, withOperation } from '../../client/volume-operations.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { pretendMounted } from '../testing/mount-table.ts';
+import { removeFence } from '../volumes/local-path-fence.ts';
 import { LocalPathGuard } from '../volumes/local-path-guard.ts';
+import { identityFile } from '../volumes/local-path-identity.ts';
 import { leftoverDirectories } from '../volumes/local-path-leftovers.ts';
-import { confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
+import { send } from './copy/copy-jobs.ts';
+import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
-import { closeStaging, finish, install, openStaging, undo } from './staging.ts';
+import { closeStaging, fillWithNothing, finish, install, openStaging, stagingOf, undo } from './staging.ts';
 
 const name = 'pvc-1';
 const newPod = { metadata: {}, spec: {} };
@@ -235,4 +241,99 @@ t.test('a second copy is deleted only while the volume is there, in another dire
   t.same([existsSync(a.local.path), b.text()], [false, 'new']);
   rmSync(b.local.path, { recursive: true });
   await t.rejects(b.run(identifyVolume), /the copy is kept/);
+});
+
+/** Makes the identity of a volume unreadable, as a failing disk does. It can still be removed. */
+function breakIdentity({ path }: LocalPath): void {
+  rmSync(identityFile(path));
+  symlinkSync(identityFile(path), identityFile(path));
+}
+
+for (const type of ['Move', 'Restore'] as const)
+  t.test(`${type}: installed files whose identity cannot be read outlive a remembered undo`, async (t) => {
+    const { target, amend } = await staged(t, type);
+    await target.run(install);
+    await amend({ step: 'Undo', keepsInstalled: true });
+    breakIdentity(target.local);
+    await t.rejects(target.run(undo), /ELOOP.*balsa-identities/);
+    t.equal(target.text(), 'new');
+  });
+
+t.test('a directory whose identity cannot be read is not taken for an older one', async (t) => {
+  const restore = await staged(t, 'Restore');
+  breakIdentity(restore.a.local);
+  await t.rejects(restore.a.run(openStaging), /ELOOP.*balsa-identities/);
+
+  const { a, b, commit } = await staged(t, 'Move');
+  await b.run(install);
+  await commit();
+  breakIdentity(a.local);
+  await t.rejects(a.run(removeSource), /ELOOP.*balsa-identities/);
+  t.equal(a.text(), 'old');
+});
+
+t.test('the old files stay before the commit, and while anything may use them', async (t) => {
+  const { a, b, commit, amend } = await staged(t, 'Move');
+  const runOn = (runtime: object, job, input?: string) =>
+    a.run((context) => job({ ...context, input, kubelet: { ...context.kubelet, runtime } }));
+  const busy = {
+    listContainers: async () => [{ id: 'c', labels: { 'io.kubernetes.pod.name': 'db' } }],
+    containerStatus: async () => ({ mounts: [{ hostPath: a.local.path }] }),
+  };
+  const silent = { ...busy, containerStatus: () => Promise.reject(new Error('the runtime is down')) };
+  await b.run(install);
+  await t.rejects(b.run(finish), /has not been committed/);
+  await t.rejects(a.run(removeSource), /has not moved/);
+  await commit();
+  await t.rejects(runOn(busy, removeSource), /is kept: the pod db uses it/);
+  await t.rejects(runOn(silent, removeSource), /the runtime is down/);
+  await t.test('a mount in the volume', async (t) => {
+    mkdirSync(join(a.local.path, 'share'));
+    pretendMounted(t, join(a.local.path, 'share'));
+    await t.rejects(a.run(removeSource), /share is still mounted/);
+  });
+  await amend({ type: 'Discard', step: 'Discard' });
+  await t.rejects(runOn(busy, discardCopy, await b.run(identifyVolume)), /is kept: the pod db uses it/);
+  t.equal(a.text(), 'old');
+});
+
+t.test('a restore replaces nothing with files that are not whole, and drops no old files', async (t) => {
+  const { a, goTo } = await staged(t, 'Restore');
+  const { filled, replaced } = await a.run(({ operation }) => stagingOf(operation));
+  await t.rejects(a.run(fillWithNothing), /nobody has given it up/);
+  await t.test('a mount in the volume', async (t) => {
+    pretendMounted(t, a.local.path);
+    await t.rejects(a.run(openStaging), /cannot be replaced: something is mounted/);
+  });
+  rmSync(filled, { recursive: true });
+  await t.rejects(a.run(install), /the new files are not in/);
+  t.equal(a.text(), 'old');
+
+  await a.run(closeStaging);
+  await a.run(install);
+  await goTo('Undo');
+  rmSync(filled, { recursive: true });
+  await t.rejects(a.run(undo), /the volume's old files are in/);
+  t.equal(readFileSync(join(replaced, 'table'), 'utf8'), 'old');
+});
+
+t.test('a volume that has lost its fence is neither replaced nor copied for the last time', async (t) => {
+  const { a } = await staged(t, 'Restore');
+  await removeFence(a.options.dataDir, name);
+  await t.rejects(a.run(install), /is kept: it may be in use/);
+  const lastPass = { stream: new PassThrough(), input: { kind: 'Last' } };
+  await t.rejects(
+    a.run((context) => send({ ...context, ...lastPass })),
+    /has lost its fence/,
+  );
+  t.equal(a.text(), 'old');
+});
+
+t.test('a copy that is gone does not become the volume', async (t) => {
+  const { b, amend } = await staged(t, 'Move');
+  await amend({ type: 'Adopt' });
+  await t.rejects(b.run(adoptCopy), /ENOENT/);
+  writeFileSync(b.local.path, '');
+  await t.rejects(b.run(adoptCopy), /is not a directory/);
+  t.notOk(existsSync(identityFile(b.local.path)));
 });

@@ -16,6 +16,7 @@ import { recordDirectory, recordParent, removeRecord } from '../volumes/local-pa
 import { recordDisk, whyNotMounted } from '../volumes/local-path-disks.ts';
 import { fenceOf } from '../volumes/local-path-fence.ts';
 import {
+  generationOnDisk,
   identityFile,
   inspectVolume,
   removeIdentity,
@@ -77,7 +78,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
         ? `${path} exists already: move it away, unless it is the old cluster's`
         : `${path} holds an earlier copy of the volume: delete it, or move it away. See balsactl volume list`,
     );
-  if (isInPlace(operation) && (await inspectVolume(operation.target, signal)).generation >= operation.generation)
+  if (isInPlace(operation) && (await generationOnDisk(path, signal)) >= operation.generation)
     throw new Error(`${path} is newer than this order`);
   const problem = await whyNotRenamed(path);
   if (problem !== undefined) throw new Error(`${path} cannot be replaced: ${problem}`);
@@ -159,7 +160,7 @@ export async function undo(context: JobContext): Promise<void> {
   const { kubelet, operation, dataDir, signal } = context;
   const { target } = operation;
   const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
-  if (operation.keepsInstalled && (await inspectVolume(target, signal)).generation >= operation.generation) return;
+  if (operation.keepsInstalled && (await generationOnDisk(target.path, signal)) >= operation.generation) return;
   await kubelet.localPaths.exclusive(target.volume, async () => {
     if (!(await exists(context, filled))) return;
     if (!(await exists(context, incoming))) {

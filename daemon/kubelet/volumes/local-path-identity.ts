@@ -27,7 +27,7 @@ interface Identity extends Fingerprint {
 }
 
 export interface VolumeOnDisk {
-  /** That of the identity; 0 without one. */
+  /** That of the identity; 0 without one, and after a failed read. */
   readonly generation: number;
   /** Why the directory is not the volume, whatever the API says. */
   readonly problem?: string;
@@ -73,7 +73,10 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
   return isReplaced ? { ...found, problem: 'has been replaced by an empty directory' } : found;
 }
 
-/** The generation of the identity beside a path, or 0. Unlike `inspectVolume` it mounts no image. */
+/**
+ * The generation of the identity beside a path, or 0. Unlike `inspectVolume` it mounts no image, and rejects if the identity cannot
+ * be read: before files are deleted or replaced, an error must not pass for an older generation.
+ */
 export const generationOnDisk = async (path: string, signal?: AbortSignal): Promise<number> =>
   parseIdentity(await isolatedFiles(path, { signal }).readFile(identityFile(path), 'utf8').catch(ifMissing('')))
     ?.generation ?? 0;
