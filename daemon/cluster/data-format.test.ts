@@ -1,7 +1,8 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
 import { claimDataFormat } from './data-format.ts';
 
 t.test('data of a newer version is refused and left as it is', async (t) => {
@@ -32,4 +33,23 @@ t.test('a directory has format 2 once it has keys for Secrets, and never goes ba
   t.equal(claimed(), 2);
   rmSync(join(directory, 'pki/secrets-keys.json'));
   t.equal(claimed(), 2);
+});
+
+t.test('a format that cannot be read is named, and not overwritten', async (t) => {
+  const directory = t.testdir();
+  const file = join(directory, 'format.json');
+  for (const damaged of ['', '{"format":4,', 'null', '{}', '{"format":"four"}']) {
+    writeFileSync(file, damaged);
+    t.throws(() => claimDataFormat(directory), /format\.json is damaged: remove it/);
+    t.equal(readFileSync(file, 'utf8'), damaged);
+  }
+});
+
+t.test('a full disk stops a start only if the format has to go up', async (t) => {
+  const directory = t.testdir({ 'format.json': '{"format":1,"writtenBy":"0.0.1"}', pki: {} });
+  beforeFileCall(t, fs, 'openSync', failWith('ENOSPC', 'format.json.new'));
+  t.doesNotThrow(() => claimDataFormat(directory));
+  writeFileSync(join(directory, 'pki/secrets-keys.json'), '{}');
+  t.throws(() => claimDataFormat(directory), /ENOSPC/);
+  t.match(readFileSync(join(directory, 'format.json'), 'utf8'), /"0\.0\.1"/);
 });

@@ -22,6 +22,20 @@ export function hasDataFormat(dataDir: string): boolean {
   return existsSync(file) && /^\{"format":\d+,"writtenBy":/.test(readFileSync(file, 'utf8'));
 }
 
+function readMark(file: string): { readonly format: number; readonly writtenBy?: string } {
+  if (!existsSync(file)) return { format: 0 };
+  const damaged = `${file} is damaged: remove it, unless a newer balsad than ${version} has run here`;
+  const text = readFileSync(file, 'utf8');
+  let mark: { format: number } | null;
+  try {
+    mark = JSON.parse(text);
+  } catch (cause) {
+    throw new Error(damaged, { cause });
+  }
+  if (mark === null || !Number.isInteger(mark.format)) throw new Error(damaged);
+  return mark;
+}
+
 /**
  * Marks the data directory with the oldest format that can hold what is in it. Throws when a newer balsad has written it, before
  * anything is touched: what that version did cannot be known here.
@@ -29,9 +43,7 @@ export function hasDataFormat(dataDir: string): boolean {
 export function claimDataFormat(dataDir: string): void {
   const file = join(dataDir, 'format.json');
   const needed = formatFiles.find(({ file }) => existsSync(join(dataDir, file)))?.format ?? 1;
-  const { format = 0, writtenBy } = existsSync(file)
-    ? (JSON.parse(readFileSync(file, 'utf8')) as { format: number; writtenBy: string })
-    : {};
+  const { format, writtenBy } = readMark(file);
   if (format > newestFormat)
     throw new Error(
       `${dataDir} was written by balsad ${writtenBy} in format ${format}, and this one, ${version}, knows formats up to ${newestFormat}: install ${writtenBy} or a newer one`,
