@@ -33,3 +33,28 @@ t.test("a claim's own backup comes before a newer one by a trial restore of the 
   const { object } = await planFor(undefined, [backupOf('trial', false), backupOf('own')]);
   t.equal(object.spec.dataSourceRef.name, 'own');
 });
+
+t.test("a claim takes no volume that is another's, is being deleted, or cannot be read", async (t) => {
+  const metadata = { namespace: 'shop', name: 'data' };
+  const claim = { metadata: { ...metadata, annotations: { [boundByController]: 'yes' } }, spec: { volumeName: 'v' } };
+  const planWith = (get: () => Promise<string>) => planClaim({ get, write: async () => ({}) }, claim, claim);
+  const volume = (persistentVolumeReclaimPolicy: string, name = 'data') => {
+    const spec = { persistentVolumeReclaimPolicy, claimRef: { ...metadata, name, uid: 'gone' } };
+    return async () => JSON.stringify({ metadata: {}, spec });
+  };
+  for (const [get, cause] of [
+    [volume('Retain', 'other'), /belongs to the claim shop\/other/],
+    [volume('Delete'), /is being deleted/],
+    [() => Promise.reject({ code: status.PERMISSION_DENIED }), /is not readable with your rights/],
+  ] as const) {
+    const { object, steps, notes } = await planWith(get);
+    t.same([object.spec, steps], [{}, []]);
+    t.match(notes, [cause]);
+  }
+  await t.rejects(
+    planWith(() => Promise.reject(new Error('no server'))),
+    /no server/,
+  );
+  const { object, steps } = await planWith(volume('Retain'));
+  t.same([object.spec.volumeName, steps[0].wanted.spec.claimRef], ['v', metadata], 'a retained one is reserved');
+});

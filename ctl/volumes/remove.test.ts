@@ -1,5 +1,7 @@
 import t from 'tap';
-import { orderRemoval, waitForRemoval } from './remove.ts';
+import { localPathObject, orphansAnnotation } from '../../daemon/apimachinery/local-path.ts';
+import { accept } from './accept.ts';
+import { orderRemoval, remove, waitForRemoval } from './remove.ts';
 
 const row = { volume: 'pvc-1', node: 'n1', path: '/v/pvc-1_team_db', status: 'Released', claim: '', reclaimPolicy: '' };
 const volume = { metadata: { name: 'pvc-1', resourceVersion: '7' }, spec: { hostPath: { path: row.path } } };
@@ -33,4 +35,26 @@ t.test('the order has a precondition, and its refusal is reported', async (t) =>
 t.test('neither a stuck node nor a failed read counts as removed', async (t) => {
   await t.rejects(waitForRemoval(listing([{ ...volume, status: { message: 'EIO' } }]), row, 0), /stays pending: EIO/);
   await t.rejects(waitForRemoval(listing(new Error('unavailable')), row, 0), /unavailable/);
+});
+
+/** A server that has these objects, and fails every write. */
+const cluster = (objects: Record<string, object[]>) => ({
+  get: (request, done) => listing(objects[request.resource] ?? []).get(request, done),
+});
+const reporting = (name: string, path: string) => ({
+  metadata: { name, annotations: { [orphansAnnotation]: JSON.stringify([path]) } },
+});
+const bound = { ...localPathObject(row, {}), status: { phase: 'Bound' } };
+
+t.test('no directory is removed on a guess', async (t) => {
+  const twice = cluster({ nodes: [reporting('n1', row.path), reporting('n2', row.path)] });
+  await t.rejects(remove(twice, 'pvc-1', 0, {}), /n1 and n2 both have pvc-1: choose one with --node/);
+  const split = cluster({ nodes: [reporting('n2', '/other/pvc-1_team_db')], persistentvolumes: [bound] });
+  await t.rejects(remove(split, 'pvc-1', 0, { node: 'n2' }), /pvc-1 has another directory/);
+});
+
+t.test("a volume's data is given up only while its node reports it missing", async (t) => {
+  const healthy = cluster({ persistentvolumes: [bound] });
+  await t.rejects(accept(healthy, 'pvc-1', 0, {}), /n1 does not report pvc-1 as missing: nothing was changed/);
+  await t.rejects(accept(healthy, 'pvc-1', 0, { node: 'n2' }), /n2 reports no copy of pvc-1/);
 });

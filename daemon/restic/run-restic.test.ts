@@ -1,10 +1,11 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { backUpDirectory } from './back-up.ts';
 import { trimCache } from './cache.ts';
 import { runRestic } from './run-restic.ts';
+import { installRestic } from './testing/fake-restic.ts';
 
 // test/stacks/restic.test.ts has the real program.
 const repository = {
@@ -12,18 +13,6 @@ const repository = {
   password: 'hunter2',
   env: { AWS_SECRET_ACCESS_KEY: 'cloud-key' },
 };
-const { PATH } = process.env;
-
-/** Puts a script first on the PATH. `$command` is restic's command, and `calls` lists them. */
-function installRestic(t, script: string, version = '0.19.1') {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-restic-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
-  const start = `#!/bin/sh\n[ $1 != version ] || exec echo restic ${version}\ncd ${directory}
-    for command; do case $command in -*|/*) ;; *) break;; esac; done; echo $command >> calls\n`;
-  writeFileSync(join(directory, 'restic'), start + script, { mode: 0o755 });
-  process.env.PATH = `${directory}:${PATH}`;
-  return { directory, calls: () => readFileSync(join(directory, 'calls'), 'utf8').trim().split('\n') };
-}
 
 t.test('an old restic is refused', async (t) => {
   installRestic(t, '', '0.9.6');

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { Journal } from './journal.ts';
 
 const hour = 3_600_000;
@@ -78,4 +79,16 @@ t.test('the history of another store, or of revisions that this one has lost, is
     t.same(await revisions(await open(t, root, clusterId, { ...start, revision }, limits), 'a'), []);
     t.same(readdirSync(root), [`v1-${clusterId}`]);
   }
+});
+
+t.test('a full disk costs only the changes that it refuses', async (t) => {
+  const journal = await open(t, t.testdir(), 1n, start, limits);
+  await change(journal, 'a', 2);
+  await journal.close();
+  await t.test('while it is full', async (t) => {
+    beforeFileCall(t, fs.promises, 'open', failWith('ENOSPC', 'v1-1'));
+    await t.rejects(change(journal, 'a', 3), /ENOSPC/);
+  });
+  await change(journal, 'a', 5);
+  t.same(await revisions(journal, 'a'), [1, 2, 4, 5]);
 });

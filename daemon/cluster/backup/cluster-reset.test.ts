@@ -1,4 +1,4 @@
-import { cpSync, readFileSync } from 'node:fs';
+import fs, { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
@@ -6,6 +6,7 @@ import { operationOf } from '../../apimachinery/volume-operation.ts';
 import { withOperation } from '../../client/volume-operations.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import { encodeCommand, openStore } from '../../store/embedded/native.ts';
 import { encodePut } from '../../store/etcd-messages.ts';
@@ -65,6 +66,12 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   native.close();
   await t.rejects(resetCluster({ ...survivor, nodeName: 'n2' }, logger), /say --node-name n1/);
   const identity = readFileSync(join(dataDir, 'store/member.json'), 'utf8');
+  await t.test('a reset that cannot save its snapshot changes nothing', async (t) => {
+    beforeFileCall(t, fs.promises, 'open', failWith('ENOSPC', '.n1.part'));
+    await t.rejects(resetCluster(survivor, logger), /ENOSPC/);
+    t.equal(readFileSync(join(dataDir, 'store/member.json'), 'utf8'), identity);
+    t.notMatch(readdirSync(dataDir).join(), /restoring|replaced/);
+  });
   const { snapshot, keptIn, removed } = await resetCluster(survivor, logger);
   t.same([...removed].sort(), ['n2', 'n3']);
   t.equal(readFileSync(join(keptIn!, 'store/member.json'), 'utf8'), identity);
@@ -86,6 +93,17 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   t.match(configOf(elsewhere), { anonymousAuth: false, apiAddress: '10.9.8.7', auditPolicyFile: /^$/ });
   t.match(hints.join('\n'), /--audit-policy-file is not restored, as \S+lost.yaml is not here/);
   t.same(configOf(elsewhere, '--tls-san=c.example').tlsSan, ['c.example'], 'a flag wins');
+
+  const entries = () => readdirSync(elsewhere, { recursive: true }).sort();
+  const [restored, cutShort] = [entries(), join(directory, 'cut-short')];
+  writeFileSync(cutShort, readFileSync(snapshot).subarray(0, -512));
+  const again = { snapshot, label, config: configOf(elsewhere), servers };
+  await t.rejects(restoreCluster(again), /is there already.*--replace/);
+  await t.rejects(
+    restoreCluster({ ...again, snapshot: cutShort, replace: true }),
+    /cut-short: the checksum does not fit/,
+  );
+  t.same(entries(), restored, 'a restore that is refused moves nothing');
 
   const ca = readFileSync(join(elsewhere, 'pki/ca.key'), 'utf8');
   for (const [name, bare] of Object.entries({ withoutKeys: { ...label!, keys: [] }, byEtcdctl: undefined })) {

@@ -65,3 +65,16 @@ t.test('a plan that cannot be followed is named, and nothing moves', async (t) =
       t.strictSame(filesIn(dataDir), before);
     });
 });
+
+for (const failing of [1, 2, 3])
+  t.test(`a replacement whose move ${failing} fails loses nothing, and is finished later`, async (t) => {
+    const dataDir = t.testdir({ store: 'old', removed: 'x', volume: 'data' });
+    let moves = 0;
+    beforeFileCall(t, fs, 'renameSync', (path) => {
+      if (['store', 'removed'].includes(basename(path)) && ++moves === failing) failWith('EIO', '')(path);
+    });
+    const prepare = async (draft: string) => writeFileSync(join(draft, 'store'), 'new');
+    await t.rejects(replaceState(dataDir, ['store', 'removed'], prepare), /EIO/);
+    t.ok(finishReplacement(dataDir));
+    t.strictSame(filesIn(dataDir), after(readdirSync(dataDir).find((name) => name.startsWith('replaced-'))!));
+  });

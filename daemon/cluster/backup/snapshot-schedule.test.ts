@@ -1,4 +1,6 @@
-import fs, { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import fs, { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -13,7 +15,6 @@ t.setTimeout(180_000);
 const logger = createLogger('test', 'fatal');
 const dataDir = mkdtempSync(join(tmpdir(), 'balsa-schedule-'));
 mkdirSync(join(dataDir, 'pki'));
-const config = loadConfig({ dataDir, nodeName: 'n1', nodeIp: '192.0.2.1' }, {});
 const store = await startEmbeddedStore({ dataDir, nodeName: 'n1', logger });
 t.teardown(async () => {
   await store.stop();
@@ -21,7 +22,7 @@ t.teardown(async () => {
 });
 
 /** A daily schedule that keeps one snapshot, and has taken that of day 1. */
-async function started(t: Test) {
+async function started(t: Test, flags = {}) {
   const data = { everySeconds: '86400', keep: '1', directory: t.testdir() };
   const metadata = { uid: 'ours' };
   const client = { get: async () => ({ metadata, data }) };
@@ -32,7 +33,7 @@ async function started(t: Test) {
       return client as never;
     },
     store,
-    config,
+    config: loadConfig({ dataDir, nodeName: 'n1', nodeIp: '192.0.2.1', ...flags }, {}),
     logger,
     now: () => new Date(Date.UTC(2026, 0, today)),
   });
@@ -86,3 +87,41 @@ for (const change of [{ keep: '2' }, { everySeconds: '0' }])
     beforeFileCall(t, fs, 'renameSync', () => Object.assign(data, change));
     t.same(await pollOn(2), { days: '1,2', failure: '' });
   });
+
+/** An S3 bucket in memory, which fails the requests for an object that have the method `failing`. */
+async function startBucket(t: Test) {
+  const objects = new Map<string, Buffer>();
+  const bucket = { failing: '', days: () => [...objects.keys()].map((key) => /01-0(\d)T/.exec(key)?.[1]).join() };
+  const entry = ([key, { length }]) =>
+    `<Contents><Key>${key}</Key><Size>${length}</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>`;
+  const server = createServer(async (request, response) => {
+    const body = Buffer.concat(await request.toArray());
+    const key = decodeURIComponent(new URL(request.url!, 'http://s3').pathname.slice('/b/'.length));
+    if (key === '') return response.end(`<ListBucketResult>${[...objects].map(entry).join('')}</ListBucketResult>`);
+    if (request.method === bucket.failing) return response.writeHead(500).end();
+    if (request.method === 'PUT') objects.set(key, body);
+    if (request.method === 'DELETE') objects.delete(key);
+    return response.end(request.method === 'GET' ? objects.get(key) : undefined);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => server.close().closeAllConnections());
+  const etcdS3CredentialsFile = join(dataDir, 'credentials');
+  writeFileSync(etcdS3CredentialsFile, 'aws_access_key_id = a\naws_secret_access_key = b\n');
+  const etcdS3Endpoint = `http://127.0.0.1:${server.address().port}`;
+  return { bucket, flags: { etcdS3Endpoint, etcdS3Bucket: 'b', etcdS3CredentialsFile } };
+}
+
+t.test('the bucket keeps its old snapshot until a new one has been read back', async (t) => {
+  const { bucket, flags } = await startBucket(t);
+  const { pollOn } = await started(t, flags);
+  for (const [method, failure, days] of [
+    ['PUT', /cannot upload .*500/, '1'],
+    ['GET', /cannot verify .*500/, '1,2'],
+    ['DELETE', /cannot delete .*01-01T.*500/, '1,2'],
+    ['', /^$/, '2'],
+  ] as const) {
+    bucket.failing = method;
+    t.match(await pollOn(2), { failure });
+    t.equal(bucket.days(), days);
+  }
+});

@@ -226,3 +226,35 @@ for (const verb of ['list', 'patch'])
     t.same(await c.names(configmaps), ['default/child']);
     await c.stop();
   });
+
+for (const reason of ['InternalError', 'Forbidden'] as const)
+  t.test(`an owner whose read fails with ${reason} is not taken for gone`, async (t) => {
+    const c = cluster();
+    c.client.seed(configmaps, map('child', { metadata: { name: 'gone', uid: 'gone' } }));
+    const heal = c.client.react(({ key }) => {
+      if (key === 'default/gone') throw apiError(reason, 'no answer');
+    });
+    await c.start();
+    await c.advance(5);
+    t.same(await c.names(configmaps), ['default/child']);
+    heal();
+    await c.advance(31);
+    t.same(await c.names(configmaps), []);
+    await c.stop();
+  });
+
+t.test('orphaning waits for an unavailable API, whose objects may be dependents', async (t) => {
+  const unavailable = ['example.com/v1'];
+  const controllers = ['garbage-collector-controller'];
+  const c = new TestCluster({ controllers, ...settings, unavailableApis: () => unavailable });
+  c.client.seed(configmaps, map('owner'));
+  await c.start();
+  await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });
+  await c.advance(2);
+  t.same(await c.names(configmaps), ['default/owner']);
+  t.match((await c.eventTexts()).join(), /FailedOrphanDependents.*example.com\/v1 is unavailable/);
+  unavailable.pop();
+  await c.advance(31);
+  t.same(await c.names(configmaps), []);
+  await c.stop();
+});

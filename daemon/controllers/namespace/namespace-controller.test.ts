@@ -153,3 +153,19 @@ t.test('without deletecollection, objects go one by one, and a failure holds the
   t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, []);
   await cluster.stop();
 });
+
+t.test('pods that cannot be deleted keep all else in the namespace', async (t) => {
+  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
+  terminating(cluster);
+  cluster.client.seed(pods, { metadata: { name: 'db', namespace: 'doomed' }, spec: { containers: [] } });
+  cluster.client.seed(secrets, { metadata: { name: 's', namespace: 'doomed' } });
+  cluster.client.react(({ verb, resource }) => {
+    if (verb === 'deletecollection' && resource === 'pods') throw apiError('Forbidden', 'a webhook refuses');
+  });
+  await cluster.start();
+  await cluster.advance(2);
+  t.same(await cluster.names(secrets), ['doomed/s']);
+  const { status } = await cluster.get(namespaces, 'doomed');
+  t.match(findCondition(status?.conditions, 'NamespaceDeletionContentFailure'), { message: /a webhook refuses/ });
+  await cluster.stop();
+});

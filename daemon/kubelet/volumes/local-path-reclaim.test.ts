@@ -13,6 +13,7 @@ import {
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { pretendMounted } from '../testing/mount-table.ts';
 import { identitiesDirectory, writeIdentity } from './local-path-identity.ts';
 import { LocalPathVolumes } from './local-path-reclaim.ts';
 
@@ -173,4 +174,25 @@ t.test('a deletion whose report was lost is reported again', async (t) => {
   await volumes.reclaim();
   t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
   t.same(readdirSync(identitiesDirectory(path)), []);
+});
+
+t.test('a directory stays whole while something is mounted in it', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  await ordered('pvc-1');
+  const share = directory('pvc-1_default_a/share');
+  pretendMounted(t, share);
+  await volumes.reclaim();
+  t.ok(existsSync(share));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /share is still mounted/ });
+});
+
+t.test('a volume that cannot be read from the API is neither removed nor called an orphan', async (t) => {
+  const { client, node, volumes, ordered } = setUp(t);
+  const path = await ordered('pvc-1');
+  client.react(({ resource }) => {
+    if (resource === 'persistentvolumes') throw new Error('no server');
+  });
+  await volumes.reclaim();
+  await t.rejects(volumes.reportOrphans(), /no server/);
+  t.same([existsSync(path), orphansOf(await node())], [true, []]);
 });
