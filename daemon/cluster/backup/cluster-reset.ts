@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { Metadata } from '@grpc/grpc-js';
 import { ControlClient, type StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import type { Config } from '../../config/options.ts';
-import { errorMessage } from '../../lib/errors.ts';
-import { httpsUrl } from '../../lib/host-port.ts';
+import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import type { Member } from '../../store/store.ts';
-import { callPeer } from '../control/peer-control.ts';
+import { findConnectionFault } from '../../transport/connection-fault.ts';
+import { controlServerName } from '../../transport/grpc/channel-options.ts';
+import { callPeer, type PeerAccess } from '../control/peer-control.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { hasMarker } from '../external-etcd/store-choice.ts';
-import { isUnknownCa } from '../join/join-call.ts';
 import { readMembership, withMembership, writeMembership } from '../join/membership-file.ts';
 import { refuseRemoved } from '../left-cluster.ts';
 import { isEmptyStore } from '../new-cluster.ts';
@@ -36,6 +36,13 @@ export interface ClusterReset {
   readonly removed: readonly string[];
 }
 
+/** Whether a server shows a certificate of another CA. grpc-js reports that only as text. */
+async function hasOtherCa({ peerUrls: [url] }: Member, { port, tls }: PeerAccess): Promise<boolean> {
+  if (url === undefined) return false;
+  const target = { host: hostOf(url), port, ca: tls.ca, name: controlServerName };
+  return (await findConnectionFault(target, peerTimeoutMs))?.kind === 'other-ca';
+}
+
 /** Throws when another server has a leader, or newer data: a reset here would end it, and lose what it has. */
 async function requireBestSurvivor(config: Config, others: readonly Member[], revision: number): Promise<void> {
   const directory = join(config.dataDir, 'pki');
@@ -44,16 +51,18 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
     throw new Error(`${directory} has no admin.crt and admin.key: start balsad once, then stop it`);
   const access = { port: config.controlPort, tls: { ca: readCa(directory, 'ca'), ...admin } };
   const deadline = Date.now() + peerTimeoutMs;
-  const answers = await Promise.allSettled(
+  const asking = Promise.allSettled(
     others.map((member) =>
       callPeer<ControlClient, StatusResponse>(member, access, ControlClient, (client, done) =>
         client.status({}, new Metadata(), { deadline }, done),
       ),
     ),
   );
+  const otherCas = await Promise.all(others.map((member) => hasOtherCa(member, access)));
+  const answers = await asking;
   for (const [index, answer] of answers.entries()) {
     const { name } = others[index]!;
-    if (answer.status === 'rejected' && isUnknownCa(errorMessage(answer.reason)))
+    if (answer.status === 'rejected' && otherCas[index])
       throw new Error(
         `${name} runs with other CAs, so this server may have missed a rotation and all writes since: run balsad rejoin here, or stop ${name} to give its data up`,
       );

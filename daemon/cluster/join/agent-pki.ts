@@ -1,8 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Metadata } from '@grpc/grpc-js';
-import type { ConfirmStepResponse, JoinAgentResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -75,11 +74,7 @@ async function renewAt(
     authorityStep,
     nodeIp: options.nodeIp ?? '',
   };
-  const reply = await askServers(options, ca, (call) =>
-    call<JoinAgentResponse>((client, callOptions, done) =>
-      client.renewAgent(request, new Metadata(), callOptions, done),
-    ),
-  );
+  const reply = await askServers(options, ca, (call) => call(JoinService.renewAgent, request));
   writeCertificates(directory, made, reply);
 }
 
@@ -90,11 +85,7 @@ async function confirmAt(options: AgentPkiOptions, { pairs, ca }: Held, authorit
     authorityStep,
     signature: proveHolder(authorityStep, pairs.kubelet.key),
   };
-  await askServers(options, ca, (call) =>
-    call<ConfirmStepResponse>((client, callOptions, done) =>
-      client.confirmStep(request, new Metadata(), callOptions, done),
-    ),
-  );
+  await askServers(options, ca, (call) => call(JoinService.confirmStep, request));
 }
 
 /**

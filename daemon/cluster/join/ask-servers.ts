@@ -3,7 +3,7 @@ import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { caOf } from './ca-check.ts';
-import { type Caller, callJoinServer, defaultJoinPort, isUnknownCa, type JoinAddress, JoinError } from './join-call.ts';
+import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
 
 export interface KnownServers {
@@ -55,7 +55,7 @@ export async function askServers<Reply>(
     } catch (error) {
       if (error instanceof JoinError && !error.isUnavailable) answer = error;
       failure = errorMessage(error);
-      if (isUnknownCa(failure)) answer ??= new UnknownCaError(address.host);
+      if (error instanceof JoinError && error.isUnknownCa) answer ??= new UnknownCaError(address.host);
     }
   }
   throw answer ?? new Error(`no server answers (${failure}); ${newAddressAdvice}`);

@@ -1,21 +1,18 @@
-import {
-  type CallOptions,
-  type ClientUnaryCall,
-  connectivityState,
-  credentials,
-  type ServiceError,
-  status,
-} from '@grpc/grpc-js';
-import { JoinClient } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { hostOf, hostPort } from '../../lib/host-port.ts';
+import type { TLSSocket } from 'node:tls';
+import { errorMessage } from '../../lib/errors.ts';
+import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
-import { controlChannel } from '../../transport/grpc/channel-options.ts';
+import { dialTls } from '../../transport/dial.ts';
+import { controlServerName } from '../../transport/grpc/channel-options.ts';
+import { GrpcSession } from '../../transport/grpc/client.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 
 export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */
 const deadlineMs = 30_000;
 /** A kept connection may lead to a host that is gone. */
 const keptDeadlineMs = 5000;
+const maxResponseBytes = 4 << 20;
 
 export interface JoinAddress {
   readonly host: string;
@@ -32,19 +29,25 @@ export function parseJoinAddress(text: string): JoinAddress {
   return { host: hostOf(url), port: port === '' ? defaultJoinPort : Number(port) };
 }
 
-/** TLS refuses a server's certificate by its dates before the server can say that the clocks differ. */
-const withClockHint = (details: string): string =>
-  /certificate (is not yet valid|has expired)/.test(details)
-    ? `the server's certificate is not valid at ${new Date().toISOString()}, the time of this host's clock: if that is wrong, ${setClockAdvice}; if not, check the server's clock (${details})`
-    : details;
+/** Node's codes for a server's certificate that no trusted CA has signed. */
+const unknownCaCodes: ReadonlySet<string> = new Set([
+  'CERT_SIGNATURE_FAILURE',
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+const dateCodes: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
 
-/** Whether a TLS handshake failed because the server's certificate is of a CA that this node does not trust. */
-export const isUnknownCa = (message: string): boolean =>
-  /self.signed certificate|unable to (verify the first|get (local )?issuer) certificate|certificate signature failure/.test(
-    message,
-  );
+interface JoinFailure {
+  /** One of `grpcStatus`. */
+  readonly code: number;
+  readonly details: string;
+  readonly isUnknownCa?: boolean;
+}
 
-/** What a server answered instead, in its words. */
+/** A failed call of the join API. The message is the server's, if it has answered. */
 export class JoinError extends Error {
   override readonly name = 'JoinError';
   /** The server will not have this node, however often it asks. */
@@ -53,35 +56,86 @@ export class JoinError extends Error {
   readonly isUnavailable: boolean;
   /** A rejoin has to wait until the node of that name is NotReady. */
   readonly isNodeReady: boolean;
+  /** The server's certificate is of a CA that this node does not trust. */
+  readonly isUnknownCa: boolean;
 
-  constructor({ code, details }: Pick<ServiceError, 'code' | 'details'>) {
-    super(withClockHint(details));
-    this.isUnavailable = code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED;
-    this.isNodeReady = code === status.ABORTED;
-    this.isRefusal = code === status.UNAUTHENTICATED;
+  constructor({ code, details, isUnknownCa = false }: JoinFailure) {
+    super(details);
+    this.isUnavailable = code === grpcStatus.unavailable || code === grpcStatus.deadlineExceeded;
+    this.isNodeReady = code === grpcStatus.aborted;
+    this.isRefusal = code === grpcStatus.unauthenticated;
+    this.isUnknownCa = isUnknownCa;
   }
 }
 
-/** Makes one call; what the server refuses is thrown with the server's words alone. */
-export type Caller = <Out>(
-  send: (
-    client: JoinClient,
-    options: CallOptions,
-    done: (error: ServiceError | null, reply: Out) => void,
-  ) => ClientUnaryCall,
-) => Promise<Out>;
+/** TLS refuses a server's certificate by its dates before the server can say that the clocks differ. */
+const withClockHint = (reason: string): string =>
+  `the server's certificate is not valid at ${new Date().toISOString()}, the time of this host's clock: if that is wrong, ${setClockAdvice}; if not, check the server's clock (${reason})`;
 
-const connectTo = ({ host, port }: JoinAddress, ca: string): JoinClient =>
-  new JoinClient(hostPort(host, port), credentials.createSsl(Buffer.from(ca)), controlChannel);
+/** Converts the error of a call, or of its connection. */
+export function joinErrorOf(error: unknown): JoinError {
+  if (error instanceof GrpcError) return new JoinError({ code: error.status, details: error.message });
+  const code = String((error as NodeJS.ErrnoException).code);
+  // The error for a name with several addresses has no message.
+  const reason = errorMessage(error) || code;
+  return new JoinError({
+    code: grpcStatus.unavailable,
+    details: dateCodes.has(code) ? withClockHint(reason) : reason,
+    isUnknownCa: unknownCaCodes.has(code),
+  });
+}
 
-const callerOf =
-  (client: JoinClient, timeoutMs: number): Caller =>
-  (send) =>
-    new Promise((resolve, reject) => {
-      send(client, { deadline: Date.now() + timeoutMs }, (error, reply) =>
-        error === null ? resolve(reply) : reject(new JoinError(error)),
-      );
-    });
+/** A method of `JoinService`. */
+interface JoinMethod<In, Out> {
+  readonly path: string;
+  readonly requestSerialize: (request: In) => Buffer;
+  readonly responseDeserialize: (bytes: Buffer) => Out;
+}
+
+/** Makes one call. Rejects with a `JoinError`. */
+export type Caller = <In, Out>(method: JoinMethod<In, Out>, request: In) => Promise<Out>;
+
+/** A connection to a server's join API, made by the first call. It takes one call at a time. */
+class JoinConnection {
+  readonly #address: JoinAddress;
+  readonly #ca: string;
+  #open: { readonly socket: TLSSocket; readonly session: GrpcSession } | undefined;
+
+  constructor(address: JoinAddress, ca: string) {
+    this.#address = address;
+    this.#ca = ca;
+  }
+
+  get isOpen(): boolean {
+    return this.#open?.socket.writable === true;
+  }
+
+  caller(timeoutMs: number): Caller {
+    return async ({ path, requestSerialize, responseDeserialize }, request) => {
+      const bytes = requestSerialize(request);
+      try {
+        const session = this.#open !== undefined && this.isOpen ? this.#open.session : await this.#connect(timeoutMs);
+        return responseDeserialize(await session.call(path, bytes, timeoutMs));
+      } catch (error) {
+        throw joinErrorOf(error);
+      }
+    };
+  }
+
+  close(): void {
+    this.#open?.session.close();
+    this.#open?.socket.destroy();
+  }
+
+  async #connect(timeoutMs: number): Promise<GrpcSession> {
+    const { host, port } = this.#address;
+    const options = { host, port, ca: this.#ca, servername: controlServerName, ALPNProtocols: ['h2'] };
+    const socket = await dialTls(options, timeoutMs);
+    const session = new GrpcSession({ url: httpsUrl(host, port), socket, isThirdParty: true, maxResponseBytes });
+    this.#open = { socket, session };
+    return session;
+  }
+}
 
 /** Connects to a server's join API, whose CA is `ca`, for as long as `use` takes. */
 export async function callJoinServer<Result>(
@@ -89,44 +143,43 @@ export async function callJoinServer<Result>(
   ca: string,
   use: (call: Caller) => Promise<Result>,
 ): Promise<Result> {
-  const client = connectTo(address, ca);
+  const connection = new JoinConnection(address, ca);
   try {
-    return await use(callerOf(client, deadlineMs));
+    return await use(connection.caller(deadlineMs));
   } finally {
-    client.close();
+    connection.close();
   }
 }
 
 /** Keeps the connection of the last call that succeeded: a handshake costs a server more than a membership check. */
 export class KeptJoinConnection {
-  #kept: { readonly key: string; readonly client: JoinClient } | undefined;
+  #kept: { readonly key: string; readonly connection: JoinConnection } | undefined;
 
   /** As `callJoinServer`, for one call at a time that may be repeated. */
   readonly call: typeof callJoinServer = async (address, ca, use) => {
     const key = `${address.host} ${address.port} ${ca}`;
-    const kept = this.#kept?.key === key ? this.#kept.client : undefined;
-    if (kept?.getChannel().getConnectivityState(false) === connectivityState.READY) {
+    if (this.#kept?.key === key && this.#kept.connection.isOpen) {
       try {
-        return await use(callerOf(kept, keptDeadlineMs));
+        return await use(this.#kept.connection.caller(keptDeadlineMs));
       } catch {
         // The call on a new connection reports what is wrong, unless it was this connection.
         this.close();
       }
     }
-    const client = connectTo(address, ca);
+    const connection = new JoinConnection(address, ca);
     try {
-      const result = await use(callerOf(client, deadlineMs));
+      const result = await use(connection.caller(deadlineMs));
       this.close();
-      this.#kept = { key, client };
+      this.#kept = { key, connection };
       return result;
     } catch (error) {
-      client.close();
+      connection.close();
       throw error;
     }
   };
 
   close(): void {
-    this.#kept?.client.close();
+    this.#kept?.connection.close();
     this.#kept = undefined;
   }
 }

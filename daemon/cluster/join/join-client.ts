@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { Metadata } from '@grpc/grpc-js';
-import type {
-  CertificateRequest,
-  ClusterSettings,
-  JoinAgentResponse,
-  JoinServerResponse,
-  Rejoin,
+import {
+  type CertificateRequest,
+  type ClusterSettings,
+  type JoinAgentResponse,
+  type JoinServerResponse,
+  JoinService,
+  type Rejoin,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import type { Config } from '../../config/config.ts';
 import { optionRows } from '../../config/options.ts';
@@ -65,7 +65,7 @@ function askAsAgent(
   requests: CertificateRequest[] = [],
 ): Promise<JoinAgentResponse> {
   const request = { ...admission, nodeName, nodeIp, requests, version, unixSeconds: unixSeconds() };
-  return call((client, options, done) => client.joinAgent(request, new Metadata(), options, done));
+  return call(JoinService.joinAgent, request);
 }
 
 function askAsServer(config: Config, call: Caller, admission: Admission): Promise<JoinServerResponse> {
@@ -79,7 +79,7 @@ function askAsServer(config: Config, call: Caller, admission: Admission): Promis
     version,
     unixSeconds: unixSeconds(),
   };
-  return call((client, options, done) => client.joinServer(request, new Metadata(), options, done));
+  return call(JoinService.joinServer, request);
 }
 
 async function joinAsAgent(config: Config, call: Caller, admission: Admission): Promise<Membership> {

@@ -1,26 +1,32 @@
-import { createHash } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { connect as connectTcp, createServer } from 'node:net';
+import { connect as connectTcp, createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { connect, createServer as createTlsServer } from 'node:tls';
-import { Server, status } from '@grpc/grpc-js';
+import { promisify } from 'node:util';
+import { credentials, Server, status } from '@grpc/grpc-js';
 import t from 'tap';
-import { JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { JoinClient, JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { version } from '../../lib/version.ts';
+import { controlChannel } from '../../transport/grpc/channel-options.ts';
+import { startGrpcServer } from '../../transport/grpc/server.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { serverCredentials } from '../pki/grpc-credentials.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { RemovedNodes } from '../pki/removed-nodes.ts';
+import { askServers } from './ask-servers.ts';
 import { admittedRole, tokenKey } from './bootstrap-tokens.ts';
 import { joinedCluster } from './join-client.ts';
 import { storeJoinSecrets } from './join-secrets.ts';
 import { startJoinServer } from './join-server.ts';
-import { channelBindingOfCall, serverProof } from './secret-proof.ts';
+import { channelBinding, serverProof } from './secret-proof.ts';
 import { readTokenFile } from './token-file.ts';
 
 const logger = createLogger('test', 'silent');
@@ -70,9 +76,10 @@ async function listen(t, listener): Promise<number> {
   return listener.address().port;
 }
 
-function mockServer(t, proveSecret): Promise<number> {
+/** Releases up to 0.2.0 serve the join API with grpc-js. */
+function mockServer(t, handlers): Promise<number> {
   const mock = new Server();
-  mock.addService(JoinService, { proveSecret });
+  mock.addService(JoinService, handlers);
   t.teardown(() => mock.forceShutdown());
   return new Promise((resolve) =>
     mock.bindAsync(`${host}:0`, serverCredentials(pki.leaves.control), (_, port) => resolve(port)),
@@ -130,25 +137,63 @@ t.test("a proof is void in another TLS session, even with the server's certifica
 });
 
 t.test('there is no proof without a TLS 1.3 session', async (t) => {
-  const on = (socket: object) => ({ call: { stream: { session: { socket } } } });
-  const older = { getProtocol: () => 'TLSv1.2', exportKeyingMaterial: () => Buffer.alloc(32) };
-  for (const call of [{}, { call: { stream: {} } }, on({}), on(older)])
-    t.throws(() => channelBindingOfCall(call), /no open TLS 1.3 session/);
+  const port = await listen(t, createTlsServer({ ...pki.leaves.control }));
+  const older = connect({ host, port, maxVersion: 'TLSv1.2', rejectUnauthorized: false });
+  await once(older, 'secureConnect');
+  for (const socket of [undefined, new Socket(), older])
+    t.throws(() => channelBinding(socket), /no open TLS 1.3 session/);
+  older.end();
 });
 
 t.test("a joining server believes neither the agents' secret nor its own proof", async (t) => {
+  const { path, requestDeserialize, responseSerialize } = JoinService.proveSecret;
   const answers = [
-    (call) => serverProof(read(ofAgents).proofKey, channelBindingOfCall(call), 'ab'),
-    (call) => call.request.proof,
+    (_, { socket }) => serverProof(read(ofAgents).proofKey, channelBinding(socket), 'ab'),
+    (request) => requestDeserialize(request).proof,
   ];
-  const port = await mockServer(t, (call, done) => done(null, { caHash: 'ab', proof: answers.pop()(call) }));
+  const unary = (...call) => responseSerialize({ caHash: 'ab', proof: answers.pop()(...call) });
+  const tls = { ...pki.leaves.control, ca: null };
+  const methods = new Map([[path, { unary }]]);
+  const mock = await startGrpcServer({ host, port: 0, tls, methods, maxMessageBytes: 1024, logger });
+  t.teardown(mock.stop);
   for (const _ of [...answers])
-    await t.rejects(joinAt(port, [...asServer(ofServers), ...asAgent(ofAgents)]), /did not prove/);
+    await t.rejects(joinAt(mock.address.port, [...asServer(ofServers), ...asAgent(ofAgents)]), /did not prove/);
+});
+
+const askAt = (joinPort: number, ca: string) =>
+  askServers({ servers: [`https://${host}`], joinPort }, ca, (call) =>
+    call(JoinService.checkReplaced, { clusterId: 7n }),
+  );
+
+t.test('nodes that use grpc-js call this server, and are called', async (t) => {
+  const older = new JoinClient(`${host}:${server.port}`, credentials.createSsl(Buffer.from(pki.cas.ca.cert)), controlChannel);
+  t.teardown(() => older.close());
+  const joinServer = promisify(older.joinServer.bind(older));
+  const { id, secret } = readTokenFile({ serverTokenFile: ofServers }, 'server');
+  const request = JoinServerRequest.create({ token: `${id}.${secret}`, nodeName: 'n3', nodeIp: '10.9.8.3', version });
+  t.match(await joinServer(request), { memberId: 2n });
+  await t.rejects(joinServer({ ...request, token: 'x' }), { code: status.UNAUTHENTICATED, details: /not known/ });
+
+  const checkReplaced = ({ request }, done) => done(null, { successors: '', reason: `store ${request.clusterId}` });
+  t.match(await askAt(await mockServer(t, { checkReplaced }), pki.cas.ca.cert), { reason: 'store 7' });
+});
+
+t.test("another CA and a wrong clock are told by the handshake, not by a server's words", async (t) => {
+  for (const name of [new X509Certificate(pki.cas.ca.cert).subject.slice(3), 'other'])
+    await t.rejects(askAt(server.port, (await createCa(name, new Date())).cert), { name: 'UnknownCaError' });
+  const leaf = { commonName: 'n1', names: ['balsa-control'], usages: ['server'], days: 1 };
+  for (const days of [-2, 2]) {
+    const pair = await issue(pki.cas.ca, leaf, new Date(Date.now() + days * 86_400_000));
+    await t.rejects(askAt(await listen(t, createTlsServer(pair)), pki.cas.ca.cert), /the time of this host's clock/);
+  }
+  const details = 'etcd: self-signed certificate; certificate has expired';
+  const port = await mockServer(t, { checkReplaced: (_, done) => done({ code: status.UNAVAILABLE, details }) });
+  await t.rejects(askAt(port, pki.cas.ca.cert), /^no server answers \(etcd: /);
 });
 
 t.test('a node waits while the server is unavailable, but not for one that is too old', async (t) => {
   const codes = [status.UNAVAILABLE, status.UNIMPLEMENTED];
-  const port = await mockServer(t, (_, done) => done({ code: codes.shift() }));
+  const port = await mockServer(t, { proveSecret: (_, done) => done({ code: codes.shift() }) });
   await t.rejects(joinAt(port, asAgent(ofAgents)), /too old for --token-file/);
 });
 

@@ -1,24 +1,15 @@
 import { X509Certificate } from 'node:crypto';
-import { Server, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
 import {
-  type BelongRequest,
-  type CheckReplacedRequest,
-  type ConfirmStepRequest,
-  type JoinAgentRequest,
-  type JoinServer as JoinHandlers,
-  type JoinServerRequest,
   JoinService,
   type ProveSecretRequest,
   type ProveSecretResponse,
-  type RenewAgentRequest,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { unbracketHost } from '../../lib/host-port.ts';
 import { StoreError } from '../../store/store.ts';
-import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
+import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
+import { type CallStatus, grpcStatus } from '../../transport/grpc/status.ts';
 import { live } from '../../transport/tls/live.ts';
-import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
 import { joinServer } from './add-server.ts';
 import { checkMembership } from './authenticate-node.ts';
@@ -27,22 +18,25 @@ import type { JoinContext, JoinServerOptions } from './join-context.ts';
 import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
 import { checkReplaced } from './replaced-store.ts';
-import { channelBindingOfCall, isNodeProof, serverProof } from './secret-proof.ts';
+import { channelBinding, isNodeProof, serverProof } from './secret-proof.ts';
 import { caHash } from './token.ts';
 import { tokenFileFlags } from './token-file.ts';
 
+const sourceOf = ({ socket }: Caller): string | undefined => canonicalAddress(socket?.remoteAddress ?? '');
+
 async function proveSecret(
   context: JoinContext,
-  call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>,
+  request: ProveSecretRequest,
+  caller: Caller,
 ): Promise<ProveSecretResponse> {
   const { client, pki, logger } = context;
-  const binding = channelBindingOfCall(call);
-  const role = call.request.role === 'server' ? 'server' : 'agent';
-  const key = (await proofKeys(client, role)).find((each) => isNodeProof(each, binding, call.request.proof));
+  const binding = channelBinding(caller.socket);
+  const role = request.role === 'server' ? 'server' : 'agent';
+  const key = (await proofKeys(client, role)).find((each) => isNodeProof(each, binding, request.proof));
   if (key === undefined) {
-    logger.warn({ source: call.getPeer(), role }, 'refused a join with an unknown secret');
+    logger.warn({ source: sourceOf(caller), role }, 'refused a join with an unknown secret');
     throw new Refusal(
-      status.UNAUTHENTICATED,
+      grpcStatus.unauthenticated,
       `the secret is not this cluster's for ${role}s, or was revoked: copy the servers' ${tokenFileFlags[role]}, or restart one of them with a new secret in that file`,
     );
   }
@@ -50,53 +44,67 @@ async function proveSecret(
   return { caHash: hash, proof: serverProof(key, binding, hash) };
 }
 
+/** A method of `JoinService`. */
+interface JoinMethod<In, Out> {
+  readonly path: string;
+  readonly requestDeserialize: (bytes: Buffer) => In;
+  readonly responseSerialize: (response: Out) => Buffer;
+}
+
+function unary<In, Out>(
+  { path, requestDeserialize, responseSerialize }: JoinMethod<In, Out>,
+  handle: (request: In, caller: Caller) => Promise<Out>,
+): [string, GrpcMethod] {
+  const decode = (bytes: Buffer): In => {
+    try {
+      return requestDeserialize(bytes);
+    } catch (error) {
+      throw new Refusal(grpcStatus.invalidArgument, `the request cannot be read: ${errorMessage(error)}`);
+    }
+  };
+  return [path, { unary: async (bytes, caller) => responseSerialize(await handle(decode(bytes), caller)) }];
+}
+
+const methodsOf = (context: JoinContext): Map<string, GrpcMethod> =>
+  new Map([
+    unary(JoinService.proveSecret, (request, caller) => proveSecret(context, request, caller)),
+    unary(JoinService.joinAgent, (request, caller) => joinAgent(context, request, sourceOf(caller))),
+    unary(JoinService.joinServer, (request) => joinServer(context, request)),
+    unary(JoinService.renewAgent, (request, caller) => renewAgent(context, request, sourceOf(caller))),
+    unary(JoinService.belong, (request) => checkMembership(context, request)),
+    unary(JoinService.checkReplaced, ({ clusterId }) => checkReplaced(context, clusterId)),
+    unary(JoinService.confirmStep, (request) => confirmRotationStep(context, request)),
+  ]);
+
+function statusOfFailure({ logger }: JoinContext, error: unknown): CallStatus {
+  const message = errorMessage(error);
+  if (error instanceof Refusal) return { status: error.code, message };
+  // The gRPC server logs internal errors.
+  if (!(isApiError(error) || error instanceof StoreError)) return { status: grpcStatus.internal, message };
+  logger.error({ err: error }, 'a join failed');
+  return { status: grpcStatus.unavailable, message };
+}
+
 /** Serves `balsa.join.v1`: TLS, with the CA in the chain, and no client certificate: a token admits the caller. */
 export async function startJoinServer(options: JoinServerOptions): Promise<{ port: number; stop(): Promise<void> }> {
   const { listen, pki, logger } = options;
   const context: JoinContext = { ...options, addresses: new NodeAddresses(options.client, options.natAddressOf) };
-  const unary =
-    <In, Out>(handle: (request: In, source: string | undefined) => Promise<Out>) =>
-    (call: ServerUnaryCall<In, Out>, callback: sendUnaryData<Out>): void => {
-      const source = canonicalAddress(unbracketHost(call.getPeer().replace(/:\d+$/, '')));
-      handle(call.request, source).then(
-        (reply) => callback(null, reply),
-        (error: unknown) => {
-          if (error instanceof Refusal) return callback({ code: error.code, details: error.message });
-          logger.error({ err: error }, 'a join failed');
-          const details = errorMessage(error);
-          callback({
-            code: isApiError(error) || error instanceof StoreError ? status.UNAVAILABLE : status.INTERNAL,
-            details,
-          });
-        },
-      );
-    };
-  const handlers: JoinHandlers = {
-    proveSecret: (call, callback) => unary(() => proveSecret(context, call))(call, callback),
-    joinAgent: unary((request: JoinAgentRequest, source) => joinAgent(context, request, source)),
-    joinServer: unary((request: JoinServerRequest) => joinServer(context, request)),
-    renewAgent: unary((request: RenewAgentRequest, source) => renewAgent(context, request, source)),
-    belong: unary((request: BelongRequest) => checkMembership(context, request)),
-    checkReplaced: unary(({ clusterId }: CheckReplacedRequest) => checkReplaced(context, clusterId)),
-    confirmStep: unary((request: ConfirmStepRequest) => confirmRotationStep(context, request)),
-  };
-  // Agents keep their connections, and a host that is gone does not close its own.
-  const server = new Server({ 'grpc.max_receive_message_length': 256 * 1024, 'grpc.max_connection_idle_ms': 60_000 });
-  server.addService(JoinService, handlers);
-  const credentials = serverCredentials(
-    live<GrpcServerTls>({
+  const { address, stop } = await startGrpcServer({
+    ...listen,
+    tls: live({
       cert: () => `${pki.leaves.control.cert}${pki.cas.ca.cert}`,
       key: () => pki.leaves.control.key,
+      ca: () => null,
       renewals: () => pki.renewals,
     }),
-  );
-  const { port, close } = await listenForGrpcJs(server, credentials, listen, logger);
-  logger.info({ port }, 'join server listening');
-  return {
-    port,
-    async stop() {
-      close();
-      server.forceShutdown();
-    },
-  };
+    methods: methodsOf(context),
+    // Anybody may connect, so a connection may hold little memory, and not for long.
+    maxMessageBytes: 256 * 1024,
+    maxStreams: 16,
+    idleTimeoutMs: 60_000,
+    statusOf: (error) => statusOfFailure(context, error),
+    logger,
+  });
+  logger.info({ port: address.port }, 'join server listening');
+  return { port: address.port, stop };
 }

@@ -3,9 +3,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Metadata } from '@grpc/grpc-js';
 import t from 'tap';
-import { JoinServerRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, nodes, secrets } from '../../apimachinery/types/resources.ts';
@@ -138,7 +137,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   });
   await t.rejects(
     callJoinServer({ host: '127.0.0.1', port: server.port }, pki.cas.ca.cert, (call) =>
-      call((join, options, done) => join.joinServer(older, new Metadata(), options, done)),
+      call(JoinService.joinServer, older),
     ),
     /encrypts its Secrets, and this balsad is too old/,
   );

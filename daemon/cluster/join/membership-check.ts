@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Metadata } from '@grpc/grpc-js';
-import type { BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { hostOf } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
@@ -81,8 +80,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): Membershi
     const { removed, reason, settings } = await askServers(
       known,
       options.ca(),
-      (call) =>
-        call<BelongResponse>((client, callOptions, done) => client.belong(request, new Metadata(), callOptions, done)),
+      (call) => call(JoinService.belong, request),
       connection?.call,
     );
     wasAnswered = true;

@@ -1,8 +1,8 @@
 // Both sides of Join/CheckReplaced. docs/internals/cluster.md has the protocol.
 
 import { join } from 'node:path';
-import { Metadata, status } from '@grpc/grpc-js';
-import type { CheckReplacedResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { status } from '@grpc/grpc-js';
+import { type CheckReplacedResponse, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { succeeds } from '../backup/former-servers.ts';
 import { isSuccessor, readSuccessors, replacedClusterIds } from '../pki/ca-successors.ts';
 import { chainOf } from './ca-check.ts';
@@ -32,9 +32,7 @@ export async function askIfReplaced(address: JoinAddress, ca: string, clusterId:
   const shown = (await chainOf(address)).find((certificate) => certificate.ca)?.toString();
   if (shown === undefined) throw new Error(`${address.host} shows no CA`);
   const { successors, reason } = await callJoinServer(address, shown, (call) =>
-    call<CheckReplacedResponse>((client, options, done) =>
-      client.checkReplaced({ clusterId }, new Metadata(), options, done),
-    ),
+    call(JoinService.checkReplaced, { clusterId }),
   );
   if (!isSuccessor(ca, shown, successors, clusterId))
     throw new Error(`the CA of ${address.host} is no successor of this node's`);

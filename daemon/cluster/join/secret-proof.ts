@@ -1,35 +1,24 @@
 // Both sides of Join/ProveSecret. docs/internals/cluster.md has the protocol.
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { TLSSocket } from 'node:tls';
-import { type ServerUnaryCall, status } from '@grpc/grpc-js';
-import {
-  JoinService,
-  type ProveSecretRequest,
-  type ProveSecretResponse,
-} from '../../../proto/generated/balsa/join/v1/join.ts';
-import { errorMessage } from '../../lib/errors.ts';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { JoinService, type ProveSecretResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
-import { GrpcError } from '../../transport/grpc/status.ts';
-import { type JoinAddress, JoinError } from './join-call.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
+import { type JoinAddress, joinErrorOf } from './join-call.ts';
 import type { JoinToken, TokenRole } from './token.ts';
 import { type JoinSecret, tokenFileFlags } from './token-file.ts';
 
 const timeoutMs = 10_000;
 
-/** The channel binding of RFC 9266: the same at both ends of one TLS 1.3 session, and in no other. */
-const channelBinding = (socket: TLSSocket): Buffer =>
-  socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', Buffer.alloc(0));
-
-/** grpc-js has no public way from a call to its socket. If its private fields change, this throws, and no proof is accepted. */
-export function channelBindingOfCall(call: ServerUnaryCall<ProveSecretRequest, ProveSecretResponse>): Buffer {
-  const internals = call as unknown as { call?: { stream?: { session?: { socket?: TLSSocket } } } };
-  const socket = internals.call?.stream?.session?.socket;
-  if (socket?.getProtocol?.() !== 'TLSv1.3')
+/** The channel binding of RFC 9266: the same at both ends of one TLS 1.3 session, and in no other. Throws without such a session. */
+export function channelBinding(socket: Socket | undefined): Buffer {
+  if (!(socket instanceof TLSSocket && socket.getProtocol() === 'TLSv1.3'))
     throw new Error('the call has no open TLS 1.3 session to bind the proof to');
-  return channelBinding(socket);
+  return socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', Buffer.alloc(0));
 }
 
 const mac = (key: string, binding: Buffer, statement: string): Buffer =>
@@ -79,10 +68,9 @@ export async function tokenForSecret(
 ): Promise<JoinToken> {
   const flag = tokenFileFlags[role];
   const { caHash, proof, binding } = await exchangeProofs(address, role, proofKey, signal).catch((error: unknown) => {
-    const code: number = error instanceof GrpcError ? error.status : status.UNAVAILABLE;
-    if (code === status.UNIMPLEMENTED)
+    if (error instanceof GrpcError && error.status === grpcStatus.unimplemented)
       throw new Error(`that server is too old for ${flag}: upgrade it, or join with --token`);
-    throw new JoinError({ code, details: errorMessage(error) });
+    throw joinErrorOf(error);
   });
   if (!isSame(serverProof(proofKey, binding, caHash), proof))
     throw new Error(`the server did not prove that it knows the secret of ${flag}, which was not sent: check --join`);

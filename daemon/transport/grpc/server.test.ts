@@ -196,3 +196,15 @@ t.test('who asks after a call is over hears that its caller has gone', async (t)
   while (lastCaller?.gone.aborted !== true) await new Promise((resolve) => setImmediate(resolve));
   t.ok(lastCaller.gone.aborted);
 });
+
+t.test('an idle connection is ended, in either protocol', async (t) => {
+  const logger = createLogger('test', 'silent');
+  const options = { host: '127.0.0.1', port: 0, tls: undefined, methods, maxMessageBytes: 1024, logger };
+  const other = await startGrpcServer({ ...options, idleTimeoutMs: 20 });
+  t.teardown(other.stop);
+  for (const first of [preface, 'GET / HTTP/1.1\r\n']) {
+    const socket = createConnection(other.address.port, '127.0.0.1').resume();
+    socket.write(first);
+    await t.resolves(once(socket, 'end'));
+  }
+});

@@ -25,6 +25,8 @@ export interface Caller {
   readonly commonName: string | undefined;
   /** Aborted once the call is over: nobody waits for an answer then. */
   readonly gone: AbortSignal;
+  /** The call's connection. Absent for a call that was translated from another protocol. */
+  readonly socket?: Socket;
 }
 
 export type UnaryMethod = (request: Buffer, caller: Caller) => Promise<Uint8Array> | Uint8Array;
@@ -68,23 +70,28 @@ export interface GrpcServerOptions {
   readonly port: number;
   /** Listens on this Unix socket instead of the host and port. */
   readonly socketPath?: string;
-  /** Clients must show a certificate of `ca`. Without it connections are in the clear. */
+  /** Undefined: connections are in the clear. */
   readonly tls:
     | {
         readonly cert: string;
         readonly key: string;
-        readonly ca: string;
+        /** Clients must show a certificate of this CA. Null admits any client. */
+        readonly ca: string | null;
         /** Clients that are refused all the same, and cut off when they become so. */
         readonly revocations?: Revocations | undefined;
         /** When any of these has changed. */
-        readonly renewals?: Renewals;
+        readonly renewals?: Renewals | undefined;
       }
     | undefined;
   /** By path: `/package.Service/Method`. */
   readonly methods: ReadonlyMap<string, GrpcMethod>;
   /** Bytes one message may have. */
   readonly maxMessageBytes: number;
-  /** Whoever answers requests that are no gRPC, over HTTP/1.1 or HTTP/2; nobody: 404. */
+  /** Calls that one connection may have in flight. Default: 10,000. */
+  readonly maxStreams?: number;
+  /** Ends a connection that has moved no data for this long, once its calls are over. Default: never. */
+  readonly idleTimeoutMs?: number;
+  /** Handles non-gRPC requests. Default: respond with 404. */
   readonly plain?: PlainHandler;
   /** How a call ends whose method has failed (default: as its `GrpcError` says, else `internal`). */
   readonly statusOf?: (error: unknown) => CallStatus;
@@ -96,7 +103,7 @@ export interface GrpcServer {
   stop(): Promise<void>;
 }
 
-const windows = { streamWindow: 8 * 1024 * 1024, connectionWindow: 32 * 1024 * 1024, maxStreams: 10_000 } as const;
+const windows = { streamWindow: 8 * 1024 * 1024, connectionWindow: 32 * 1024 * 1024 } as const;
 /** Milliseconds that connections have to end by themselves when the server stops. */
 const stopTimeoutMs = 1_000;
 const responseFields = { ':status': '200', 'content-type': 'application/grpc' } as const;
@@ -108,7 +115,7 @@ const okTrailers = encodeHeaders({ 'grpc-status': '0' });
  * frame. Resolves when it listens; rejects when the address is taken.
  */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
-  const { tls, host, port, logger } = options;
+  const { tls, host, port, maxStreams = 10_000, idleTimeoutMs, logger } = options;
   const connections = new Set<{ close(): void }>();
   const plainServer = guardListeners(
     logger,
@@ -118,6 +125,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     const connection = new Http2Connection(guardListeners(logger, socket), {
       side: 'server',
       ...windows,
+      maxStreams,
       onStream: (stream, headers) => serve(stream, headers, socket, options),
       onClose: (error) => {
         connections.delete(connection);
@@ -125,12 +133,14 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       },
     });
     connections.add(connection);
+    if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, () => connection.drain());
   };
   const serveHttp1 = (socket: Socket) => {
     const entry = { close: () => void socket.destroy() };
     connections.add(entry);
     socket.once('close', () => connections.delete(entry));
     plainServer.emit('connection', socket);
+    if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, entry.close);
   };
   const server: Server =
     tls === undefined
@@ -169,7 +179,12 @@ function secureServer(
   logger: Logger,
   onSocket: (socket: TLSSocket) => void,
 ): Server {
-  const context = (): SecureContextOptions => ({ cert: tls.cert, key: tls.key, ca: tls.ca, minVersion: 'TLSv1.3' });
+  const context = (): SecureContextOptions => ({
+    cert: tls.cert,
+    key: tls.key,
+    ca: tls.ca ?? undefined,
+    minVersion: 'TLSv1.3',
+  });
   const clients = new Set<TLSSocket>();
   /** Whether the client was, and has been cut off. */
   const isRefused = (client: TLSSocket): boolean => {
@@ -181,7 +196,7 @@ function secureServer(
   const server = createTlsServer(
     {
       ...context(),
-      requestCert: true,
+      requestCert: tls.ca !== null,
       rejectUnauthorized: true,
       ALPNProtocols: ['h2', 'http/1.1'],
       noDelay: true,
@@ -241,18 +256,18 @@ function serve(stream: Http2Stream, headers: Headers, socket: Socket, options: G
 
 class SocketCaller implements Caller {
   readonly headers: Headers;
-  readonly #socket: Socket;
+  readonly socket: Socket;
   /** Few calls ask. */
   #gone: AbortController | undefined;
   #left = false;
 
   constructor(headers: Headers, socket: Socket) {
     this.headers = headers;
-    this.#socket = socket;
+    this.socket = socket;
   }
 
   get commonName(): string | undefined {
-    return this.#socket instanceof TLSSocket ? commonNameOf(this.#socket.getPeerCertificate()?.subject) : undefined;
+    return this.socket instanceof TLSSocket ? commonNameOf(this.socket.getPeerCertificate()?.subject) : undefined;
   }
 
   get gone(): AbortSignal {
