@@ -27,8 +27,8 @@ interface Pending {
 export class CallTimeoutError extends Error {}
 
 export interface ChannelOptions {
-  /** The socket's descriptor, which must not block. Writing to it takes less time than the stream does. */
-  readonly fd: number | undefined;
+  /** The socket's descriptor, if known. It must not block. Writing to it takes less time than the stream does. */
+  readonly fd?: number;
   /** The length of the longest message that is read. */
   readonly maxLength: number;
   /** The other side has sent nonsense. */

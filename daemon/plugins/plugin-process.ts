@@ -100,7 +100,6 @@ export class PluginProcess {
       fatal: (fault) => this.#end(fault),
     };
     this.#channel = new Channel(this.#socket, methods, {
-      fd: (this.#socket as { _handle?: { fd?: number } })._handle?.fd,
       maxLength: maxMessageLength,
       onError: (error) => {
         this.#socket?.destroy();

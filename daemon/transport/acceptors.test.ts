@@ -21,3 +21,9 @@ t.test('connections that wait are accepted several in a turn', async (t) => {
   for (; accepted < count; await nextTurn()) totals.add(accepted);
   t.ok(totals.size < count / 2, `${totals.size} turns`);
 });
+
+t.test('a server whose descriptor is unknown accepts alone', async (t) => {
+  enableAcceptors(() => t.fail('no descriptor is duplicated'));
+  for (const server of [createServer(), { _handle: {} }, { _handle: { fd: -1 } }])
+    t.same(addAcceptors(server, {}, 511), []);
+});

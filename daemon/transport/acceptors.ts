@@ -12,9 +12,19 @@ export function enableAcceptors(duplicateDescriptor: (fd: number) => number): vo
   duplicate = duplicateDescriptor;
 }
 
-/** Returns further servers that hand their connections to `server`, which must be listening. Its port is open until all are closed. */
+/** Node has no public way to a listener's descriptor. Undefined if its private field is gone. */
+function descriptorOf(server: Server): number | undefined {
+  const fd = (server as { _handle?: { fd?: unknown } | null })._handle?.fd;
+  return typeof fd === 'number' && fd >= 0 ? fd : undefined;
+}
+
+/**
+ * Returns further servers that hand their connections to `server`, which must be listening. Its port is open until all are closed.
+ * Without its descriptor there are none, and `server` accepts alone.
+ */
 export function addAcceptors(server: Server, options: ServerOpts, backlog: number): Server[] {
-  const { fd: own } = (server as unknown as { _handle: { fd: number } })._handle;
+  const own = descriptorOf(server);
+  if (own === undefined) return [];
   return Array.from({ length: acceptsPerTurn - 1 }, () => duplicate?.(own) ?? -1)
     .filter((fd) => fd >= 0)
     .map((fd) =>
