@@ -9,6 +9,7 @@ import { ComponentManager } from '../lib/components/manager.ts';
 import { httpsUrl, isWildcard } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Store } from '../store/store.ts';
+import type { DialTcp } from '../transport/dial.ts';
 import type { ClientTrust } from '../transport/tls/client-trust.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
 import type { TlsVersion } from '../transport/tls/versions.ts';
@@ -34,6 +35,8 @@ export interface ApiServerOptions {
   readonly externalAddresses?: readonly string[];
   /** This host has no routes to pods and Services. */
   readonly withoutPodNetwork?: boolean;
+  /** Connects directly to a node, a pod or a Service. Default: by TCP. */
+  readonly dial?: DialTcp | undefined;
   /** PEM. `requestHeaderCa`: of proxies that may name the user in headers. */
   readonly tls: {
     readonly cert: string;

@@ -39,6 +39,7 @@ export const adminKubeconfigPath = (config: Config): string => join(config.dataD
 export async function startApi(
   needs: NodeNeeds<'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
   { config, settings, node, logger, log, signal, onStop }: NodeContext,
+  dial?: ApiServerOptions['dial'],
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
   const { running, isOnlyServer } = needs.store;
@@ -55,6 +56,7 @@ export async function startApi(
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),
+    dial,
     tls: live<ApiServerOptions['tls']>({
       cert: () => pki.leaves.apiserver.cert + pki.crossSigned,
       key: () => pki.leaves.apiserver.key,

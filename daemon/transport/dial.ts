@@ -5,7 +5,7 @@ import { runningTimeout } from '../lib/running-timeout.ts';
 import { connectTimeoutFor } from '../lib/slow-links.ts';
 
 async function established<T extends Socket>(socket: T, event: string, signal: AbortSignal | undefined): Promise<T> {
-  // It can break before its user listens, who then finds it destroyed.
+  // The socket can fail before the caller adds its error listener.
   socket.on('error', () => {});
   try {
     await once(socket, event, { signal });
@@ -20,6 +20,8 @@ async function established<T extends Socket>(socket: T, event: string, signal: A
 export async function dialTcp({ host, port }: { host: string; port: number }, signal: AbortSignal): Promise<Socket> {
   return established(connect({ host, port, keepAlive: true, keepAliveInitialDelay: 30_000 }), 'connect', signal);
 }
+
+export type DialTcp = typeof dialTcp;
 
 /** As `dialTcp`, with a handshake. */
 export async function dialTls(options: ConnectionOptions, timeoutMs: number, signal?: AbortSignal): Promise<TLSSocket> {

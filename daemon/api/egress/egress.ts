@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
-import { dialTcp } from '../../transport/dial.ts';
+import { type DialTcp, dialTcp } from '../../transport/dial.ts';
 import type { Dialer } from '../../transport/http/dialer.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import { dialThrough, type TcpAddress } from '../../transport/tunnel/tunnel.ts';
@@ -20,11 +20,6 @@ interface Destination extends TcpAddress {
 /** How many of a Service's endpoints one dial tries. */
 const maxEndpoints = 5;
 
-const directly =
-  (address: TcpAddress): Attempt =>
-  (signal) =>
-    dialTcp(address, signal);
-
 /** Nodes at different sites can have certificates for one address. */
 function checkKubelet(node: string, host: string, certificate: PeerCertificate): Error | undefined {
   const shown = /^system:node:(.+)/.exec(commonNameOf(certificate.subject) ?? '')?.[1] ?? node;
@@ -40,12 +35,14 @@ export class Egress {
   readonly tunnels: NodeTunnels;
   readonly #registry: Registry;
   readonly #hasPodNetwork: boolean;
+  readonly #dialTcp: DialTcp;
   readonly #races = new Set<DialRace>();
 
-  constructor(registry: Registry, tunnels: NodeTunnels, hasPodNetwork: boolean) {
+  constructor(registry: Registry, tunnels: NodeTunnels, hasPodNetwork: boolean, dial: DialTcp = dialTcp) {
     this.#registry = registry;
     this.tunnels = tunnels;
     this.#hasPodNetwork = hasPodNetwork;
+    this.#dialTcp = dial;
   }
 
   /** To an address of a node, or of one of its pods. */
@@ -62,7 +59,8 @@ export class Egress {
   toService(service: Service, port: number): Dialer | undefined {
     const host = service.spec?.clusterIP || 'None';
     const chosen = service.spec?.ports?.find((one) => one.port === port && (one.protocol ?? 'TCP') === 'TCP');
-    if (host === 'None' || chosen === undefined) return undefined;
+    if (host === 'None') return undefined;
+    if (chosen === undefined) return this.toNode(undefined, { host, port });
     const dial = async (signal?: AbortSignal): Promise<Duplex> => {
       const endpoints = readyEndpoints(this.#registry, service, chosen)
         .filter((endpoint) => endpoint.host.includes(':') === host.includes(':'))
@@ -103,9 +101,13 @@ export class Egress {
     const tunnelled = destinations.flatMap((one) => this.#tunnelTo(one) ?? []);
     const isBehindClusterIp = destinations.some(({ host }) => host !== address.host);
     const hasNoProxy = isBehindClusterIp && !this.#hasPodNetwork;
-    if (tunnelled.length === 0) return [...(hasNoProxy ? destinations : []), address].map(directly);
+    if (tunnelled.length === 0) return [...(hasNoProxy ? destinations : []), address].map((one) => this.#directlyTo(one));
     const isRouted = !hasNoProxy && destinations.every((one) => this.#isRouted(one));
-    return isRouted ? [directly(address), ...tunnelled] : tunnelled;
+    return isRouted ? [this.#directlyTo(address), ...tunnelled] : tunnelled;
+  }
+
+  #directlyTo(address: TcpAddress): Attempt {
+    return (signal) => this.#dialTcp(address, signal);
   }
 
   #tunnelTo(destination: Destination): Attempt | undefined {

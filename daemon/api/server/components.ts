@@ -69,7 +69,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   tunnels: row({ needs: ['registry'], start: openTunnels }),
   egress: row({
     needs: ['registry', 'tunnels'],
-    start: ({ registry, tunnels }, { options }) => new Egress(registry, tunnels, !options.withoutPodNetwork),
+    start: ({ registry, tunnels }, { options }) => new Egress(registry, tunnels, !options.withoutPodNetwork, options.dial),
   }),
   'webhook-client': row({
     needs: ['registry', 'egress'],

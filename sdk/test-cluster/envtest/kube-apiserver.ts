@@ -6,7 +6,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { catchUncaught } from '../../../daemon/lib/uncaught-errors.ts';
 import { apiOptionsOf } from '../../../daemon/node/api-options.ts';
 import { bypassProxyFor } from '../../../daemon/transport/http/proxy-environment.ts';
-import { confineNetwork } from '../process/network.ts';
+import { simulatedNetwork } from '../process/network.ts';
 import { checkRemainingFlags, configOf } from './apiserver-flags.ts';
 import { credentialsOf } from './credentials.ts';
 import { Flags } from './flags.ts';
@@ -28,10 +28,10 @@ async function serve(flags: Flags): Promise<void> {
 
   const logger = createLogger(undefined, 'info');
   catchUncaught(logger);
-  confineNetwork(config.serviceCidr.split(',', 1), new Set());
+  const dial = simulatedNetwork(config.serviceCidr.split(',', 1), new Set());
   bypassProxyFor(() => ['.svc', config.serviceCidr]);
   const stopped = new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
-  const api = await startApiServer({ ...options, store, logger });
+  const api = await startApiServer({ ...options, store, dial, logger });
   await stopped;
   await api.stop();
   if (file !== undefined) await saveStore(store, file);

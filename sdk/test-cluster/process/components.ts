@@ -12,10 +12,10 @@ import type { Logger } from '../../../daemon/lib/logger.ts';
 import { nodeComponents } from '../../../daemon/node/components.ts';
 import type { NodeEnv, NodeParts } from '../../../daemon/node/node-env.ts';
 import { OfflineMode } from '../../../daemon/node/offline.ts';
-import { adminKubeconfigPath, clientTlsOf } from '../../../daemon/node/server-api.ts';
+import { adminKubeconfigPath, clientTlsOf, startApi } from '../../../daemon/node/server-api.ts';
 import { startPlugins } from '../../../daemon/node/server-plugins.ts';
 import type { ClusterAccess, StartRequest } from '../messages.ts';
-import { confineNetwork } from './network.ts';
+import { simulatedNetwork } from './network.ts';
 import { startNodes } from './nodes.ts';
 import { createPki } from './pki.ts';
 import { startMemoryStore } from './store.ts';
@@ -55,7 +55,7 @@ export function createCluster(
   // The ports are filled in once they are known.
   const config = { ...given };
   const listeners = new Set<string>();
-  confineNetwork([config.podCidr, config.serviceCidr], listeners);
+  const dial = simulatedNetwork([config.podCidr, config.serviceCidr], listeners);
   assumeNoMounts();
   const pki = createPki(config);
   const table: ComponentTable<ClusterParts, NodeEnv> = {
@@ -83,7 +83,7 @@ export function createCluster(
     api: {
       ...nodeComponents.api,
       async start(needs, context) {
-        const api = await nodeComponents.api.start(needs, context);
+        const api = await startApi(needs, context, dial);
         config.apiPort = Number(new URL(api.url).port);
         return api;
       },

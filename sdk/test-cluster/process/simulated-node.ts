@@ -31,7 +31,7 @@ export interface Shared {
   readonly ca: Ca;
   readonly config: Config;
   readonly settings: KubeletSettings;
-  /** See `confineNetwork`. */
+  /** See `simulatedNetwork`. */
   readonly listeners: Set<string>;
   readonly logger: Logger;
 }
