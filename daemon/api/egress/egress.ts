@@ -101,7 +101,8 @@ export class Egress {
     const tunnelled = destinations.flatMap((one) => this.#tunnelTo(one) ?? []);
     const isBehindClusterIp = destinations.some(({ host }) => host !== address.host);
     const hasNoProxy = isBehindClusterIp && !this.#hasPodNetwork;
-    if (tunnelled.length === 0) return [...(hasNoProxy ? destinations : []), address].map((one) => this.#directlyTo(one));
+    if (tunnelled.length === 0)
+      return [...(hasNoProxy ? destinations : []), address].map((one) => this.#directlyTo(one));
     const isRouted = !hasNoProxy && destinations.every((one) => this.#isRouted(one));
     return isRouted ? [this.#directlyTo(address), ...tunnelled] : tunnelled;
   }

@@ -69,7 +69,8 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   tunnels: row({ needs: ['registry'], start: openTunnels }),
   egress: row({
     needs: ['registry', 'tunnels'],
-    start: ({ registry, tunnels }, { options }) => new Egress(registry, tunnels, !options.withoutPodNetwork, options.dial),
+    start: ({ registry, tunnels }, { options }) =>
+      new Egress(registry, tunnels, !options.withoutPodNetwork, options.dial),
   }),
   'webhook-client': row({
     needs: ['registry', 'egress'],

@@ -166,7 +166,11 @@ const askAt = (joinPort: number, ca: string) =>
   );
 
 t.test('nodes that use grpc-js call this server, and are called', async (t) => {
-  const older = new JoinClient(`${host}:${server.port}`, credentials.createSsl(Buffer.from(pki.cas.ca.cert)), controlChannel);
+  const older = new JoinClient(
+    `${host}:${server.port}`,
+    credentials.createSsl(Buffer.from(pki.cas.ca.cert)),
+    controlChannel,
+  );
   t.teardown(() => older.close());
   const joinServer = promisify(older.joinServer.bind(older));
   const { id, secret } = readTokenFile({ serverTokenFile: ofServers }, 'server');
