@@ -1,9 +1,10 @@
 import type { KubernetesObject, ObjectList, Resource } from '../apimachinery/resource.ts';
 import type { ListOptions, WatchEvent, WatchOptions } from './api-client.ts';
+import type { ClientLogger } from './client-logger.ts';
 
 export interface InformerHandler<T> {
   /** Logs what this handler throws, where components share the informer. Default: the informer's logger. */
-  readonly logger?: { error(fields: object, message: string): void };
+  readonly logger?: Pick<ClientLogger, 'error'>;
   onAdd?(object: T): void;
   onUpdate?(object: T, old: T): void;
   /** `object` is the last state seen; it may be stale when the deletion itself was missed. */

@@ -3,8 +3,8 @@ import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
 import type { BackgroundWork } from '../lib/background-work.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
-import type { Logger } from '../lib/logger.ts';
 import { RequestAbortedError } from './abortable-client.ts';
+import type { ClientLogger } from './client-logger.ts';
 import { isNamespaceDeleted } from './namespace-errors.ts';
 import { type QueueMetrics, queueMetrics } from './work-queue-metrics.ts';
 
@@ -35,7 +35,7 @@ export interface WorkQueue {
 }
 
 export interface WorkQueueOptions {
-  readonly logger?: Logger;
+  readonly logger?: ClientLogger;
   readonly clock?: Clock;
   /** First delay after a failure, in ms; 5 unless told. */
   readonly baseDelayMs?: number;
@@ -53,7 +53,7 @@ const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
   readonly #metrics: QueueMetrics;
-  readonly #logger: Logger | undefined;
+  readonly #logger: ClientLogger | undefined;
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
   readonly #background: WorkQueueOptions['background'];
