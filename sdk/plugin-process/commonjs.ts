@@ -1,5 +1,6 @@
 // Recognizes CommonJS files, and finds what they require, without running them.
 import vm from 'node:vm';
+import { type Token, tokenizer, tokTypes } from 'acorn';
 
 /** The variables of a CommonJS file. */
 export const commonJsScope = ['exports', 'require', 'module', '__filename', '__dirname'];
@@ -31,9 +32,20 @@ export function withRequire(code: string): string | undefined {
   return parses(extended, false) ? extended : undefined;
 }
 
-/** Returns the relative paths that `code` requires. */
+/** Returns the relative paths that `code` requires, outside its comments, strings and regular expressions. */
 export function requiredPaths(code: string, isCommonJs: boolean): string[] {
-  // Only within a comment or a string is a stray character no syntax error.
-  const isCall = (at: number): boolean => !parses(`${code.slice(0, at)}# ${code.slice(at)}`, isCommonJs);
-  return [...code.matchAll(relativeRequire)].filter(({ index }) => isCall(index)).map((match) => match[2]!);
+  const tokens = tokenizer(code, { ecmaVersion: 'latest', sourceType: isCommonJs ? 'script' : 'module' });
+  let token: Token | undefined;
+  let isReadable = true;
+  const startsName = (index: number): boolean => {
+    try {
+      while (isReadable && (token?.start ?? -1) < index) token = tokens.getToken();
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      // V8 decides whether the file is valid. A file too many is read, rather than one too few.
+      isReadable = false;
+    }
+    return !isReadable || (token?.start === index && token.type === tokTypes.name);
+  };
+  return [...code.matchAll(relativeRequire)].filter(({ index }) => startsName(index)).map((match) => match[2]!);
 }
