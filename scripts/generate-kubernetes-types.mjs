@@ -119,7 +119,6 @@ function resourceHandles(api) {
         `${row.resource}${row.version.replace('v', 'V')}`,
         `${prefix}Group${row.resource}`,
       ];
-      if (row.group === 'events.k8s.io') candidates.unshift(candidates[2]);
       const handle = candidates.find((name) => !used.has(name));
       used.add(handle);
       const gvk = [row.group, row.version, row.kind].join('/');

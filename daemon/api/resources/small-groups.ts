@@ -4,7 +4,7 @@ import {
   customresourcedefinitions,
   deviceclasses,
   endpointslices,
-  eventsGroupevents,
+  eventsV1,
   flowschemas,
   leases,
   poddisruptionbudgets,
@@ -84,7 +84,7 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
     markDeleted: markCrdDeleted,
   }),
   defineResource(endpointslices, { hasGeneration: true, generationCounts: 'labels', defaults: defaultEndpointSlice }),
-  defineResource(eventsGroupevents, {
+  defineResource(eventsV1, {
     shortNames: ['ev'],
     allowCreateOnUpdate: true,
     stored: eventsStoredAsCore,
