@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { caStoreFlags } from '../lib/ca-store-flags.ts';
 import { spawnTethered } from '../lib/supervisor/spawn-child.ts';
 import type { ProcessSettings } from './protocol.ts';
 
@@ -21,6 +22,7 @@ const reservedMiB = 1024;
 export function spawnPluginProcess(settings: ProcessSettings, memoryLimitMiB: number): ChildProcess {
   const node = [
     process.execPath,
+    ...caStoreFlags(),
     `--max-old-space-size=${Math.floor(memoryLimitMiB * 0.75)}`,
     '--max-semi-space-size=4',
     '--v8-pool-size=1',

@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { Architecture } from './contents.ts';
+import { fetchNode } from './node.ts';
 import { projectRoot, run } from './run.ts';
 
 interface Binding {
@@ -24,12 +25,11 @@ const sourcesIn = (folder: string): readonly string[] =>
     .map((name) => join(folder, name))
     .sort();
 
-function compilerFlags(sysroot: string): readonly string[] {
+function compilerFlags(): readonly string[] {
   const { target_defaults: binding } = JSON.parse(
     readFileSync(join(projectRoot, 'native/targets.gypi'), 'utf8'),
   ) as Binding;
   return [
-    `--sysroot=${sysroot}`,
     ...binding.cflags_cc,
     ...binding.defines.map((name) => `-D${name}`),
     '-fPIC',
@@ -38,19 +38,18 @@ function compilerFlags(sysroot: string): readonly string[] {
     '-fsigned-char',
     '-Inative',
     '-Inode_modules/node-addon-api',
-    `-isystem${sysroot}/usr/include/node`,
   ];
 }
 
 /** Compiles the addons against the libraries in `sysroot`, into `out`. Returns their paths. */
 export async function buildAddons(
-  { triplet }: Architecture,
+  { triplet, node }: Architecture,
   sysroot: string,
   scratch: string,
   out: string,
 ): Promise<readonly string[]> {
   const compiler = `${triplet}-g++`;
-  const flags = compilerFlags(sysroot);
+  const flags = [`--sysroot=${sysroot}`, ...compilerFlags(), `-isystem${fetchNode(node)}/include/node`];
   const objectOf = (source: string): string => join(scratch, `${source.replaceAll('/', '-')}.o`);
   const queue = addons.flatMap(({ folders }) => folders.flatMap(sourcesIn));
   const compileQueued = async (): Promise<void> => {
@@ -74,7 +73,7 @@ export async function buildAddons(
 /** Compiles the DNS responder into `out`, against the compiler's own libraries: the archive's are newer. Returns its path. */
 export async function buildDnsResponder({ triplet }: Architecture, scratch: string, out: string): Promise<string> {
   const compiler = `${triplet}-g++`;
-  const flags = compilerFlags('').filter((flag) => !/^(--sysroot|-isystem)/.test(flag));
+  const flags = compilerFlags();
   const objects: string[] = [];
   for (const source of sourcesIn('native/dns')) {
     objects.push(join(scratch, `${source.replaceAll('/', '-')}.o`));

@@ -1,6 +1,6 @@
 /** What the archive takes from Debian, and where it goes. */
 
-/** The first Debian with Node 24 for both architectures. Its glibc ships too, so the host's version does not matter. */
+/** This Debian has the versions of the libraries that the archive's Node links. Its glibc ships too, so the host's version does not matter. */
 export const suite = 'forky';
 
 /** The installed archive, through the link that `deploy/install.sh` moves on an upgrade. Programs name their loader below it. */
@@ -29,7 +29,6 @@ export function architectureNamed(name: string): Architecture {
 }
 
 export const packages: readonly string[] = [
-  'nodejs',
   'containerd',
   'runc',
   'crun',
@@ -46,8 +45,14 @@ export const packages: readonly string[] = [
   'busybox-static',
   // The texts of the licences that copyright files refer to.
   'base-files',
+  // What Node links, besides libuv and the libraries of the programs above.
+  'libbrotli1',
+  'libcares2',
+  'libicu78',
+  'libnghttp2-14',
+  'libsqlite3-0',
   // What the addons are compiled against.
-  'libnode-dev',
+  'libuv1-dev',
   'librocksdb-dev',
   'libabsl-dev',
   'libcrypt-dev',
@@ -61,7 +66,7 @@ export const programs: Readonly<Record<string, readonly string[]>> = {
     ...['runc', 'haproxy'].map((name) => `usr/sbin/${name}`),
   ],
   fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
-  libexec: ['usr/bin/node', 'usr/bin/crun', 'usr/sbin/xtables-nft-multi'],
+  libexec: ['usr/bin/crun', 'usr/sbin/xtables-nft-multi'],
   // Flannel needs `bridge`, and Multus's usual networks the last three.
   cni: ['ptp', 'host-local', 'portmap', 'loopback', 'bandwidth', 'bridge', 'macvlan', 'ipvlan', 'static'].map(
     (name) => `usr/lib/cni/${name}`,

@@ -1,9 +1,10 @@
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sourceCopyrights } from '../lib/debian.ts';
-import { suite } from './contents.ts';
+import { type Architecture, suite } from './contents.ts';
 import type { DebianFiles, DebianPackage } from './debian-files.ts';
 import { helmPackage } from './helm.ts';
+import { fetchNode, nodePackage } from './node.ts';
 import { projectRoot } from './run.ts';
 
 /** The source packages that are compiled into a package, such as Go modules. */
@@ -38,20 +39,23 @@ async function addDebianLicences(debian: DebianFiles, out: string): Promise<read
 }
 
 /** Writes `licences/` with the licence of all that is in the archive, and a list of it with versions. Call it last. */
-export async function addLicences(debian: DebianFiles, stage: string): Promise<void> {
+export async function addLicences(debian: DebianFiles, { node }: Architecture, stage: string): Promise<void> {
   const out = join(stage, 'licences');
   cpSync(join(projectRoot, 'LICENSE'), join(out, 'balsa'));
   cpSync(join(projectRoot, 'dist/licences'), out, { recursive: true });
+  cpSync(join(fetchNode(node), 'licences'), out, { recursive: true });
   const lines = [
     'Balsa: see the file balsa.',
     '',
     'From npm, bundled into app/: see npm/<package>@<version>.',
     '',
+    `From conda-forge, ${nodePackage}: see node/. conda-meta/ has its build and checksum.`,
+    '',
     ...(existsSync(join(out, 'helm')) ? [`From conda-forge, ${helmPackage}: see helm/.`, ''] : []),
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',
-    'Changed here: the loader and library path of each program, the path of built-in modules in libnode,',
-    'and the value of GOMAXPROCS in containerd-shim-runc-v2.',
+    '',
+    "The code of these programs is unchanged. Only their ELF interpreter and library path are set to the archive's lib/.",
     '',
     ...(await addDebianLicences(debian, out)),
   ];

@@ -78,7 +78,7 @@ async function buildArchive(architecture: Architecture, out: string): Promise<st
     await addPrograms(debian, architecture, { addons, executables: [responder] }, stage);
     addHelm(architecture.node, stage);
     await addImages(debian, architecture, join(stage, 'app/images'));
-    await addLicences(debian, stage);
+    await addLicences(debian, architecture, stage);
     writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);
     mkdirSync(out, { recursive: true });
     const archive = join(out, `balsa-${version}-linux-${architecture.name}.tar.gz`);

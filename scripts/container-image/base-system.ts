@@ -30,7 +30,6 @@ const texts: Readonly<Record<string, string>> = {
 const links: Readonly<Record<string, string>> = {
   // The archive is the second layer as it is, and unpacks to /balsa.
   [installedAt]: '/balsa',
-  'opt/balsa/nodejs': 'current/nodejs',
   'usr/local/bin/balsad': `${installedAt}/bin/balsad`,
   'usr/local/bin/balsactl': `${installedAt}/bin/balsactl`,
   'etc/mtab': '../proc/self/mounts',

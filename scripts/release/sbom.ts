@@ -45,7 +45,8 @@ function checkComplete(sbom: string, licences: string): void {
   const npm = readdirSync(join(licences, 'npm')).flatMap((name) =>
     name.startsWith('@') ? namesIn(join(licences, 'npm', name)).map((inScope) => `${name}/${inScope}`) : name,
   );
-  const missing = [...npm, ...namesIn(join(licences, 'debian'))].filter((name) => !found.has(name));
+  const conda = namesIn(join(licences, 'conda-meta')).map((name) => basename(name, '.json'));
+  const missing = [...npm, ...conda, ...namesIn(join(licences, 'debian'))].filter((name) => !found.has(name));
   if (missing.length > 0) throw new Error(`${sbom} lacks ${missing.join(', ')}`);
 }
 
@@ -62,6 +63,7 @@ export async function writeSbom(syft: string, file: string): Promise<string> {
     const options = [
       // Those for an image report what is present; those for a directory report what manifests ask for.
       '--override-default-catalogers=image',
+      '--select-catalogers=+conda-meta-cataloger',
       `--source-name=${basename(file)}`,
       `--source-version=${version}`,
       `--output=spdx-json=${sbom}`,

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { buildAddons } from '../archive/addons.ts';
-import { type Architecture, architectures, packages, suite } from '../archive/contents.ts';
+import { architectures, packages, suite } from '../archive/contents.ts';
 import { DebianFiles } from '../archive/debian-files.ts';
 import { addPrograms } from '../archive/programs.ts';
 import { installOnHost, unpackPackages } from '../lib/debian.ts';
@@ -26,19 +26,6 @@ function hashOf(sources: RegExp, more = ''): string {
   return hash.digest('hex').slice(0, 6);
 }
 
-async function stagePrograms(
-  debian: DebianFiles,
-  architecture: Architecture,
-  addons: readonly string[],
-  stage: string,
-  directory: string,
-): Promise<void> {
-  const place = { libraries: join(directory, 'lib'), nodeBuiltins: `${directory}/` };
-  await addPrograms(debian, architecture, { addons, executables: [] }, stage, place);
-  for (const name of readdirSync(join(stage, 'nodejs'))) symlinkSync(join('nodejs', name), join(stage, name));
-  symlinkSync('../libexec/node', join(stage, 'bin/node'));
-}
-
 async function install(debian: DebianFiles, directory: string, native: string): Promise<void> {
   const architecture = architectures.find(({ node }) => node === process.arch);
   if (architecture === undefined) throw new Error(`there is no archive for ${process.arch}: add --stack=host`);
@@ -50,7 +37,10 @@ async function install(debian: DebianFiles, directory: string, native: string): 
   try {
     const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
     const addons = await buildAddons(architecture, debian.root, scratch, built);
-    if (!existsSync(directory)) await stagePrograms(debian, architecture, addons, stage, directory);
+    if (!existsSync(directory)) {
+      await addPrograms(debian, architecture, { addons, executables: [] }, stage, join(directory, 'lib'));
+      symlinkSync('../libexec/node', join(stage, 'bin/node'));
+    }
     // Another process may have finished the same meanwhile.
     if (!existsSync(directory)) renameSync(stage, directory);
     if (!existsSync(native)) renameSync(built, native);
@@ -66,8 +56,8 @@ async function install(debian: DebianFiles, directory: string, native: string): 
 export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
   const debian = new DebianFiles(shippedPackages());
   const versions = readdirSync(join(debian.root, '.debs')).join();
-  // Not in the user's cache: other users run these programs too, and Node's built-in modules need a path of this length.
-  const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|programs)\.ts$/, versions)}`;
+  // Not in the user's cache: other users run these programs too.
+  const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|node|programs)\.ts$/, versions)}`;
   const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$)/)}`);
   if (!existsSync(native)) await install(debian, directory, native);
   return {

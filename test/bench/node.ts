@@ -19,7 +19,6 @@ import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
 import { baseline, baselinePrograms } from './node/baseline.ts';
 import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
-import { useStockShim } from './node/stock-shim.ts';
 
 const options = new Options(['only', 'pods', 'idle']);
 const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet', 'release']);
@@ -90,7 +89,6 @@ function runtimeOf(host: TestNode): string {
 /** Returns the figures by the row's title. */
 async function measurePods(scope: Scope, side: Side): Promise<Map<string, number>> {
   const uids = new Set<string>();
-  if (side !== 'balsa') useStockShim(scope);
   if (side === 'kubelet') createCgroupRoot(scope);
   else {
     const cgroups = { systemd: usesSystemdCgroups(), cgroup2: hasCgroup2() };

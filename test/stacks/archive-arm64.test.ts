@@ -1,16 +1,7 @@
 // The arm64 archive under qemu-user, which runs programs but no containers.
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -39,7 +30,6 @@ t.comment(`${basename(archive)}: ${statSync(archive).size} bytes`);
 const current = join(directory, 'opt/balsa/current');
 mkdirSync(current, { recursive: true });
 execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', current]);
-symlinkSync('current/nodejs', join(current, '../nodejs'));
 
 /** The command line that runs one of the archive's programs, with the archive at /opt/balsa. */
 function emulated(program: string, ...args: string[]): [string, string[]] {

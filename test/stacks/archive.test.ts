@@ -128,6 +128,33 @@ await t.test("the host's name service modules work with the archive's glibc", { 
   t.equal(await one.sh(`/opt/balsa/current/libexec/node -e "${lookUp}"`), `${wires.prefix}.1`);
 });
 
+await t.test("the host's CAs are trusted, with those of NODE_EXTRA_CA_CERTS", { timeout }, async (t) => {
+  const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout own.key -out own.crt';
+  execFileSync('openssl', request.split(' '), { cwd: shared, stdio: 'ignore' });
+  const refusal = { kind: 'Status', apiVersion: 'v1', code: 403, reason: 'Forbidden', message: 'past the handshake' };
+  writeFileSync(
+    join(shared, 'tls.cjs'),
+    `const [key, cert] = ['key', 'crt'].map((type) => require('fs').readFileSync('/mnt/own.' + type));
+    const refuse = (_, response) => response.writeHead(403, { 'content-type': 'application/json' }).end('${JSON.stringify(refusal)}');
+    require('http2').createSecureServer({ key, cert, allowHTTP1: true }, refuse).listen(8443, 'localhost');`,
+  );
+  await one.sh('systemd-run --quiet --unit tls /opt/balsa/current/libexec/node /mnt/tls.cjs');
+  await eventually('it listens', () => one.sh('curl -sS --cacert /mnt/own.crt https://localhost:8443'));
+  const kubeconfig = {
+    'current-context': 'tls',
+    contexts: [{ name: 'tls', context: { cluster: 'tls', user: 'tls' } }],
+    clusters: [{ name: 'tls', cluster: { server: 'https://localhost:8443' } }],
+    users: [{ name: 'tls', user: { token: 'unused' } }],
+  };
+  writeFileSync(join(shared, 'tls.json'), JSON.stringify(kubeconfig));
+  const get = async (before = '') => (await one.try(`${before} balsactl --kubeconfig /mnt/tls.json get nodes`)).output;
+  t.match(await get(), /certificate/);
+  t.match(await get('NODE_EXTRA_CA_CERTS=/mnt/own.crt'), refusal.message);
+  await one.sh('install -D /mnt/own.crt /usr/lib/ssl/cert.pem');
+  t.match(await get(), refusal.message);
+  await one.sh('systemctl stop tls; rm /usr/lib/ssl/cert.pem');
+});
+
 await t.test(
   "the host's iptables wins over the archive's, and the archive's runc over the host's",
   { timeout },
@@ -161,6 +188,8 @@ await t.test('a plug-in runs under the service, and why, history and trace answe
   const ready = () => one.sh("balsactl get website/site -o 'jsonpath={.status.ready}'");
   await eventually('its pod', async () => (await ready()) === '1', 240_000);
   t.match(await one.sh('balsactl plugin list'), /^one +website +running /m);
+  const nodeFlags = await one.sh("cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' '\\n' | grep -A1 '/libexec/node$'");
+  t.equal(nodeFlags.match(/^--use-openssl-ca$/gm)?.length, 2, "balsad and the plugin trust the host's CAs");
   // The example's Service has port 80, and the image listens on another.
   t.match((await one.try('balsactl why service/site')).output, /8080/);
   t.match(await one.sh('balsactl history deployment/site'), /created by .* as system:plugin:website/);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { hostDns } from '../../../daemon/kubelet/container/dns.ts';
+import { caStoreFlags } from '../../../daemon/lib/ca-store-flags.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import type { ClusterState } from '../state.ts';
 import { createCgroups } from './cgroups.ts';
@@ -58,7 +59,8 @@ export async function startNode(
     `--node-ip=${address}`,
   ];
   const apart = ['unshare', '--net', '--uts', '--ipc', '--cgroup', '--mount', '--propagation=slave'];
-  const node = [...apart, 'sh', '-euc', nodeScript, name, process.execPath, ...nodeOptions, balsad(), ...flags];
+  const daemon = [process.execPath, ...caStoreFlags(), ...nodeOptions, balsad(), ...flags];
+  const node = [...apart, 'sh', '-euc', nodeScript, name, ...daemon];
   const log = join(directory, 'log');
   const child = startDetached(['unshare', '--pid', '--fork', ...inCgroups(createCgroups(state.id, name), node)], log, {
     ...variables,

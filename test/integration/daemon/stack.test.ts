@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { programs } from '../../../scripts/archive/contents.ts';
+import { fetchNode, libnode } from '../../../scripts/archive/node.ts';
 import { shippedPackages } from '../../../scripts/test/shipped-stack.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -12,15 +14,27 @@ t.setTimeout(300_000);
 
 const shipped = process.env['BALSA_TEST_STACK'] === 'shipped';
 const output = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' });
-const buildId = (file: string): string => /Build ID: (\w+)/.exec(output('readelf', '--notes', file))![1]!;
 
-function isShipped(file: string): boolean {
-  const paths = [
-    ...Object.values(programs).flat(),
-    `usr/lib/${output('gcc', '-print-multiarch').trim()}/${basename(file)}`,
-  ];
-  const packaged = join(shippedPackages(), paths.find((path) => basename(path) === basename(file))!);
-  return existsSync(packaged) && buildId(packaged) === buildId(file);
+/** The code and the constants of a program. Its interpreter and library path are in other sections. */
+function codeOf(file: string): Buffer[] {
+  const bytes = readFileSync(file);
+  const sections = output('readelf', '--section-headers', '--wide', file);
+  return ['text', 'rodata'].map((name) => {
+    const [, offset, size] = new RegExp(` \\.${name} +PROGBITS +\\w+ (\\w+) (\\w+)`).exec(sections)!;
+    return bytes.subarray(Number(`0x${offset}`)).subarray(0, Number(`0x${size}`));
+  });
+}
+
+/** The file of this name in the packages that the archive is made of. */
+function packagedFile(name: string): string {
+  if (name === 'node' || name === libnode) return join(fetchNode(), name === 'node' ? 'bin' : 'lib', name);
+  const paths = [...Object.values(programs).flat(), `usr/lib/${output('gcc', '-print-multiarch').trim()}/${name}`];
+  return join(shippedPackages(), paths.find((path) => basename(path) === name)!);
+}
+
+function isShippedUnchanged(file: string): boolean {
+  const packaged = packagedFile(basename(file));
+  return existsSync(packaged) && isDeepStrictEqual(codeOf(packaged), codeOf(file));
 }
 
 await t.test(`a node runs on the ${shipped ? 'shipped' : "host's"} stack`, async (t) => {
@@ -35,6 +49,7 @@ await t.test(`a node runs on the ${shipped ? 'shipped' : "host's"} stack`, async
     eventually(`${name} runs`, () => node.ownProcesses().find((pid) => basename(fileOf(pid)) === name));
   const shim = await pidOf('containerd-shim-runc-v2');
   const shimPath = /(?:^|\0)PATH=([^\0]*)/.exec(readFileSync(`/proc/${shim}/environ`, 'utf8'))![1]!;
+  const maps = readFileSync(`/proc/${node.pid}/maps`, 'utf8');
   const files = {
     node: fileOf(node.pid),
     containerd: fileOf(await pidOf('containerd')),
@@ -44,10 +59,11 @@ await t.test(`a node runs on the ${shipped ? 'shipped' : "host's"} stack`, async
       .map((directory) => join(directory, 'runc'))
       .find(existsSync)!,
     haproxy: fileOf(await pidOf('haproxy')),
-    rocksdb: /\S+librocksdb\S+/.exec(readFileSync(`/proc/${node.pid}/maps`, 'utf8'))![0],
+    rocksdb: /\S+librocksdb\S+/.exec(maps)![0],
   };
-  for (const [name, file] of Object.entries(files)) t.equal(isShipped(file), shipped, `${name} is ${file}`);
+  for (const [name, file] of Object.entries(files)) t.equal(isShippedUnchanged(file), shipped, `${name} is ${file}`);
   if (!shipped) return;
+  t.ok(isShippedUnchanged(/\S+libnode\S+/.exec(maps)![0]), libnode);
   t.match(output(files.node, '--version'), /^v24\./);
   t.match(output(files.haproxy, '-v'), /^HAProxy version 3\./);
   t.match(await node.kubectl(['get', 'nodes', '-o', 'wide']), 'containerd://2.');

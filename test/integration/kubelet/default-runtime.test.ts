@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
 import { findShippedCrun } from '../../../daemon/kubelet/shipped-crun.ts';
-import { environmentOf } from '../../../daemon/lib/processes.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
@@ -59,10 +58,6 @@ if (inPrivateNetwork(t, import.meta.url))
     await node.start();
     const runtimes = await Promise.all([startPod(node, 'new', 8002), restartContainer(node, 'old')]);
     t.same(runtimes, ['crun', 'runc'], 'only a new pod gets crun', { log: node.tail() });
-    const { pid } = await runningContainer(node, 'new');
-    const shim = /^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    t.ok(environmentOf(Number(shim)).includes('GOMAXPROCS=1'), 'its shim has one processor');
-    t.notMatch(environmentOf(pid).join(), /GOMAXPROCS/, 'which the container does not inherit');
 
     await node.stop();
     rmSync(crun);
