@@ -17,7 +17,7 @@ const perTurn = {
   busy: { least: 2, most: 8, ms: 4 },
   alone: { least: 8, most: Number.POSITIVE_INFINITY, ms: 12 },
   backlog: { least: 4, most: 64, ms: 24 },
-  heldBack: { least: 1, most: 1, ms: 0 },
+  heldBack: { least: 1, most: 1, ms: 1 },
 };
 /** From this length on, clients get more of the thread than the controllers, which would otherwise give them ever more work. */
 const longBacklog = 64;

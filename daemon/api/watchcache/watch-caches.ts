@@ -249,7 +249,7 @@ export class WatchCaches {
       },
     });
     this.#paced = paced;
-    this.#watcher = await this.#store.watch(
+    const watcher = await this.#store.watch(
       { key: registryKey, rangeEnd: registryEnd, startRevision: revision + 1, progressNotify: true },
       {
         onEvents: (events, seen) => paced.push(events, seen),
@@ -257,6 +257,8 @@ export class WatchCaches {
         onCancel: (reason) => paced === this.#paced && this.#onCancel(reason),
       },
     );
+    if (this.#stopped || paced !== this.#paced) return watcher.cancel();
+    this.#watcher = watcher;
     this.#loaded = true;
     this.#advance(revision);
   }
