@@ -177,6 +177,7 @@ t.test('nodes that use grpc-js call this server, and are called', async (t) => {
   const request = JoinServerRequest.create({ token: `${id}.${secret}`, nodeName: 'n3', nodeIp: '10.9.8.3', version });
   t.match(await joinServer(request), { memberId: 2n });
   await t.rejects(joinServer({ ...request, token: 'x' }), { code: status.UNAUTHENTICATED, details: /not known/ });
+  await t.rejects(joinServer({ ...request, token: 'x'.repeat(300_000) }), { code: status.RESOURCE_EXHAUSTED });
 
   const checkReplaced = ({ request }, done) => done(null, { successors: '', reason: `store ${request.clusterId}` });
   t.match(await askAt(await mockServer(t, { checkReplaced }), pki.cas.ca.cert), { reason: 'store 7' });

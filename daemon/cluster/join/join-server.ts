@@ -8,7 +8,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
-import { type CallStatus, grpcStatus } from '../../transport/grpc/status.ts';
+import { type CallStatus, GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { live } from '../../transport/tls/live.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
 import { joinServer } from './add-server.ts';
@@ -79,6 +79,7 @@ const methodsOf = (context: JoinContext): Map<string, GrpcMethod> =>
 function statusOfFailure({ logger }: JoinContext, error: unknown): CallStatus {
   const message = errorMessage(error);
   if (error instanceof Refusal) return { status: error.code, message };
+  if (error instanceof GrpcError) return { status: error.status, message };
   // The gRPC server logs internal errors.
   if (!(isApiError(error) || error instanceof StoreError)) return { status: grpcStatus.internal, message };
   logger.error({ err: error }, 'a join failed');

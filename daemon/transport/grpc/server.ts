@@ -89,7 +89,7 @@ export interface GrpcServerOptions {
   readonly maxMessageBytes: number;
   /** Calls that one connection may have in flight. Default: 10,000. */
   readonly maxStreams?: number;
-  /** Ends a connection that has moved no data for this long, once its calls are over. Default: never. */
+  /** Ends a connection that has begun no call for this long, once its calls are over. Default: never. */
   readonly idleTimeoutMs?: number;
   /** Handles non-gRPC requests. Default: respond with 404. */
   readonly plain?: PlainHandler;
@@ -121,26 +121,36 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     logger,
     createHttpServer({ keepAliveTimeout: serverKeepAliveMs }, options.plain ?? answerNotFound),
   );
+  // Not the socket's own timeout, which any ping or trickled byte would renew.
+  const idleTimer = (socket: Socket, onIdle: () => void): NodeJS.Timeout | undefined => {
+    if (idleTimeoutMs === undefined) return undefined;
+    const timer = setTimeout(onIdle, idleTimeoutMs).unref();
+    socket.once('close', () => clearTimeout(timer));
+    return timer;
+  };
   const serveHttp2 = (socket: Socket) => {
+    const idle = idleTimer(socket, () => connection.drain());
     const connection = new Http2Connection(guardListeners(logger, socket), {
       side: 'server',
       ...windows,
       maxStreams,
-      onStream: (stream, headers) => serve(stream, headers, socket, options),
+      onStream: (stream, headers) => {
+        idle?.refresh();
+        return serve(stream, headers, socket, options);
+      },
       onClose: (error) => {
         connections.delete(connection);
         if (error !== undefined) logger.debug({ err: error }, 'a client connection failed');
       },
     });
     connections.add(connection);
-    if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, () => connection.drain());
   };
   const serveHttp1 = (socket: Socket) => {
     const entry = { close: () => void socket.destroy() };
     connections.add(entry);
     socket.once('close', () => connections.delete(entry));
     plainServer.emit('connection', socket);
-    if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, entry.close);
+    idleTimer(socket, entry.close);
   };
   const server: Server =
     tls === undefined
