@@ -36,10 +36,9 @@ export function discoveryOf(api: ExtensibleApi): Pick<ControllerSettings, 'resou
 
 /** The resource, its version or the verb is not served. Such a 404 does not say whether an object exists. */
 export function isNotServed(error: unknown): boolean {
-  return (
-    isApiError(error, 'MethodNotAllowed') ||
-    (isApiError(error, 'NotFound') && error.message.startsWith('the server could not find the requested resource'))
-  );
+  if (!isApiError(error, 'NotFound')) return isApiError(error, 'MethodNotAllowed');
+  // The 404 of a missing object names it. So does one that client-go makes up for an answer without a Status.
+  return !error.status.details?.name || error.causes.some(({ reason }) => reason === 'UnexpectedServerResponse');
 }
 
 /** Both groups of Event show the same objects; one is enough. */

@@ -12,7 +12,7 @@ import { className, servingLabel } from '../apimachinery/ingress-class.ts';
 import { keyOf, splitKey } from '../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import { nodes } from '../apimachinery/types/resources.ts';
+import { customresourcedefinitions, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { Informer } from '../client/informer.ts';
@@ -40,6 +40,13 @@ export interface GatewayStatusOptions {
 
 type WithStatus = KubernetesObject & { status?: object };
 
+async function isCrdGoing(client: ApiClient, { resource, group }: Resource): Promise<boolean> {
+  const { items } = await client.list(customresourcedefinitions, {
+    fieldSelector: `metadata.name=${resource}.${group}`,
+  });
+  return items.every(({ metadata }) => metadata.deletionTimestamp);
+}
+
 async function createClass(client: ApiClient, resource: Resource): Promise<void> {
   const gatewayClass = {
     apiVersion: `${gatewayGroup}/${resource.version}`,
@@ -50,8 +57,8 @@ async function createClass(client: ApiClient, resource: Resource): Promise<void>
   try {
     await client.create(resource, gatewayClass);
   } catch (error) {
-    const isCrdGoing = isApiError(error, 'NotFound') || errorMessage(error).includes('terminating');
-    if (!isCrdGoing && !isApiError(error, 'AlreadyExists')) throw error;
+    if (isApiError(error, 'NotFound') || isApiError(error, 'AlreadyExists')) return;
+    if (!isApiError(error, 'Forbidden') || !(await isCrdGoing(client, resource))) throw error;
   }
 }
 

@@ -20,7 +20,9 @@ export function componentOf({ name, state, restarts, error, errorLocation }: Plu
   const cause = describeFault({ message: error, location: errorLocation });
   if (state === 'running' || state === 'loading')
     return { name, state: state === 'running' ? state : 'starting', restarts, message: cause };
-  return { name, state: 'unhealthy', restarts, message: `${state}: ${cause}` };
+  // A failing plugin has loaded and runs: one bad object can make its hooks fail.
+  const advisory = state === 'failing' && ({ isAdvisory: true } as const);
+  return { name, state: 'unhealthy', restarts, message: `${state}: ${cause}`, ...advisory };
 }
 
 /** The row of a file, or of the directory, that cannot be used at all. */

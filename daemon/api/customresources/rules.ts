@@ -1,5 +1,5 @@
 import { CostBudget } from '../../apimachinery/cel/cost.ts';
-import { CelCompileError, CelCostError, CelRuntimeError } from '../../apimachinery/cel/errors.ts';
+import { CelCompileError, CelCostError, CelOverloadError, CelRuntimeError } from '../../apimachinery/cel/errors.ts';
 import { messageLine } from '../../apimachinery/cel/message-line.ts';
 import type { Program, Variables } from '../../apimachinery/cel/program.ts';
 import { Optional, type Value } from '../../apimachinery/cel/values.ts';
@@ -177,9 +177,10 @@ function runRule(
     );
   }
   if (outcome instanceof CelRuntimeError) {
-    const why = outcome.message.startsWith('no such overload')
-      ? `'${outcome.message}': call arguments did not match a supported operator, function or macro signature for rule`
-      : `${outcome.message} evaluating rule`;
+    const why =
+      outcome instanceof CelOverloadError
+        ? `'${outcome.message}': call arguments did not match a supported operator, function or macro signature for rule`
+        : `${outcome.message} evaluating rule`;
     errors.push(failure(subject, `${why}: ${nameOf(rule)}`));
     return;
   }

@@ -13,7 +13,7 @@ import { impersonate } from '../authentication/impersonation.ts';
 import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } from '../authorization/authorizer.ts';
 import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
-import { clientWentAway, type Exchange } from '../http/exchange.ts';
+import { ClientGoneError, type Exchange } from '../http/exchange.ts';
 import { budgetBody } from '../http/large-body.ts';
 import type { ResourceHandler } from '../http/resource-handler.ts';
 import { commonHeaders, sendError, sendText } from '../http/response.ts';
@@ -195,14 +195,13 @@ export class HandlerChain {
   #failureOf(error: unknown, exchange: Exchange): ApiError {
     if (error instanceof ApiError) return error;
     if (error instanceof StoreError) return storeFailure(error) as ApiError;
-    const message = errorMessage(error);
-    if (message !== clientWentAway) {
+    if (!(error instanceof ClientGoneError)) {
       this.#options.logger.error(
         { err: error, method: exchange.method, url: exchange.url },
         'request failed unexpectedly',
       );
     }
-    return internalError(message);
+    return internalError(errorMessage(error));
   }
 }
 

@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
-import { clientWentAway, type Exchange } from './exchange.ts';
+import { ClientGoneError, type Exchange } from './exchange.ts';
 import { listen } from './tls-listener.ts';
 
 const now = new Date();
@@ -44,7 +44,7 @@ async function checkLeft(t: Test, exchange: Exchange, leave: () => void): Promis
   await Promise.all([closed(), leave()]);
   await new Promise(setImmediate);
   await t.resolves(closed(), 'is told to who asks later');
-  await t.rejects(exchange.readBody(100), { message: clientWentAway });
+  await t.rejects(exchange.readBody(100), ClientGoneError);
 }
 
 t.test('a client that has left, over HTTP/1.1', async (t) => {
@@ -59,7 +59,7 @@ t.test('a client that has left, over HTTP/2', async (t) => {
   const response = writing.exchange.stream(200, {});
   t.notOk(response.write(Buffer.alloc(1 << 20)));
   await Promise.all([
-    t.rejects(reading.exchange.readBody(100), { message: clientWentAway }),
+    t.rejects(reading.exchange.readBody(100), ClientGoneError),
     t.resolves(response.drained()),
     checkLeft(t, waiting.exchange, () => session.destroy()),
   ]);

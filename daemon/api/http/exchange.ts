@@ -61,4 +61,10 @@ export interface Exchange {
 }
 
 /** What a read of the body fails with when there will be no one to answer. */
-export const clientWentAway = 'the client went away';
+export class ClientGoneError extends Error {
+  override readonly name = 'ClientGoneError';
+
+  constructor() {
+    super('the client went away');
+  }
+}

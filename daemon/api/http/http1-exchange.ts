@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { entityTooLarge } from '../status-errors.ts';
 import {
-  clientWentAway,
+  ClientGoneError,
   type Exchange,
   type Http1Pair,
   type ResponseHeaders,
@@ -15,7 +15,7 @@ function collect(source: Readable, announced: string | undefined, limit: number)
   return new Promise((resolve, reject) => {
     // The request may have waited for its turn.
     if (source.destroyed) {
-      reject(new Error(clientWentAway));
+      reject(new ClientGoneError());
       return;
     }
     if (announced !== undefined && Number(announced) > limit) {
@@ -33,7 +33,7 @@ function collect(source: Readable, announced: string | undefined, limit: number)
     let length = 0;
     let done = false;
     const lost = (): void => {
-      if (!done) reject(new Error(clientWentAway));
+      if (!done) reject(new ClientGoneError());
     };
     source.on('data', (chunk: Buffer) => {
       length += chunk.length;

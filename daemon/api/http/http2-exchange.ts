@@ -7,7 +7,7 @@ import { encodeHeaders } from '../../transport/http2/hpack.ts';
 import { ReceivedBytes } from '../../transport/http2/received-bytes.ts';
 import type { Http2Stream, StreamHandler } from '../../transport/http2/stream.ts';
 import { entityTooLarge } from '../status-errors.ts';
-import { clientWentAway, type Exchange, type ResponseHeaders, type ResponseStream } from './exchange.ts';
+import { ClientGoneError, type Exchange, type ResponseHeaders, type ResponseStream } from './exchange.ts';
 
 /** Keeps what happens on a stream until its exchange asks. */
 class Inbox implements StreamHandler {
@@ -111,7 +111,7 @@ export class Http2Exchange implements Exchange {
     if (Number(this.headers['content-length']) > limit) throw entityTooLarge(limit);
     this.#askForBody();
     for (;;) {
-      if (inbox.isClosed) throw new Error(clientWentAway);
+      if (inbox.isClosed) throw new ClientGoneError();
       if (inbox.body.length > limit) throw entityTooLarge(limit);
       if (inbox.isEnded) return inbox.body.take();
       await this.#receive();

@@ -4,7 +4,7 @@ import { memoryBudget } from '../memory-budget.ts';
 import { entityTooLarge, tooManyRequests } from '../status-errors.ts';
 import { maxBodyBytes } from './body.ts';
 import { BodyBudget, type BodyClaim } from './body-budget.ts';
-import { clientWentAway, type Exchange } from './exchange.ts';
+import { ClientGoneError, type Exchange } from './exchange.ts';
 
 /** Bodies up to this size need no claim: flow control bounds their number. */
 const smallBodyBytes = 64 * 1024;
@@ -61,7 +61,7 @@ class Upload {
   constructor(exchange: Exchange, user: string) {
     this.#exchange = exchange;
     this.#user = user;
-    exchange.onClose(() => this.#interrupt?.(new Error(clientWentAway)));
+    exchange.onClose(() => this.#interrupt?.(new ClientGoneError()));
   }
 
   async read(length: number | undefined, limit: number): Promise<Buffer> {
@@ -104,12 +104,12 @@ class Upload {
     this.#claim = claim;
     this.#interrupt = claim.release;
     if (await claim.granted) return claim;
-    throw this.#exchange.isClosed ? new Error(clientWentAway) : busy();
+    throw this.#exchange.isClosed ? new ClientGoneError() : busy();
   }
 
   /** Resolves true at the end of the body; false, with `source` paused, when `body` has grown beyond `limit`. */
   #receive(source: NodeJS.ReadableStream, body: ReceivedBytes, limit: number): Promise<boolean> {
-    if (this.#exchange.isClosed) return Promise.reject(new Error(clientWentAway));
+    if (this.#exchange.isClosed) return Promise.reject(new ClientGoneError());
     // It may have ended with the chunk that paused it.
     if (!source.readable) return Promise.resolve(true);
     return new Promise((resolve, reject) => {

@@ -25,6 +25,17 @@ export class CelCostError extends CelRuntimeError {
   }
 }
 
+/** No overload of an operator or function takes the values that it was given. */
+export class CelOverloadError extends CelRuntimeError {
+  constructor(call?: string) {
+    super(call === undefined ? 'no such overload' : `no such overload: ${call}`);
+  }
+}
+
+export function noSuchOverload(call?: string): never {
+  throw new CelOverloadError(call);
+}
+
 export function fail(message: string): never {
   throw new CelRuntimeError(message);
 }

@@ -1,5 +1,5 @@
 import { creationCosts, spend } from './cost.ts';
-import { CelCostError, CelRuntimeError, fail } from './errors.ts';
+import { CelCostError, CelOverloadError, CelRuntimeError, fail, noSuchOverload } from './errors.ts';
 import { extentOf, type Overload } from './library/library.ts';
 import { index, keyText } from './library/operators.ts';
 import { accumulator } from './macros.ts';
@@ -147,14 +147,14 @@ function logical(decides: boolean, [left, right]: readonly Evaluate[]): Evaluate
     if (second === decides) return decides;
     if (first === !decides && second === !decides) return !decides;
     const odd = first === !decides ? second : first;
-    throw odd instanceof CelRuntimeError ? odd : new CelRuntimeError('no such overload');
+    throw odd instanceof CelRuntimeError ? odd : new CelOverloadError();
   };
 }
 
 function ofOptional(unwraps: boolean, [first, second]: readonly Evaluate[]): Evaluate {
   return (frame) => {
     const given = first!(frame);
-    if (!(given instanceof Optional)) fail('no such overload');
+    if (!(given instanceof Optional)) noSuchOverload();
     return given.value === undefined ? second!(frame) : unwraps ? given.value : given;
   };
 }
@@ -178,7 +178,7 @@ const lazyCalls = new Map<string, (args: readonly Evaluate[]) => Evaluate>([
     ([condition, yes, no]) =>
       (frame) => {
         const holds = condition!(frame);
-        return holds === true ? yes!(frame) : holds === false ? no!(frame) : fail('no such overload');
+        return holds === true ? yes!(frame) : holds === false ? no!(frame) : noSuchOverload();
       },
   ],
   [
@@ -209,9 +209,9 @@ function isOfType(value: Value, { name, of, isParameter }: CelType): boolean {
 function overloadFor({ name, overloads }: Call, values: readonly Value[]): Overload {
   for (const overload of overloads!)
     if (overload.args.every((type, at) => isOfType(values[at]!, type))) return overload;
-  if (name === 'size') fail('no such overload: size');
+  if (name === 'size') noSuchOverload('size');
   const types = values.map((value) => longTypeName(typeOfValue(value))).join(', ');
-  return fail(/^[a-z]/.test(name) && !anonymous.has(name) ? `no such overload: ${name}(${types})` : 'no such overload');
+  return noSuchOverload(/^[a-z]/.test(name) && !anonymous.has(name) ? `${name}(${types})` : undefined);
 }
 
 /** Functions that upstream, like operators, does not name when their arguments are wrong. */

@@ -1,5 +1,5 @@
 import { spend } from './cost.ts';
-import { fail } from './errors.ts';
+import { fail, noSuchOverload } from './errors.ts';
 
 /** What expressions work with. An `int` is a `bigint`, a `double` a `number`. */
 export type Value = null | boolean | bigint | number | string | Uint8Array | readonly Value[] | Instance;
@@ -244,9 +244,9 @@ export function compare(left: Value, right: Value, mustOrder = true): number {
     if (Number.isNaN(one) || Number.isNaN(other)) return mustOrder ? fail('NaN values cannot be ordered') : Number.NaN;
     return typeof one === typeof other ? order(one, other) : order(Number(one), Number(other));
   }
-  if (typeOfValue(left) !== typeOfValue(right)) fail('no such overload');
+  if (typeOfValue(left) !== typeOfValue(right)) noSuchOverload();
   if (left instanceof Count) return order(left.value, (right as Count).value);
   if (left instanceof Uint8Array) return Buffer.compare(left, right as Uint8Array);
   if (typeof left === 'string') return compareTexts(left, right as string);
-  return typeof left === 'object' ? fail('no such overload') : order<unknown>(left, right);
+  return typeof left === 'object' ? noSuchOverload() : order<unknown>(left, right);
 }

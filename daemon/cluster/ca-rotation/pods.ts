@@ -4,6 +4,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hasReached, type Step } from '../../transport/tls/rotation-step.ts';
 import type { RestCaller, RestRequest } from '../control/rest-caller.ts';
+import { isUnknownPath } from '../control/rest-response.ts';
 import type { Pending } from './waiter.ts';
 
 const timeoutMs = 10_000;
@@ -37,8 +38,10 @@ export async function oldKubelets(
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
-  const answers = await Promise.all(names.map((node) => askKubelet(caller, node, signal).catch(errorMessage)));
-  return names.filter((_, index) => answers[index] === '404 page not found');
+  const isOld = await Promise.all(
+    names.map((node) => askKubelet(caller, node, signal).then(() => false, isUnknownPath)),
+  );
+  return names.filter((_, index) => isOld[index]);
 }
 
 /** The ConfigMaps from which pods would still get the CAs of an earlier step. */

@@ -6,9 +6,9 @@ import type {
   ListImagesRequest,
   RemoveImageRequest,
 } from '../../../proto/generated/balsa/control/v1/images.ts';
-import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import type { RestCaller } from './rest-caller.ts';
-import type { RestResponse } from './rest-response.ts';
+import { isUnknownPath, type RestResponse } from './rest-response.ts';
 
 /** As the kubelet's `/images` answers. */
 interface KubeletImage {
@@ -43,7 +43,7 @@ export async function askKubelet(node: string, send: (path: string) => Promise<R
     throw apiError('BadRequest', `${JSON.stringify(node)} is not the name of a node`);
   const path = `/api/v1/nodes/${node}/proxy/images`;
   const { body } = await send(path).catch((error: unknown) => {
-    if (isApiError(error) && error.message === '404 page not found')
+    if (isUnknownPath(error))
       throw apiError('BadRequest', "this node's balsad is too old to manage images: upgrade it");
     throw error;
   });

@@ -38,9 +38,6 @@ export const stepTimeoutMs = ({ action }: UpgradeStep): number =>
 
 /** Rows for a HelmChart, a manifest, an image archive or a backup. Like a failing pod, they say nothing about the node or its release. */
 const workloadRow = /^(helm|manifests|kubelet|volume-backups)\/|^backup-rounds$/;
-/** Nor does a plug-in that runs: one bad object can make it fail. */
-const isFailingPlugin = (name: string, message: string): boolean =>
-  name.startsWith('plugins/') && message.startsWith('failing:');
 
 const ownInstallation = (): Installation => ({
   release: /^(.*\/release-\w{6})\/app\/balsad\.js$/.exec(fileURLToPath(import.meta.url))?.[1],
@@ -129,9 +126,7 @@ export class NodeUpgrader {
       .components()
       // The release before may have had such a fault without seeing it, and would be rolled back to for nothing.
       .filter(({ isAdvisory }) => !isAdvisory)
-      .filter(
-        ({ name, state, message }) => state !== 'running' && !workloadRow.test(name) && !isFailingPlugin(name, message),
-      )
+      .filter(({ name, state }) => state !== 'running' && !workloadRow.test(name))
       .map(({ name, state, message }) => `${name} is ${state}${message && `: ${message}`}`);
     const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
     const described = NodeRelease.create({ version, architecture, refusal, problems });

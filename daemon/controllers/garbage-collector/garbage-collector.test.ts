@@ -159,18 +159,25 @@ t.test('an object that is orphaned while its owner is read stays', async (t) => 
   await c.stop();
 });
 
-t.test('the 404 of a version that is not served says nothing about an owner', async (t) => {
-  const c = new TestCluster({ controllers: ['garbage-collector-controller'], resources: () => [configmaps, widgets] });
-  const ownerReferences = [makeOwnerReference(widgets, c.client.seed(widgets, map('owner'))[0]!)];
-  c.client.seed(configmaps, { metadata: { namespace: 'default', name: 'child', ownerReferences } });
-  c.client.react(({ resource }) => {
-    if (resource === 'widgets') throw noSuchResource();
+for (const [what, error] of [
+  ['a version that is not served', noSuchResource()],
+  ['a proxy', apiError('NotFound', 'no route')],
+] as const)
+  t.test(`the 404 of ${what} says nothing about an owner`, async (t) => {
+    const c = new TestCluster({
+      controllers: ['garbage-collector-controller'],
+      resources: () => [configmaps, widgets],
+    });
+    const ownerReferences = [makeOwnerReference(widgets, c.client.seed(widgets, map('owner'))[0]!)];
+    c.client.seed(configmaps, { metadata: { namespace: 'default', name: 'child', ownerReferences } });
+    c.client.react(({ resource }) => {
+      if (resource === 'widgets') throw error;
+    });
+    await c.start();
+    await c.advance(2);
+    t.same(await c.names(configmaps), ['default/child']);
+    await c.stop();
   });
-  await c.start();
-  await c.advance(2);
-  t.same(await c.names(configmaps), ['default/child']);
-  await c.stop();
-});
 
 for (const [propagationPolicy, left] of [
   ['Orphan', ['default/child']],

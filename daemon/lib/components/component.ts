@@ -28,7 +28,7 @@ export interface ComponentStatus {
   readonly restarts: number;
   /** The problem, or else a warning or the last error; empty if there never was one. */
   readonly message: string;
-  /** It is unhealthy only by `advisoryHealth`, or by what its loops, informers and supervisors report. */
+  /** It is unhealthy only by `advisoryHealth`, or by what its loops, hooks, informers and supervisors report. */
   readonly isAdvisory?: true;
 }
 

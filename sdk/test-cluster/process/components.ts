@@ -92,9 +92,7 @@ export function createCluster(
       needs: ['plugins', 'plugin-controllers'],
       start({ plugins }) {
         // One that is `failing` has loaded, and a test may be about that.
-        const broken = plugins
-          ?.components()
-          .find(({ state, message }) => state === 'unhealthy' && !message.startsWith('failing:'));
+        const broken = plugins?.components().find(({ state, isAdvisory }) => state === 'unhealthy' && !isAdvisory);
         if (broken !== undefined) throw new Error(`plug-in ${broken.name}: ${broken.message}`);
       },
     }),

@@ -4,6 +4,13 @@ import type { ParamKind, ParamRef } from '../../../apimachinery/types/admissionr
 import type { Registry } from '../../registry/registry.ts';
 import { PolicyEvaluationError } from './evaluation.ts';
 
+/** A binding cannot give its policy the parameters. Unless failures are ignored, this denies, whatever the binding's actions. */
+export class BindingError extends PolicyEvaluationError {
+  constructor(problem: string) {
+    super(`failed to configure binding: ${problem}`);
+  }
+}
+
 /**
  * The parameter objects that a binding gives its policy for a request: one evaluation each. `undefined` in the list stands
  * for none at all. An empty list: the binding has nothing to say.
@@ -23,9 +30,7 @@ export function paramsOf(
   }
   const namespace = row.handle.namespaced ? ref.namespace || requestNamespace : '';
   if (row.handle.namespaced && namespace === '') {
-    throw new PolicyEvaluationError(
-      'failed to configure binding: cannot use namespaced paramRef in policy binding that matches cluster-scoped resources',
-    );
+    throw new BindingError('cannot use namespaced paramRef in policy binding that matches cluster-scoped resources');
   }
   const matcher = ref.selector === undefined ? undefined : labelSelectorMatcher(ref.selector);
   const found = registry.hub
@@ -36,9 +41,7 @@ export function paramsOf(
     )
     .map((stored) => stored.viewAs(row).object);
   if (found.length === 0 && ref.parameterNotFoundAction !== 'Allow') {
-    throw new PolicyEvaluationError(
-      'failed to configure binding: no params found for policy binding with `Deny` parameterNotFoundAction',
-    );
+    throw new BindingError('no params found for policy binding with `Deny` parameterNotFoundAction');
   }
   return found;
 }

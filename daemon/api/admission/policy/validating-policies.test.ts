@@ -108,6 +108,21 @@ t.test('ValidatingAdmissionPolicy', async (t) => {
     await drop('limited');
   });
 
+  await t.test('a binding that only warns denies when it lacks its parameters, and never for a message', async (t) => {
+    const paramKind = { apiVersion: 'v1', kind: 'ConfigMap' };
+    await policy('soft', { paramKind, validations: [{ expression: 'false', message: 'failed to configure TLS' }] });
+    for (const [name, code] of [
+      ['limits', 201],
+      ['none', 422],
+    ] as const) {
+      const paramRef = { name, namespace: 'kube-system', parameterNotFoundAction: 'Deny' };
+      await bind('soft', { validationActions: ['Warn'], paramRef });
+      t.equal((await http.post(collection, configMap(`soft-${name}`, {}))).code, code);
+      await http.delete(`${base}/validatingadmissionpolicybindings/soft`);
+    }
+    await drop('soft');
+  });
+
   await t.test('the status says what has been looked at', async (t) => {
     await policy('checked', { validations: [{ expression: 'object.nothing == 1' }] });
     const { api } = server;

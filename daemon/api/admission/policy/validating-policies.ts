@@ -13,7 +13,7 @@ import type { AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { countPolicyCheck } from '../metrics.ts';
 import { Evaluation, matchConditionsHold, PolicyEvaluationError } from './evaluation.ts';
 import { matchResources } from './match-resources.ts';
-import { paramsOf } from './params.ts';
+import { BindingError, paramsOf } from './params.ts';
 import type { AdmissionVariables } from './variables.ts';
 
 const group = 'admissionregistration.k8s.io';
@@ -89,8 +89,7 @@ export class ValidatingPolicies {
   /** Warns, or returns the error to refuse with. */
   #act(policy: ValidatingAdmissionPolicy, binding: Binding, failure: Failure, request: AdmissionRequest) {
     const who = `ValidatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-    const actions =
-      failure.isFinal || failure.message.startsWith('failed to configure') ? ['Deny'] : binding.spec.validationActions;
+    const actions = failure.isFinal ? ['Deny'] : binding.spec.validationActions;
     if (actions.includes('Warn')) request.warn(`Validation failed for ${who}: ${failure.message}`);
     if (!actions.includes('Deny')) return undefined;
     return deny(request, `${who} denied request: ${failure.message}`, failure.reason);
@@ -107,7 +106,7 @@ export class ValidatingPolicies {
     } catch (error) {
       if (!(error instanceof PolicyEvaluationError)) throw error;
       if (policy.spec.failurePolicy === 'Ignore') return [];
-      return [failureOf(error)];
+      return [{ ...failureOf(error), isFinal: error instanceof BindingError }];
     }
   }
 

@@ -1,5 +1,5 @@
 import { creationCosts, reading, spend, times } from '../cost.ts';
-import { fail } from '../errors.ts';
+import { fail, noSuchOverload } from '../errors.ts';
 import { type CelMap, compare, Duration, equal, isList, typeOfValue, Uint, type Value } from '../values.ts';
 import { type Extent, forEach, type Library, orderedTypes } from './library.ts';
 import { int, uint } from './operators.ts';
@@ -85,7 +85,7 @@ export const lists: Library = {
     [`(list(${type})).sum(): ${type}`]: {
       run: (list: List) =>
         list.reduce(
-          (sum, item) => (typeOfValue(item) === type ? add(sum as never, item as never) : fail('no such overload')),
+          (sum, item) => (typeOfValue(item) === type ? add(sum as never, item as never) : noSuchOverload()),
           zero,
         ),
       cost: walking,

@@ -1,5 +1,5 @@
 import { spend } from '../cost.ts';
-import { fail } from '../errors.ts';
+import { fail, noSuchOverload } from '../errors.ts';
 import { CelMap, Duration, isList, Optional, Uint, type Value } from '../values.ts';
 import type { Library } from './library.ts';
 import { notCalled } from './operators.ts';
@@ -12,7 +12,7 @@ function isZero(value: Value): boolean {
 
 function present(list: readonly Value[]): Value[] {
   spend(Math.floor(list.length / 20));
-  const values = list.map((item) => (item instanceof Optional ? item.value : fail('no such overload')));
+  const values = list.map((item) => (item instanceof Optional ? item.value : noSuchOverload()));
   return values.filter((value) => value !== undefined);
 }
 
