@@ -52,6 +52,9 @@ export const isExplained = (error: unknown): error is GrpcFailure =>
 
 export const exitCodeOf = (error: unknown): number => rows[(error as GrpcFailure).code]?.exit ?? exitCodes.refused;
 
+/** A server's message that names a command has its own way out. It decides only whether a general hint is printed too. */
+const volumeCommandText = / balsactl volume /;
+
 /** Prints why a command failed and what to do next; returns the exit code. */
 export function explainFailure(error: unknown): number {
   const failure = error as Partial<GrpcFailure>;
@@ -63,7 +66,7 @@ export function explainFailure(error: unknown): number {
   process.stderr.write(`balsactl: ${failure.details}\n`);
   const hasOwnRemedy =
     isExplained(error) ||
-    ([status.NOT_FOUND, status.ABORTED].includes(failure.code) && / balsactl volume /.test(failure.details));
+    ([status.NOT_FOUND, status.ABORTED].includes(failure.code) && volumeCommandText.test(failure.details));
   if (row.hint !== undefined && !hasOwnRemedy) process.stderr.write(`hint: ${row.hint}\n`);
   return row.exit;
 }

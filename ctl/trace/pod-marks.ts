@@ -4,6 +4,9 @@ import { type ContainerEvent, clockCorrection } from './kubelet-events.ts';
 import type { Revision } from './source.ts';
 import { instantOf, instantOfTimestamp, type Mark } from './steps.ts';
 
+/** The kubelet's text, as in Kubernetes: the reason is Pulled with and without a pull. */
+const notPulledText = /already present/;
+
 export interface PodRecord {
   /** Its last known state. */
   readonly pod: Pod;
@@ -60,7 +63,7 @@ function containerMarks(
   };
   const start = byEvent(started) ?? reportedStart(record, name);
   const marks = [
-    mark('pull', `${image}${pulled?.message.includes('already present') ? ', already present' : ''}`, byEvent(pulled)),
+    mark('pull', `${image}${notPulledText.test(pulled?.message ?? '') ? ', already present' : ''}`, byEvent(pulled)),
     mark(
       'start',
       `container ${name}${pulled === undefined && start !== undefined ? ', with its pull' : ''}`,

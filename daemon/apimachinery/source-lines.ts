@@ -26,13 +26,16 @@ export function lineOfField(text: string, field: string | readonly string[]): nu
   return isNode(start) && start.range ? lineCounter.linePos(start.range[0]).line : undefined;
 }
 
+/** V8's texts: the errors of JSON.parse have no fields. */
+const jsonErrorTexts = { end: /^Unexpected end/, position: /at position (\d+)/ };
+
 function isStartOfJson(text: string): boolean {
   try {
     JSON.parse(text);
     return true;
   } catch (error) {
     const message = errorMessage(error);
-    return message.startsWith('Unexpected end') || Number(/at position (\d+)/.exec(message)?.[1]) >= text.length;
+    return jsonErrorTexts.end.test(message) || Number(jsonErrorTexts.position.exec(message)?.[1]) >= text.length;
   }
 }
 

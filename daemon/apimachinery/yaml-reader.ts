@@ -43,13 +43,15 @@ const dialects = {
   text: { ...plain, schema: 'failsafe', customTags: ['null' as const] },
 };
 const maxAliasCount = 100;
+/** The YAML library's text: its code, MISSING_CHAR, is that of other errors too. */
+const adjoiningCommentText = /^Comments must be separated/;
 
 function readDocument(document: Document.Parsed, lineAt: (position: number) => number): YamlDocument {
   const lineOf = (node: unknown): number => lineAt(isNode(node) ? (node.range?.[0] ?? 0) : document.range[0]);
   const line = lineOf(document.contents);
   const repeated: Problem[] = [];
   // Kubernetes' parser takes `"a"#comment`.
-  const syntax = document.errors.find(({ message }) => !message.startsWith('Comments must be separated'));
+  const syntax = document.errors.find(({ message }) => !adjoiningCommentText.test(message));
   if (syntax !== undefined)
     return { value: null, line, repeated, refusal: { line: lineAt(syntax.pos[0]), cause: syntax.message, syntax } };
   let refusal: Problem | undefined;

@@ -11,12 +11,14 @@ const maxWatches = 100;
 const itemsPerMessage = 50;
 /** Where a write has its options, among the arguments after the resource. */
 const optionsAt: Readonly<Record<string, number>> = { create: 1, update: 1, patch: 2, createSubresource: 3 };
+/** Kubernetes' text: a warning has no reason. */
+const unknownFieldText = /^unknown field/;
 
 /** Returns the arguments of a call with options that report each field that the API drops. */
 function warningOfUnknownFields(method: string, args: readonly unknown[], warn: (text: string) => void): unknown[] {
   const [all, at] = [[...args], optionsAt[method]];
   const onWarning = (text: string): void => {
-    if (text.startsWith('unknown field')) warn(text);
+    if (unknownFieldText.test(text)) warn(text);
   };
   if (at !== undefined)
     all[at] = { fieldValidation: 'Warn', ...(args[at] as WriteOptions), onWarning } satisfies WriteOptions;

@@ -36,6 +36,12 @@ const failures: readonly { reason: ResticReason; exitCode: number; oldText?: Reg
   { reason: 'WrongPassword', exitCode: 12, oldText: /wrong password or no key found/ },
 ];
 
+/** restic's texts for failures without an exit code. */
+const texts = {
+  missingBucket: / returned error, retrying after .*The specified bucket does not exist\.?$/,
+  noSftpSession: /unable to start the sftp session/,
+};
+
 const secretName = /KEY|SECRET|PASSWORD|TOKEN|SAS/;
 /** Replacing a shorter text would garble the message, and so reveal the text. */
 const minSecretLength = 4;
@@ -86,9 +92,9 @@ export function causeOf(stderr: readonly string[], repository: Repository): stri
   return text.replace(/\p{Cc}/gu, ' ').slice(-maxCauseLength);
 }
 
-/** restic retries that for 15 minutes, and gives it no code. */
+/** restic retries that for 15 minutes. */
 export function missingBucketIn(stderrLine: string, repository: Repository): ResticError | undefined {
-  if (!/ returned error, retrying after .*The specified bucket does not exist\.?$/.test(stderrLine)) return undefined;
+  if (!texts.missingBucket.test(stderrLine)) return undefined;
   return new ResticError('NoRepository', `the bucket of ${displayLocation(repository)} does not exist`);
 }
 
@@ -113,6 +119,6 @@ export function errorOf(command: string, { exitCode, signal, stderr }: Exit, rep
     WrongPassword: `the password does not open the restic repository at ${where}`,
   };
   // restic may lose what ssh has said.
-  const remedy = cause.includes('unable to start the sftp session') ? '; check the host, sshKey and knownHosts' : '';
+  const remedy = texts.noSftpSession.test(cause) ? '; check the host, sshKey and knownHosts' : '';
   return new ResticError(reason, messages[reason] ?? `restic ${command}: ${cause}${remedy}`);
 }

@@ -1,6 +1,9 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient, ExecResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 
+/** The OCI runtime's text, which the CRI passes on without a code. */
+const noProgramText = /executable file.* not found/;
+
 const execTimeoutMs = 10_000;
 const maxOutputBytes = 8 << 20;
 
@@ -33,7 +36,7 @@ export async function execIn(client: ControlClient, { metadata, spec }: Pod, com
       if (response?.$case !== 'exit') continue;
       const { code, message } = response.value;
       if (message === '') return { code, ...output };
-      throw new Error(/executable file.* not found/.test(message) ? `its image has no ${command[0]}` : message);
+      throw new Error(noProgramText.test(message) ? `its image has no ${command[0]}` : message);
     }
   } finally {
     call.cancel();

@@ -5,6 +5,9 @@ import type { ControlClient } from '../../../proto/generated/balsa/control/v1/co
 import type { ListeningPort } from '../facts.ts';
 import { execIn } from './exec.ts';
 
+/** The container runtime's text: a forwarded connection fails without a code. */
+const refusedText = /inside namespace.*connection refused/s;
+
 /** A forwarded connection reports a refusal, but not its success. */
 const refusalTimeoutMs = 2_000;
 
@@ -27,7 +30,7 @@ export function acceptsConnection(client: ControlClient, { metadata }: Pod, port
     call.on('status', ({ code }) => code === status.OK && resolve(true));
     call.on('error', (error: Error & { code?: status }) => {
       if (error.code === status.DEADLINE_EXCEEDED) resolve(true);
-      else if (/inside namespace.*connection refused/s.test(error.message)) resolve(false);
+      else if (refusedText.test(error.message)) resolve(false);
       else reject(error);
     });
   }).finally(() => call.cancel());

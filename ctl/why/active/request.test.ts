@@ -30,6 +30,14 @@ t.test('one GET without credentials, which follows no redirect and hangs up on a
   t.strictSame(seen, [['GET', '/cart', 'shop.example', 'host,user-agent,accept,connection']]);
 });
 
+t.test('a server that wants a client certificate gives a code', async (t) => {
+  const leaf = { commonName: 'shop', names: ['shop.example'], usages: ['server'], days: 1 };
+  const identity = await issue(await createCa('ca', new Date()), leaf, new Date());
+  const port = await listen(t, createHttpsServer({ ...identity, requestCert: true }));
+  const { code } = await requestAt('127.0.0.1', new URL(`https://shop.example:${port}`));
+  t.equal(code, 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED');
+});
+
 t.test('a server that is silent, hangs up or speaks another protocol gives a failure', async (t) => {
   for (const serve of [(socket) => socket, (socket) => socket.end(), (socket) => socket.end('220 mail ready\r\n')]) {
     const port = await listen(
@@ -39,7 +47,7 @@ t.test('a server that is silent, hangs up or speaks another protocol gives a fai
     for (const scheme of ['http', 'https'])
       t.strictSame(
         Object.keys(await requestOver(connect(port, '127.0.0.1'), new URL(`${scheme}://shop.example`), 50)),
-        ['failure'],
+        ['failure', 'code'],
       );
   }
 });

@@ -9,6 +9,9 @@ import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { openRequest } from '../../../daemon/transport/http/client.ts';
 import type { ControlClient, PortForwardResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 
+/** The container runtime's text: a forwarded connection fails without a code. */
+const hungUpText = /reset by peer|broken pipe/;
+
 const connectTimeoutMs = 3_000;
 const responseTimeoutMs = 5_000;
 
@@ -16,6 +19,8 @@ export interface Reply {
   /** Absent if there was no response; `failure` then says why. */
   readonly status?: number;
   readonly failure?: string;
+  /** Node's code for the failure, such as ECONNREFUSED. */
+  readonly code?: string;
   readonly location?: string;
   /** Present if a TLS handshake succeeded. */
   readonly certificate?: X509Certificate;
@@ -51,8 +56,8 @@ export async function requestOver(connection: Duplex, url: URL, timeoutMs = resp
     const [response] = (await once(request.on('error', ignore).end(), 'response', { signal })) as [IncomingMessage];
     return { ...tls, status: response.statusCode, location: response.headers.location };
   } catch (error) {
-    const reason = (error as { reason?: string }).reason ?? errorMessage(error);
-    return { ...tls, failure: signal.aborted ? `no answer in ${timeoutMs / 1000}s` : reason };
+    const { reason = errorMessage(error), code } = error as { reason?: string; code?: string };
+    return { ...tls, failure: signal.aborted ? `no answer in ${timeoutMs / 1000}s` : reason, code };
   } finally {
     secure?.destroy();
     connection.destroy();
@@ -66,7 +71,8 @@ export async function requestAt(address: string, url: URL): Promise<Reply> {
     await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) });
   } catch (error) {
     socket.destroy();
-    if ((error as { code?: string }).code === 'ECONNREFUSED') return { failure: 'connection refused' };
+    const { code } = error as { code?: string };
+    if (code === 'ECONNREFUSED') return { failure: 'connection refused', code };
     throw new Error(`this machine cannot reach ${address}; if it should, open the port in the firewalls between`);
   }
   return requestOver(socket, url);
@@ -92,6 +98,6 @@ export async function requestPod(client: ControlClient, { metadata }: Pod, port:
   const reply = await requestOver(connection, url);
   const failure = reply.status === undefined && reply.certificate === undefined ? broken : undefined;
   call.cancel();
-  if (failure !== undefined && !/reset by peer|broken pipe/.test(failure.message)) throw failure;
+  if (failure !== undefined && !hungUpText.test(failure.message)) throw failure;
   return reply;
 }

@@ -8,6 +8,9 @@ import { eventOf, type Subject } from './container-subject.ts';
 import { diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
 
+/** The kubelet's texts, as in Kubernetes. They choose which message is quoted. */
+const texts = { withPullError: /ErrImagePull: /, pullEvent: /^Failed to pull/ };
+
 const strayPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
   (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) =>
     facts.get(resources.secrets, metadata.namespace, name, { quiet: true }) === null
@@ -19,8 +22,8 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
   const { reason = '', message = '' } = status.state?.waiting ?? {};
   if (!/Image|RegistryUnavailable/.test(reason)) return undefined;
-  const told = message.includes('ErrImagePull: ') || reason !== 'ImagePullBackOff';
-  const said = told ? message : (eventOf(subject, walk, 'Failed', /^Failed to pull/)?.message ?? message);
+  const told = texts.withPullError.test(message) || reason !== 'ImagePullBackOff';
+  const said = told ? message : (eventOf(subject, walk, 'Failed', texts.pullEvent)?.message ?? message);
   const error = said.replace(/^.*(ErrImagePull: |rpc error: code = \w+ desc = )/, '');
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
   const evidence = [error, secrets?.message ?? '', ...strayPullSecrets(pod, walk.facts)];

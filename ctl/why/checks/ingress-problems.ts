@@ -31,9 +31,15 @@ function hasSamePolicies(_: Ingress, { facts }: Walk, event: Event): boolean {
   return policies === undefined || (policies.length > 0 && policies.every((one) => lastEdited(one) <= lastSeen(event)));
 }
 
+/** The texts of Balsa's event, which alone names the conflicting route. They decide only whether the event is still shown. */
+const conflictTexts = {
+  route: /\b(Ingress|Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/,
+  annotation: /(balsa\.io\/[\w-]+)=/,
+};
+
 function sharesHost(ingress: Ingress, { facts }: Walk, { message = '' }: Event): boolean {
-  const [, kind, namespace = '', name] = /\b(Ingress|Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/.exec(message) ?? [];
-  const sharing = /(balsa\.io\/[\w-]+)=/.exec(message)?.[1];
+  const [, kind, namespace = '', name] = conflictTexts.route.exec(message) ?? [];
+  const sharing = conflictTexts.annotation.exec(message)?.[1];
   if (kind !== undefined && (kind !== 'Ingress' || sharing)) {
     const rivals: readonly KubernetesObject[] | undefined =
       kind === 'Ingress'

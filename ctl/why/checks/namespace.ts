@@ -56,9 +56,12 @@ const brokenContents: Check<Namespace> = ({ metadata }, { facts, follow }) => {
 
 const trueConditions = ({ status }: Namespace) => status?.conditions?.filter((one) => one.status === 'True') ?? [];
 
+/** Kubernetes' text: only the condition's message names the resources that remain. */
+const remainingText = /(\S+?)\.? has \d+ resource/g;
+
 const remainingContent: Check<Namespace> = (namespace, { facts, follow }) => {
   const message = trueConditions(namespace).find(({ type }) => type === 'NamespaceContentRemaining')?.message ?? '';
-  return [...message.matchAll(/(\S+?)\.? has \d+ resource/g)]
+  return [...message.matchAll(remainingText)]
     .flatMap(([, resource = '']) => facts.listByName(resource, namespace.metadata.name ?? '') ?? [])
     .filter(({ metadata }) => metadata?.deletionTimestamp)
     .flatMap(follow);

@@ -30,6 +30,8 @@ export const isBeingSetUp = (pod: Pod): boolean =>
   statusesOf(pod).every(({ state }) => /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''));
 
 /** The attach controller has its own words, and no field for this. */
+/** Kubernetes' text: every failed attachment has the same reason. */
+const multiAttachText = /^Multi-Attach/;
 const multiAttach = 'stop the pod that has the volume on the other node; give a Deployment the strategy Recreate';
 
 export const setUpFailed: Check<Pod> = (pod, walk) => {
@@ -44,5 +46,5 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
   const found = { id, severity: 'fault', summary, evidence: [event?.message ?? ''] } as const;
   if (diagnosis)
     return { ...found, summary: `${summary} ${diagnosisText(diagnosis, pod)}`, ...remedyStep(diagnosis, pod, walk) };
-  return { ...found, ...(event?.message?.startsWith('Multi-Attach') ? { next: multiAttach } : nodeLogStep(pod)) };
+  return { ...found, ...(multiAttachText.test(event?.message ?? '') ? { next: multiAttach } : nodeLogStep(pod)) };
 };

@@ -125,13 +125,13 @@ function notFound({ route, visit: { path, backend }, url, reply, facts }: Answer
 function failed({
   visit: { backend, addresses, port },
   url,
-  reply: { status, failure },
+  reply: { status, failure, code },
   facts,
 }: Answered): Finding | undefined {
   if (status !== undefined && status < 500) return undefined;
-  if (failure?.includes('certificate required')) return undefined;
+  if (code === 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED') return undefined;
   const summary = `GET ${url} ${status ? `answers ${status}` : `fails: ${failure}`}`;
-  if (failure === 'connection refused')
+  if (code === 'ECONNREFUSED')
     return { ...warning, id: 'RequestFailed', summary, next: `open port ${port} in the firewall of ${addresses[0]}` };
   const pod = backend && backendEndpoint(backend, facts)?.pod;
   if (status === 503 && !pod)

@@ -12,6 +12,9 @@ import { commandFor, shortName } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
 import { targetPortIn } from './target-port.ts';
 
+/** The text of the program that connected from within the pod. */
+const refusedText = /refused/i;
+
 export interface Endpoint {
   readonly service: Service;
   readonly port: ServicePort;
@@ -45,7 +48,7 @@ function answers(endpoint: Endpoint, facts: Facts): Finding | undefined {
   const { port, pod } = endpoint;
   const scheme = schemeOf(endpoint);
   const reply = scheme === undefined ? undefined : requestEndpoint(endpoint, scheme, facts);
-  if (reply === undefined || (reply.status ?? 500) < 500 || reply.failure?.includes('certificate')) return undefined;
+  if (reply === undefined || (reply.status ?? 500) < 500 || reply.code?.includes('CERTIFICATE')) return undefined;
   return {
     ...warning,
     id: 'RequestFailed',
@@ -102,7 +105,7 @@ function connects(
   if (!failure) return undefined;
   const found = { ...(walk.client ? ({ severity: 'fault' } as const) : warning), evidence: [failure] };
   const { clusterIP } = service.spec;
-  if (clusterIP && !/refused/i.test(failure) && failureAt(clusterIP) === null)
+  if (clusterIP && !refusedText.test(failure) && failureAt(clusterIP) === null)
     return {
       ...found,
       id: 'NameNotResolved',

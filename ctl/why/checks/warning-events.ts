@@ -13,6 +13,9 @@ import { withoutSecretValues } from '../secret-values.ts';
 import { count, lastEdited } from '../words.ts';
 import { isJudgedForIngress } from './ingress-problems.ts';
 
+/** Kubernetes' texts, where events of one reason differ in nothing else. */
+const texts = { startupProbe: /^Startup/, readinessProbe: /^Readiness/, conflict: /the object has been modified/ };
+
 /** Longer than the 1000 s that a controller backs off at most. */
 const recentMs = 20 * 60_000;
 /** A readiness probe that fails later than this in a pod's life is no part of its start. */
@@ -40,7 +43,7 @@ function isOverForPod(pod: Pod, event: Event): boolean {
   const isEarly = lastSeen(event) - Date.parse(pod.status?.startTime ?? '') < startUpMs;
   const isOfStart =
     reason === 'Unhealthy'
-      ? /^Startup/.test(message) || (/^Readiness/.test(message) && isEarly)
+      ? texts.startupProbe.test(message) || (texts.readinessProbe.test(message) && isEarly)
       : startFailures.test(reason);
   // A pod that is not ready has a cause of its own.
   return (
@@ -83,8 +86,7 @@ export const isRecent = (event: Event, { now }: Facts): boolean => now - lastSee
 const timesOf = (event: Event): number => event.series?.count ?? event.count ?? 1;
 
 /** A write that lost a race, which its controller repeats at once. */
-const isLostRace = (event: Event): boolean =>
-  timesOf(event) < 3 && /the object has been modified/.test(event.message ?? '');
+const isLostRace = (event: Event): boolean => timesOf(event) < 3 && texts.conflict.test(event.message ?? '');
 
 /** The newest recent Warning event of each reason, unless it is known to be over. */
 export function openWarnings(object: KubernetesObject, facts: Facts): Event[] {

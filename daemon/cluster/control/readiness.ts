@@ -2,6 +2,8 @@ import type { FailingCheck } from '../../../proto/generated/balsa/control/v1/con
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { RestCaller } from './rest-caller.ts';
 
+/** kube-apiserver's texts: `/readyz` has no other format. */
+const failedCheck = /^\[-\](\S+) failed: (.*)$/gm;
 const withheld = 'reason withheld';
 
 /** The text that a health endpoint fails with; empty when it passes. */
@@ -16,7 +18,7 @@ async function failureAt(caller: RestCaller, path: string): Promise<string> {
 }
 
 const checksIn = (text: string): FailingCheck[] =>
-  [...text.matchAll(/^\[-\](\S+) failed: (.*)$/gm)].map(([, name = '', reason = '']) => ({ name, reason }));
+  [...text.matchAll(failedCheck)].map(([, name = '', reason = '']) => ({ name, reason }));
 
 /** The checks of `/readyz` that fail. As in kube-apiserver, a reason that the list withholds is at the check's own path. */
 export async function failingChecks(caller: RestCaller): Promise<FailingCheck[]> {

@@ -22,11 +22,14 @@ export function k3sPartAdvice(name: string): string {
   return parts === undefined ? '' : `. It is k3s's name for ${parts.join()}`;
 }
 
+/** commander's text: its output hook gets no more. */
+const unknownOptionText = /^error: unknown option '--([\w-]+)['=]/;
+
 /** Replaces commander's guess at a similar flag. The flag's value is left out, since it may be a secret. */
 export function explainK3sFlags(command: Command): Command {
   return command.configureOutput({
     outputError(message, write) {
-      const [, name = ''] = /^error: unknown option '--([\w-]+)['=]/.exec(message) ?? [];
+      const [, name = ''] = unknownOptionText.exec(message) ?? [];
       const advice = k3sAdvice(name);
       const hint = "hint: k3s's flags are understood after the word server or agent";
       write(advice === '' ? message : `error: unknown option '--${name}'${advice}\n${hint}\n`);

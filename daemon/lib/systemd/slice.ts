@@ -1,6 +1,8 @@
 import { type ProgramError, runProgram } from '../run-program.ts';
 
 const manager = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
+/** systemd's text: busctl does not print the name of a D-Bus error. */
+const unitExistsText = /already (loaded|exists)/;
 
 const call = (method: string, signature: string, ...values: string[]): Promise<unknown> =>
   runProgram('busctl', ['call', ...manager, method, signature, ...values], { timeoutMs: 60_000 });
@@ -17,7 +19,7 @@ export async function setSlice(name: string, properties: Readonly<Record<string,
   try {
     await call('StartTransientUnit', 'ssa(sv)a(sa(sv))', name, 'replace', ...all, '0');
   } catch (error) {
-    if (!/already (loaded|exists)/.test((error as ProgramError).stderr)) throw error;
+    if (!unitExistsText.test((error as ProgramError).stderr)) throw error;
     await call('SetUnitProperties', 'sba(sv)', name, 'true', String(rows.length), ...values);
   }
 }

@@ -142,10 +142,13 @@ async function change(commands: IptablesCommands, linesFor: (table: SavedTable) 
   return lines.length > 0;
 }
 
+/** The text of iptables-save, which has no exit code for this. */
+const nativeTableText = /incompatible/;
+
 /** Undefined: it is a native nftables table of that name, which iptables cannot read. */
 export async function readFilterTable(commands: IptablesCommands): Promise<SavedTable | undefined> {
   const saved = await commands.save('filter').catch((error: unknown) => {
-    if (String(error).includes('incompatible')) return '';
+    if (nativeTableText.test(String(error))) return '';
     throw error;
   });
   return /^\*filter$/m.test(saved) ? parseSavedTable(saved) : undefined;

@@ -110,6 +110,9 @@ function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
 const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');
 const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : shellQuote(word));
 
+/** The text of nft, which exits with 1 for every error. */
+const noSuchTableText = /No such file or directory/;
+
 /** Empty on a host without `nft`, and for a table that does not exist. */
 async function list(...what: string[]): Promise<Entry[]> {
   try {
@@ -117,7 +120,7 @@ async function list(...what: string[]): Promise<Entry[]> {
     const { stdout } = await runProgram('nft', ['--json', '--terse', 'list', ...what], options);
     return (JSON.parse(stdout) as { nftables: Entry[] }).nftables;
   } catch (error) {
-    if (isMissingProgram(error) || String(error).includes('No such file or directory')) return [];
+    if (isMissingProgram(error) || noSuchTableText.test(String(error))) return [];
     throw error;
   }
 }

@@ -32,12 +32,15 @@ export async function wg(...args: string[]): Promise<string> {
   }
 }
 
+/** The text of wg, which exits with 1 for every error. */
+const unreadableFileText = /fopen: Permission denied/;
+
 /** Gives the link the keys and peers of a file. Ubuntu's AppArmor profile lets `wg` open files only in `allowedDir`. */
 export async function syncDevice(file: string, allowedDir = '/etc/wireguard'): Promise<void> {
   try {
     await wg('syncconf', linkName, file);
   } catch (error) {
-    if (!errorMessage(error).includes('fopen: Permission denied')) throw error;
+    if (!unreadableFileText.test(errorMessage(error))) throw error;
     // Not `.conf`, which wg-quick would take for one of its own.
     const copy = join(allowedDir, `${linkName}.${process.pid}`);
     replaceFile(copy, readFileSync(file, 'utf8'), 0o600, { directoryMode: 0o700 });

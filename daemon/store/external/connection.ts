@@ -19,6 +19,7 @@ export interface ConnectionOptions {
   readonly credentials?: { readonly user: string; readonly password: string };
 }
 
+/** etcd's texts are its protocol: its errors share gRPC codes, and its own client tells them apart in this way. */
 const codesByMessage = new Map(
   Object.entries(storeErrorTable).map(([code, { message }]) => [message, code as StoreErrorCode]),
 );
