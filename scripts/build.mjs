@@ -59,7 +59,6 @@ async function bundles() {
     {
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
-      'acme-library': 'daemon/acme/acme-library.ts',
       balsactl: 'ctl/main.ts',
       sdk: 'sdk/index.ts',
       'plugin-process': 'sdk/plugin-process/main.ts',

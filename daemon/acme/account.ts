@@ -50,10 +50,8 @@ export class Account {
       if (refusal !== undefined && until > clock.elapsed())
         throw new AcmeError(refusal.message, { ...refusal.details, retryAfterMs: until - clock.elapsed() });
       const accountKey = await this.#key();
-      const session = await openSession({ server, accountKey, agent: this.#agent, signal: this.#signal });
       try {
-        await session.client.createAccount({ termsOfServiceAgreed: true, contact: [`mailto:${email}`] });
-        return session;
+        return await openSession({ server, email, accountKey, agent: this.#agent, signal: this.#signal });
       } catch (error) {
         if (!(error instanceof AcmeError))
           throw new Error(`cannot log in with secret ${keySecret.namespace}/${keySecret.name}: ${errorMessage(error)}`);

@@ -1,55 +1,108 @@
-import type { IncomingHttpHeaders } from 'node:http';
+// The resources of an ACME server: RFC 8555, 7.
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Client } from 'acme-client';
 import { backoffMs } from '../lib/backoff.ts';
-import { errorMessage } from '../lib/errors.ts';
-import { sendRequest, targetOf, textChunks } from '../transport/http/client.ts';
-import type { ProxyAgent } from '../transport/http/proxy-agent.ts';
-import { AcmeError, type AcmeProblem, describeProblem, problemType, retryAfterMs } from './acme-error.ts';
+import { createHostsRequest } from '../transport/tls/certificate.ts';
+import { AcmeError, type AcmeProblem } from './acme-error.ts';
+import { AcmeRequests, type AcmeResponse, type RequestOptions } from './acme-requests.ts';
 
-type Library = typeof import('acme-client');
-
-export interface SessionOptions {
-  /** The URL of the directory. */
-  readonly server: string;
-  readonly accountKey: string;
-  readonly agent: ProxyAgent;
-  readonly signal: AbortSignal;
+export interface SessionOptions extends RequestOptions {
+  readonly email: string;
 }
 
-/** What the library expects of its HTTP client. */
-interface Response {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly data: unknown;
+export interface Order {
+  readonly url: string;
+  readonly status: 'pending' | 'ready' | 'processing' | 'valid' | 'invalid';
+  readonly identifiers: readonly { readonly value: string }[];
+  readonly authorizations: readonly string[];
+  readonly finalize: string;
+  readonly certificate?: string;
+  readonly error?: AcmeProblem;
 }
 
-const requestTimeoutMs = 60_000;
-const maxResponseBytes = 1 << 20;
+export interface Authorization {
+  readonly url: string;
+  readonly status: string;
+  readonly identifier: { readonly value: string };
+  readonly challenges: readonly Challenge[];
+}
+
+export interface Challenge {
+  readonly url: string;
+  readonly type: string;
+  readonly status: string;
+  readonly token: string;
+  readonly error?: AcmeProblem;
+}
+
 const pollBackoff = { initialMs: 100, maxMs: 5000 };
 const pollTimeoutMs = 120_000;
 
-export async function openSession(options: SessionOptions): Promise<AcmeSession> {
-  const file = new URL(`./acme-library.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url);
-  return new AcmeSession((await import(file.href)).default, options);
+function locationOf({ headers: { location } }: AcmeResponse, what: string): string {
+  if (location === undefined) throw new AcmeError(`the ACME server names no URL for the ${what}`, { isOutage: true });
+  return location;
 }
 
-/** The ACME library on Balsa's HTTP client, for one attempt. */
+function resourceOf<T extends { readonly url: string }>({ data }: AcmeResponse, url: string): T {
+  if (typeof data === 'string') throw new AcmeError(`the ACME server has sent no JSON for ${url}`, { isOutage: true });
+  return { ...data, url } as T;
+}
+
+/** Registers the key's account, or brings its address up to date. */
+export async function openSession(options: SessionOptions): Promise<AcmeSession> {
+  const requests = new AcmeRequests(options);
+  const account = { termsOfServiceAgreed: true, contact: [`mailto:${options.email}`] };
+  const response = await requests.post((await requests.directory()).newAccount, account);
+  requests.accountUrl = locationOf(response, 'account');
+  // The server ignores the fields of a request that finds an existing account.
+  if (response.status === 200) await requests.post(requests.accountUrl, account);
+  return new AcmeSession(requests, options.signal);
+}
+
+/** An account's exchanges with the ACME server, for one attempt. */
 export class AcmeSession {
-  readonly client: Client;
-  readonly crypto: Library['crypto'];
-  readonly #options: SessionOptions;
+  readonly #requests: AcmeRequests;
+  readonly #signal: AbortSignal;
   /** The longest `Retry-After` since the last pause. */
   #pauseMs = 0;
 
-  constructor(library: Library, options: SessionOptions) {
-    this.#options = options;
-    this.crypto = library.crypto;
-    this.client = new library.Client({ directoryUrl: options.server, accountKey: options.accountKey });
-    // The library's own requests cannot be cancelled, sleep through Retry-After, and lose the problem document.
-    Object.assign(Reflect.get(this.client, 'http'), {
-      request: (url: string, method: string, { data }: { data?: object } = {}) => this.#request(url, method, data),
-    });
+  constructor(requests: AcmeRequests, signal: AbortSignal) {
+    this.#requests = requests;
+    this.#signal = signal;
+  }
+
+  async createOrder(hosts: readonly string[]): Promise<Order> {
+    const identifiers = hosts.map((value) => ({ type: 'dns', value }));
+    const response = await this.#post((await this.#requests.directory()).newOrder, { identifiers });
+    return resourceOf(response, locationOf(response, 'order'));
+  }
+
+  async getOrder(url: string): Promise<Order> {
+    return resourceOf(await this.#post(url), url);
+  }
+
+  async getAuthorization(url: string): Promise<Authorization> {
+    return resourceOf(await this.#post(url), url);
+  }
+
+  /** The answer to an HTTP-01 challenge. */
+  async keyAuthorization({ token }: Challenge): Promise<string> {
+    return `${token}.${await this.#requests.thumbprint()}`;
+  }
+
+  /** Asks the server to validate a challenge. */
+  async completeChallenge({ url }: Challenge): Promise<void> {
+    await this.#post(url, {});
+  }
+
+  /** Asks for a certificate for `key`, which is PEM. */
+  async finalizeOrder({ url, identifiers, finalize }: Order, key: string): Promise<Order> {
+    const csr = await createHostsRequest(identifiers.map(({ value }) => value).sort(), key);
+    return resourceOf(await this.#post(finalize, { csr: csr.toString('base64url') }), url);
+  }
+
+  /** Returns the PEM chain of a valid order. */
+  async getCertificate({ certificate = '' }: Order): Promise<string> {
+    return String((await this.#post(certificate)).data);
   }
 
   /** Repeats `read` until `isDone`, no faster than the server asks. */
@@ -60,53 +113,15 @@ export class AcmeSession {
       if (performance.now() + pauseMs > deadline)
         throw new AcmeError('the ACME server is still working on the order', { isOutage: true, retryAfterMs: pauseMs });
       this.#pauseMs = 0;
-      await delay(pauseMs, undefined, { signal: this.#options.signal });
+      await delay(pauseMs, undefined, { signal: this.#signal });
       const value = await read();
       if (isDone(value)) return value;
     }
   }
 
-  async #request(url: string, method: string, body: object | undefined): Promise<Response> {
-    const response = await this.#send(new URL(url), method, body);
-    const { status, headers } = response;
-    const problem = response.data as AcmeProblem | undefined;
-    const waitMs = retryAfterMs(headers['retry-after'], headers.date, Date.now());
-    const isOutage = status >= 500;
-    if (url === this.#options.server && !isOutage && status !== 429 && !Object(response.data).newOrder)
-      throw new AcmeError(`${url} is not an ACME directory (status ${status}): check --acme-server`);
-    // The library repeats a request whose nonce was refused.
-    if (status < 300 || problemType(problem) === 'badNonce') {
-      this.#pauseMs = Math.max(this.#pauseMs, waitMs ?? 0);
-      return response;
-    }
-    const message = `the ACME server answers ${status}: ${describeProblem(problem)}`;
-    throw new AcmeError(message, { isOutage, retryAfterMs: waitMs, problem });
-  }
-
-  async #send(url: URL, method: string, body: object | undefined): Promise<Response> {
-    const { agent, signal } = this.#options;
-    if (url.protocol !== 'https:') throw new AcmeError(`the ACME server refers to ${url}, which is not HTTPS`);
-    try {
-      const response = await sendRequest({
-        ...targetOf(url),
-        agent,
-        method: method.toUpperCase(),
-        headers: { 'user-agent': 'balsa node-acme-client', ...(body && { 'content-type': 'application/jose+json' }) },
-        body: body && JSON.stringify(body),
-        // A nonce is accepted once.
-        isIdempotent: true,
-        timeoutMs: requestTimeoutMs,
-        signal,
-      });
-      let text = '';
-      for await (const chunk of textChunks(response, maxResponseBytes)) text += chunk;
-      const { statusCode: status = 0, headers } = response;
-      return { status, headers, data: /^\s*\{/.test(text) ? JSON.parse(text) : text };
-    } catch (error) {
-      const { code = '' } = error as NodeJS.ErrnoException;
-      const advice = /SELF_SIGNED|UNABLE_TO_/.test(code) ? ' (name its CA with --acme-ca-file)' : '';
-      const message = `no answer from the ACME server ${url.host}: ${errorMessage(error) || code}${advice}`;
-      throw new AcmeError(message, { isOutage: true });
-    }
+  async #post(url: string, payload?: object): Promise<AcmeResponse> {
+    const response = await this.#requests.post(url, payload);
+    this.#pauseMs = Math.max(this.#pauseMs, response.retryAfterMs ?? 0);
+    return response;
   }
 }

@@ -188,8 +188,7 @@ export class Issuer {
     const session = await account.logIn();
     const resumed = saved && (await resumeOrder(session, saved.url));
     const key = saved && resumed ? saved.key : newPrivateKey();
-    const order =
-      resumed ?? (await session.client.createOrder({ identifiers: hosts.map((value) => ({ type: 'dns', value })) }));
+    const order = resumed ?? (await session.createOrder(hosts));
     if (!resumed && !isFirst && !isRenewal) orderShares.spend(this.#key);
     if (!resumed) await this.#save({ order: { at: clock.now(), url: order.url, hosts: hosts.join(), key } });
     const cert = await completeOrder(session, order, key, (all) => publishChallenges(client, this.#key, all, signal));

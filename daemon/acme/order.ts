@@ -1,19 +1,16 @@
 /** The steps of one order: RFC 8555, 7.4. */
-import type { Authorization, Order } from 'acme-client';
-import { AcmeError, type AcmeProblem, describeProblem, describeValidation, problemType } from './acme-error.ts';
-import type { AcmeSession } from './acme-session.ts';
+import { AcmeError, describeProblem, describeValidation, problemType } from './acme-error.ts';
+import type { AcmeSession, Authorization, Challenge, Order } from './acme-session.ts';
 
 /** Has the nodes answer these key authorizations. Returns the nodes that do not. */
 export type Publish = (answers: readonly string[]) => Promise<readonly string[]>;
 
-const maxCommonNameLength = 64;
-
 const isPending = ({ status }: { readonly status: string }): boolean => status === 'pending';
 
 /** Returns undefined if the order has failed, or the server does not know it. */
-export async function resumeOrder({ client }: AcmeSession, url: string): Promise<Order | undefined> {
+export async function resumeOrder(session: AcmeSession, url: string): Promise<Order | undefined> {
   try {
-    const order = await client.getOrder({ url } as Order);
+    const order = await session.getOrder(url);
     return order.status === 'invalid' ? undefined : order;
   } catch (error) {
     if (error instanceof AcmeError && !error.details.isOutage && !error.details.retryAfterMs) return undefined;
@@ -21,14 +18,13 @@ export async function resumeOrder({ client }: AcmeSession, url: string): Promise
   }
 }
 
-/** One at a time: the library would send a hundred requests at once. */
-async function readAuthorizations({ client }: AcmeSession, urls: readonly string[]): Promise<Authorization[]> {
+async function readAuthorizations(session: AcmeSession, urls: readonly string[]): Promise<Authorization[]> {
   const all: Authorization[] = [];
-  for (const url of urls) all.push(...(await client.getAuthorizations({ authorizations: [url] } as Order)));
+  for (const url of urls) all.push(await session.getAuthorization(url));
   return all;
 }
 
-function httpChallenge({ challenges, identifier: { value: host } }: Authorization): Authorization['challenges'][0] {
+function httpChallenge({ challenges, identifier: { value: host } }: Authorization): Challenge {
   const challenge = challenges.find(({ type }) => type === 'http-01');
   if (challenge !== undefined) return challenge;
   throw new AcmeError(`the ACME server offers no HTTP-01 challenge for ${host}`, { hosts: [host] });
@@ -40,13 +36,12 @@ function unlessBeingValidated(error: unknown): void {
 }
 
 async function authorize(session: AcmeSession, order: Order, publish: Publish): Promise<void> {
-  const { client } = session;
   const pending = (await readAuthorizations(session, order.authorizations)).filter(isPending);
   if (pending.length === 0) return;
   const challenges = pending.map(httpChallenge);
-  const late = await publish(await Promise.all(challenges.map((one) => client.getChallengeKeyAuthorization(one))));
+  const late = await publish(await Promise.all(challenges.map((one) => session.keyAuthorization(one))));
   for (const challenge of challenges.filter(isPending))
-    await client.completeChallenge(challenge).catch(unlessBeingValidated);
+    await session.completeChallenge(challenge).catch(unlessBeingValidated);
   const urls = pending.map(({ url }) => url);
   const results = await session.poll(
     () => readAuthorizations(session, urls),
@@ -68,10 +63,9 @@ export async function completeOrder(
   key: string,
   publish: Publish,
 ): Promise<string> {
-  const { client } = session;
   const after = (state: Order['status']): Promise<Order> =>
     session.poll(
-      () => client.getOrder(start),
+      () => session.getOrder(start.url),
       ({ status }) => status !== state,
     );
   let order = start;
@@ -79,15 +73,10 @@ export async function completeOrder(
     await authorize(session, order, publish);
     order = await after('pending');
   }
-  if (order.status === 'ready') {
-    const altNames = order.identifiers.map(({ value }) => value).sort();
-    const commonName = altNames.find(({ length }) => length <= maxCommonNameLength);
-    const [, csr] = await session.crypto.createCsr({ altNames, ...(commonName && { commonName }) }, key);
-    order = await client.finalizeOrder(order, csr);
-  }
+  if (order.status === 'ready') order = await session.finalizeOrder(order, key);
   if (order.status === 'processing') order = await after('processing');
-  const problem: AcmeProblem | undefined = order.error;
+  const problem = order.error;
   if (order.status !== 'valid')
     throw new AcmeError(`the order is ${order.status}: ${describeProblem(problem)}`, { problem });
-  return client.getCertificate(order);
+  return session.getCertificate(order);
 }

@@ -1,4 +1,4 @@
-import { generateKeyPair as makeKeyPair, randomBytes, webcrypto } from 'node:crypto';
+import { createPublicKey, generateKeyPair as makeKeyPair, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import type { AuthorityKeyIdentifierExtension, JsonGeneralName, JsonName, X509Certificate } from '@peculiar/x509';
@@ -87,7 +87,7 @@ export async function createCa(commonName: string, now: Date, days = caDays): Pr
   return { cert: `${certificate.toString('pem')}\n`, key: text };
 }
 
-async function signingKeyOf({ key }: KeyPair): Promise<webcrypto.CryptoKey> {
+async function signingKeyOf({ key }: Pick<KeyPair, 'key'>): Promise<webcrypto.CryptoKey> {
   const { x509 } = await loadX509();
   return webcrypto.subtle.importKey('pkcs8', x509.PemConverter.decodeFirst(key), algorithm, false, ['sign']);
 }
@@ -151,6 +151,24 @@ export async function createSigningRequest(
     signingAlgorithm: algorithm,
   });
   return { csr: `${request.toString('pem')}\n`, key: text };
+}
+
+/** RFC 5280, A.1. */
+const maxCommonNameLength = 64;
+
+/** A PKCS#10 request, DER, for these DNS names. `key` is of P-256, as PKCS#8 in PEM. */
+export async function createHostsRequest(hosts: readonly string[], key: string): Promise<Buffer> {
+  const { x509 } = await loadX509();
+  const spki = createPublicKey(key).export({ type: 'spki', format: 'der' });
+  const publicKey = await webcrypto.subtle.importKey('spki', spki, algorithm, true, ['verify']);
+  const commonName = hosts.find(({ length }) => length <= maxCommonNameLength);
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
+    name: commonName === undefined ? [] : subject(commonName, []),
+    keys: { publicKey, privateKey: await signingKeyOf({ key }) },
+    signingAlgorithm: algorithm,
+    extensions: [new x509.SubjectAlternativeNameExtension(hosts.map((value) => ({ type: 'dns', value })))],
+  });
+  return Buffer.from(request.rawData);
 }
 
 /**

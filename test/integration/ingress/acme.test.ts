@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { pipeline } from 'node:stream';
@@ -182,6 +183,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await t.test('one order outlasts a change of leader at each step, and an outage', async (t) => {
     await ingress('resumed', ['resumed.example']);
     for (const step of ['authZ', 'finalize-order', 'certZ']) await Promise.all([hang(step), lead()]);
+    fakes.set('my-order', refuse(400, 'badNonce'));
+    await lead();
+    t.match(await event('resumed', nextIn(15_000)), /answers 400: badNonce/);
+    await acme.stop();
+    fakes.clear();
+    await ingress('resumed', ['resumed.example'], retry('1'));
     fakes.set('certZ', refuse(502, 'serverInternal'));
     await lead();
     await event('resumed', nextIn(15_000));
@@ -283,8 +290,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const old = await certificate('shared');
     const [from, to] = [old.validFrom, old.validTo].map(Date.parse);
     const age = (share) => clock.advance(Math.round(from + (to - from) * share) - clock.now());
-    // Without the account's valid authorizations.
-    await admin.delete(secrets, named('kube-system/balsa-acme-account'));
+    // Another account, without valid authorizations. Its key is one that a user may bring.
+    const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' });
+    await patchSecret('kube-system/balsa-acme-account', { data: { 'tls.key': btoa(key) } });
     await pebble.dns('set-servfail', { host: 'two.example' });
     await ingress('shared', ['one.example', 'two.example']);
     age(0.66);

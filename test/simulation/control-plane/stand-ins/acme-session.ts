@@ -21,14 +21,11 @@ export async function openSession({ signal }: SessionOptions) {
     signal.throwIfAborted();
     return value;
   }
+  await answer(undefined);
   return {
-    crypto: { createCsr: async (_names, key) => [key, key] },
-    client: {
-      createAccount: () => answer({}),
-      createOrder: ({ identifiers }) => answer(orderAt(identifiers.map(({ value }) => value).join())),
-      getOrder: ({ url }) => answer(orderAt(url)),
-      finalizeOrder: (order, key) => answer({ ...order, status: 'valid', key }),
-      getCertificate: ({ url, key }) => answer(sign(url, key)),
-    },
+    createOrder: (hosts) => answer(orderAt(hosts.join())),
+    getOrder: (url) => answer(orderAt(url)),
+    finalizeOrder: (order, key) => answer({ ...order, status: 'valid', key }),
+    getCertificate: ({ url, key }) => answer(sign(url, key)),
   };
 }
