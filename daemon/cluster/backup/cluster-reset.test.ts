@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import fs, { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createServer } from 'node:tls';
 import t from 'tap';
 import { localPathObject } from '../../apimachinery/local-path.ts';
 import { operationOf } from '../../apimachinery/volume-operation.ts';
@@ -11,6 +13,7 @@ import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import { encodeCommand, openStore } from '../../store/embedded/native.ts';
 import { encodePut } from '../../store/etcd-messages.ts';
 import { snapshotStatus } from '../../store/snapshot/snapshot-file.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { resetCluster } from './cluster-reset.ts';
 import { succeeds } from './former-servers.ts';
@@ -65,6 +68,10 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   );
   native.close();
   await t.rejects(resetCluster({ ...survivor, nodeName: 'n2' }, logger), /say --node-name n1/);
+  const rotated = createServer(await createCa('rotated', new Date()));
+  t.teardown(() => void rotated.close());
+  await once(rotated.listen(0, '127.0.0.1'), 'listening');
+  await t.rejects(resetCluster({ ...survivor, controlPort: rotated.address().port }, logger), /runs with other CAs/);
   const identity = readFileSync(join(dataDir, 'store/member.json'), 'utf8');
   await t.test('a reset that cannot save its snapshot changes nothing', async (t) => {
     beforeFileCall(t, fs.promises, 'open', failWith('ENOSPC', '.n1.part'));
