@@ -5,6 +5,8 @@ import type { UpgradeBlockedError } from './blocked-upgrade.ts';
 export class Attempts {
   /** How often helm has failed. */
   failures = 0;
+  /** The error of helm's last run, whatever its inputs were. Undefined if that run succeeded, or under a new leader. */
+  lastError: string | undefined;
   /** Why the last attempt did not start, if it would have deleted claims. */
   blocked: UpgradeBlockedError | undefined;
   /** helm has failed for what only server-side apply refuses. */

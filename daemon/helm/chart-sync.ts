@@ -1,5 +1,5 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { findCondition, isConditionTrue } from '../apimachinery/conditions.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
 import {
   type HelmChart,
   type HelmChartConfigSpec,
@@ -18,11 +18,11 @@ import { claim, claimed, dropClaim, hasFinalizer, recordDeployed, wasDeployed } 
 import { type ChartState, writeStatus } from './chart-status.ts';
 import { readCrd } from './crds.ts';
 import { checkSpec, hashOf } from './helm-commands.ts';
-import { HelmError } from './helm-process.ts';
+import { HelmError, statusLine } from './helm-process.ts';
 import { revokeToken } from './helm-token.ts';
 import { References } from './references.ts';
 import { describeDrift, driftOf } from './release-drift.ts';
-import { ownerOf, type Release, type Revision, readHistory, releaseOf } from './release-history.ts';
+import { ownerOf, type Release, type Revision, readHistory, readRecord, releaseOf } from './release-history.ts';
 import { deployRelease, type HelmContext, uninstallRelease } from './run-helm.ts';
 import { withMovedTraefikValues } from './traefik-values.ts';
 import { valuesFiles } from './values.ts';
@@ -34,7 +34,6 @@ export interface SyncContext extends HelmContext {
 
 const defaultBackOffLimit = 1000;
 const clientSide = { serverSide: 'false' } as const;
-const notRetried = ' Not retried: ';
 
 const liveUid = (object: KubernetesObject | undefined): string | undefined =>
   object?.metadata?.deletionTimestamp ? undefined : object?.metadata?.uid;
@@ -106,7 +105,7 @@ export class ChartSync {
     const [latest] = history;
     const isDeployed = latest?.status === 'deployed' && latest.isOurs && latest.owner === metadata.namespace;
     if (!isDeployed || latest.hash !== hash) {
-      this.#refuseRetry(latest, attempts);
+      await this.#refuseRetry(release, latest, attempts);
       // A failure stays in view while it is retried.
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
         await this.report('Installing', 'the release is being deployed');
@@ -115,11 +114,15 @@ export class ChartSync {
       const fallsBack = attempts.needsClientSide && (this.spec.serverSide ?? 'auto') === 'auto';
       const target = { chart: this.#chart, spec: { ...this.spec, ...(fallsBack && clientSide) }, release };
       await deployRelease(this.#context, target, history, values, hash).catch((error: unknown) => {
-        if (error instanceof HelmError) attempts.failures++;
-        if (error instanceof HelmError && error.needsClientSide) attempts.needsClientSide = true;
+        if (error instanceof HelmError) {
+          attempts.failures++;
+          attempts.lastError = error.message;
+          attempts.needsClientSide ||= error.needsClientSide;
+        }
         if (error instanceof UpgradeBlockedError) attempts.blocked = error;
         throw error;
       });
+      attempts.lastError = undefined;
       this.hasDeployed = true;
     }
     await recordDeployed(this.#client, this.#chart, inputs);
@@ -175,13 +178,16 @@ export class ChartSync {
       throw new Error(`the release belongs to the HelmChart ${owner}/${release.name}: rename or delete this one`);
   }
 
-  #refuseRetry(latest: Revision | undefined, { failures }: Attempts): void {
+  async #refuseRetry(release: Release, latest: Revision | undefined, attempts: Attempts): Promise<void> {
     const { failurePolicy, backOffLimit = defaultBackOffLimit } = this.spec;
-    const failed = findCondition(this.#chart.status?.conditions, 'Failed');
-    const cause = failed?.status === 'True' ? failed.message?.split(notRetried)[0] : 'The release has failed.';
-    if (failurePolicy === 'abort' && latest?.status === 'failed' && !latest.wasInterrupted)
-      throw new Error(`${cause}${notRetried}failurePolicy is abort; set it to retry, or use helm rollback`);
-    if (failures > backOffLimit)
-      throw new Error(`${cause}${notRetried}backOffLimit is reached; change the spec to try again`);
+    const refusal = (why: string) =>
+      new Error(`${attempts.lastError || 'The release has failed.'} Not retried: ${why}`);
+    if (failurePolicy === 'abort' && latest?.status === 'failed' && !latest.wasInterrupted) {
+      // A new leader finds the error in helm's record.
+      if (latest.isOurs)
+        attempts.lastError ??= statusLine((await readRecord(this.#client, release, latest)).info?.description ?? '');
+      throw refusal('failurePolicy is abort; set it to retry, or use helm rollback');
+    }
+    if (attempts.failures > backOffLimit) throw refusal('backOffLimit is reached; change the spec to try again');
   }
 }

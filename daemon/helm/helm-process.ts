@@ -60,7 +60,7 @@ const home = '/proc/self/cwd';
 const withLimits = `ulimit -c 0; ulimit -d ${2 * 2 ** 20}; echo 1000 >/proc/self/oom_score_adj; exec "$@"`;
 const directories = ['chart', 'unpacked'];
 const maxMessageLength = 1500;
-/** helm has no exit code for it. */
+/** helm's text: it has no exit code for this. */
 const refusedBySchema = /failed to create typed patch object/;
 
 /** helm's errors that have a known remedy. */
@@ -95,6 +95,14 @@ function environment(host: HelmHost, driver: string): NodeJS.ProcessEnv {
   };
 }
 
+/** Returns helm's text as one short line, without the credentials of URLs. */
+export const statusLine = (text: string): string =>
+  text
+    .slice(0, maxMessageLength)
+    .replace(/\s+/g, ' ')
+    .trim()
+    .replace(/(:\/\/)[^/@ ]*@/g, '$1');
+
 /** Leaves out the command line, which has the values of `spec.set`. */
 function describeFailure(
   command: string | undefined,
@@ -105,12 +113,7 @@ function describeFailure(
   // Only its standard output says why a repository is out of reach.
   const output = command === 'repo' ? `${stdout.split('\n').slice(1).join(' ')} ${stderr}` : stderr;
   const error = output.slice(Math.max(0, output.search(/^Error: /m)));
-  const line = error
-    .replace(/^Error: /, '')
-    .slice(0, maxMessageLength)
-    .replace(/\s+/g, ' ')
-    .trim();
-  const cause = line.replace(/(:\/\/)[^/@ ]*@/g, '$1') || reason;
+  const cause = statusLine(error.replace(/^Error: /, '')) || reason;
   const [, remedy] = remedies.find(([pattern]) => pattern.test(error)) ?? [];
   return remedy === undefined ? cause : `${cause}; ${remedy}`;
 }

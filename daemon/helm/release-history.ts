@@ -30,7 +30,7 @@ export interface Revision {
 
 /** What helm stores for a revision, and prints for a dry run. */
 export interface ReleaseRecord {
-  info?: object;
+  info?: { readonly status?: string; readonly description?: string };
   readonly apply_method?: string;
   readonly manifest?: string;
   readonly hooks?: readonly { manifest?: string; events?: string[]; delete_policies?: string[] }[];

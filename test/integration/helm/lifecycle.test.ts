@@ -65,7 +65,10 @@ await t.test('a failed release is retried in place, as far as its policies allow
   t.match(await deploy('web', { ...invalid, backOffLimit: 0 }), /^InstallFailed.*Not_Valid/);
   await lab.apply('web', {}, { resource: helmchartconfigs });
   await outcome('web', /Not_Valid.*backOffLimit is reached/);
-  t.match(await deploy('web', { chartContent, failurePolicy: 'abort' }), /failurePolicy is abort/);
+  t.match(await deploy('web', { chartContent, failurePolicy: 'abort' }), /Not_Valid.*failurePolicy is abort/);
+  await lab.restart();
+  const refusal = await deploy('web', { chartContent, failurePolicy: 'abort', timeout: '4m' });
+  t.match(refusal.split('Not retried'), [/Not_Valid/, /failurePolicy is abort/], 'a new leader knows the cause');
   t.match(await deploy('web', { chartContent, failurePolicy: 'reinstall' }), /^Deployed/);
   await lab.restart();
   await deploy('web', { chartContent });
