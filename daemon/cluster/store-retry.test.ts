@@ -1,6 +1,6 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
-import { storeError } from '../store/store-error-table.ts';
+import { MembershipBusyError, storeError } from '../store/store-error-table.ts';
 import { endMembership } from './control/members.ts';
 import { JoinError } from './join/join-call.ts';
 import { retryOnSlowStore } from './store-retry.ts';
@@ -15,7 +15,7 @@ t.test('a slow store is asked again, but not for ever, and a refusal is final', 
     storeError('timeout'),
     new JoinError({ code: 14, details: 'etcdserver: request timed out' }),
     apiError('Timeout', 'slow'),
-    storeError('unhealthy_cluster', 'config_change_pending'),
+    new MembershipBusyError('config_change_pending'),
   ];
   t.equal(await retryOnSlowStore(failing(...slow), 0), 'done');
   await t.rejects(retryOnSlowStore(failing(...slow, ...slow), 0));

@@ -2,6 +2,7 @@ import { type ConfigChange, ConfigChangeError, decodeConfigChange } from './conf
 import { toDisk } from './disk-log.ts';
 import type { ConfigState, Entry } from './message.ts';
 import type { RaftNode } from './raft-node.ts';
+import { ProposalRefusedError } from './refusals.ts';
 import { configKey, type MetaRecord, type ReplicaDisk, storedConfig } from './replica-disk.ts';
 
 export interface ApplierEvents {
@@ -72,7 +73,7 @@ export class Applier {
       const refusal = node.proposeConfigChange({ ...change, context: JSON.stringify({ id, context }) });
       if (refusal === undefined) return;
       this.#waitingChanges.delete(id);
-      reject(new ConfigChangeError(refusal));
+      reject(new ProposalRefusedError(refusal));
     });
   }
 

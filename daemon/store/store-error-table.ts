@@ -41,6 +41,13 @@ export function storeError(code: StoreErrorCode, message: string = storeErrorTab
   return new StoreError(code, message);
 }
 
+/** Raft takes no change of members just now: it has no leader, changes its leader, or is in another such change. */
+export class MembershipBusyError extends StoreError {
+  constructor(message: string) {
+    super('unhealthy_cluster', message);
+  }
+}
+
 /** How a call to the store that failed ends. */
 export function storeCallStatus(error: unknown): CallStatus {
   if (error instanceof StoreError) return { status: storeErrorTable[error.code].status, message: error.message };

@@ -14,7 +14,7 @@ import { type Store, StoreError } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { refuseClonedMember } from './cloned-member.ts';
-import { divergedAdvice, markDiverged, refuseDivergedMember } from './diverged-member.ts';
+import { markDiverged, refuseDivergedMember } from './diverged-member.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
 import { recoveryAdvice, StoreDamagedError } from './failure.ts';
 import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
@@ -156,8 +156,8 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
         );
         store?.leadershipChanged(led);
       },
-      onFatal: (message) => {
-        if (message === divergedAdvice) markDiverged(dataDir, logger);
+      onFatal: ({ message, isDiverged }) => {
+        if (isDiverged) markDiverged(dataDir, logger);
         const error = new Error(`the store has failed: ${message}`);
         // The thread's message handler would catch a throw.
         if (options.onFatal === undefined) void Promise.reject(error);

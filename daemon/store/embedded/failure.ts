@@ -21,11 +21,19 @@ const lostWrites =
   'it lacks writes that it had confirmed, as after going back to an old disk image: run balsad rejoin <server> --token <token> here. ' +
   'If the others have no quorum without this server, start it again instead';
 
-/** Returns why a running store has stopped: one line for damage and disk errors, the stack for a bug. */
-export function describeFailure(error: unknown): string {
-  if (!(error instanceof Error)) return errorMessage(error);
-  if (error.message.startsWith(committedEntryExists)) return lostWrites;
-  if (error.message.startsWith(soleVoterDecides)) return divergedAdvice;
-  if ('isDamaged' in error) return `it is damaged (${error.message}): ${recoveryAdvice}`;
-  return 'code' in error && error.code === 'corrupt' ? error.message : (error.stack ?? error.message);
+/** Why a running store has stopped. */
+export interface StoreFailure {
+  /** One line for damage and disk errors, the stack for a bug. */
+  readonly message: string;
+  /** The other members went on without this one, which must not start again. */
+  readonly isDiverged?: true;
+}
+
+export function describeFailure(error: unknown): StoreFailure {
+  if (!(error instanceof Error)) return { message: errorMessage(error) };
+  const brokenRule = 'rule' in error ? error.rule : undefined;
+  if (brokenRule === committedEntryExists) return { message: lostWrites };
+  if (brokenRule === soleVoterDecides) return { message: divergedAdvice, isDiverged: true };
+  if ('isDamaged' in error) return { message: `it is damaged (${error.message}): ${recoveryAdvice}` };
+  return { message: 'code' in error && error.code === 'corrupt' ? error.message : (error.stack ?? error.message) };
 }

@@ -4,6 +4,7 @@ import type { MemberState } from '../../raft/driver.ts';
 import type { DiscoveryOptions } from '../../raft/peer-discovery.ts';
 import type { PeerTls } from '../../raft/peer-link.ts';
 import type { Retention } from './auto-compaction.ts';
+import type { StoreFailure } from './failure.ts';
 
 /** What the store's thread is started with. */
 export interface RaftThreadSetup {
@@ -73,11 +74,12 @@ export type FromRaftThread =
   | { readonly type: 'started'; readonly peerAddress: { readonly host: string; readonly port: number } | undefined }
   | { readonly type: 'readable'; readonly reads: readonly number[] }
   | { readonly type: 'state'; readonly state: MemberState }
-  | { readonly type: 'answer'; readonly request: number; readonly error: string | undefined; readonly value: number }
+  | { readonly type: 'answer'; readonly request: number; readonly value: number }
+  | { readonly type: 'refusal'; readonly request: number; readonly message: string; readonly isTransient: boolean }
   | { readonly type: 'removed' }
   /** A line of the log, which it has written already. */
   | { readonly type: 'line'; readonly line: string }
-  | { readonly type: 'fatal'; readonly message: string }
+  | { readonly type: 'fatal'; readonly failure: StoreFailure }
   | { readonly type: 'stopped' };
 
 /** Many byte strings in one buffer, each behind its length: a batch crosses threads without being copied again. */

@@ -9,8 +9,8 @@ import { recentLines } from '../../lib/recent-log-lines.ts';
 import { startWorker } from '../../lib/worker-thread.ts';
 import type { MemberState } from '../../raft/driver.ts';
 import type { StoreError } from '../store.ts';
-import { storeError } from '../store-error-table.ts';
-import { describeFailure } from './failure.ts';
+import { MembershipBusyError, storeError } from '../store-error-table.ts';
+import { describeFailure, type StoreFailure } from './failure.ts';
 import type { AppliedCommand, NativeStore, RequestKind } from './native.ts';
 import { encodeCommand } from './native.ts';
 import {
@@ -37,7 +37,7 @@ interface Pending<T> {
 export interface RaftThreadEvents {
   onState(state: MemberState): void;
   /** The store has failed and takes nothing any more. */
-  onFatal(message: string): void;
+  onFatal(failure: StoreFailure): void;
   /** This member has been removed from the cluster. */
   onRemoved(): void;
 }
@@ -250,10 +250,13 @@ export class RaftThread {
         this.#state = message.state;
         this.#events.onState(message.state);
         return;
-      case 'answer': {
-        const pending = this.#requests.take(message.request);
-        if (message.error === undefined) pending?.resolve(message.value);
-        else pending?.reject(storeError('unhealthy_cluster', message.error));
+      case 'answer':
+        this.#requests.take(message.request)?.resolve(message.value);
+        return;
+      case 'refusal': {
+        const { request, message: text, isTransient } = message;
+        const error = isTransient ? new MembershipBusyError(text) : storeError('unhealthy_cluster', text);
+        this.#requests.take(request)?.reject(error);
         return;
       }
       case 'line':
@@ -263,18 +266,18 @@ export class RaftThread {
         this.#events.onRemoved();
         return;
       case 'fatal':
-        this.#fail(message.message);
+        this.#fail(message.failure);
         return;
       default:
         return;
     }
   }
 
-  #fail(message: string): void {
+  #fail(failure: StoreFailure): void {
     if (this.#failed !== undefined) return;
     this.#failed = storeError('unavailable');
     this.#rejectAll(this.#failed);
-    this.#events.onFatal(message);
+    this.#events.onFatal(failure);
   }
 
   #rejectAll(error: StoreError): void {

@@ -12,6 +12,7 @@ import type { ConfigChange } from '../../raft/config-change.ts';
 import { RaftDriver } from '../../raft/driver.ts';
 import { askUntilAnswered, notLeading, TermEnd } from '../../raft/leader-question.ts';
 import type { connectPeers, PeerServer } from '../../raft/peer-transport.ts';
+import { ProposalRefusedError } from '../../raft/refusals.ts';
 import { storeCallStatus, storeError } from '../store-error-table.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import { describeFailure } from './failure.ts';
@@ -170,7 +171,7 @@ class LocalMember {
         this.#hasBelonged ||= member;
       },
       describeChange,
-      onFatal: (error) => tell({ type: 'fatal', message: describeFailure(error) }),
+      onFatal: (error) => tell({ type: 'fatal', failure: describeFailure(error) }),
     });
   }
 
@@ -253,8 +254,11 @@ interface RunningMember extends Member {
 function messageHandler({ setup, driver, peers, ask, stop }: RunningMember): (message: ToRaftThread) => void {
   const answer = (request: number, result: Promise<number>) => {
     result.then(
-      (value) => tell({ type: 'answer', request, error: undefined, value }),
-      (error: unknown) => tell({ type: 'answer', request, error: errorMessage(error), value: 0 }),
+      (value) => tell({ type: 'answer', request, value }),
+      (error: unknown) => {
+        const isTransient = error instanceof ProposalRefusedError && error.isTransient;
+        tell({ type: 'refusal', request, message: errorMessage(error), isTransient });
+      },
     );
   };
 
