@@ -84,8 +84,8 @@ export interface Subject {
   readonly path: string;
   /** Such as `deployment.apps/web`. */
   readonly name: string;
-  /** Such as `balsactl undo deployment.apps/web -n shop`. */
-  readonly command: string;
+  /** The arguments that name it to balsactl, such as `deployment.apps/web -n shop`. */
+  readonly target: string;
   /** Its status is an ordinary field: the resource has no status subresource. */
   readonly hasPlainStatus: boolean;
 }
@@ -102,7 +102,7 @@ export async function subjectOf(
   return {
     path: `${collectionPath(served, namespace)}/${encodeURIComponent(objectName)}`,
     name,
-    command: `balsactl undo ${name}${namespaced ? ` -n ${namespace}` : ''}`,
+    target: `${name}${namespaced ? ` -n ${namespace}` : ''}`,
     // Only a custom resource can have one, and its group has a dot.
     hasPlainStatus: group.includes('.') && !(await resourcesOf(api, `${group}/${version}`)).some(isStatus),
   };

@@ -73,7 +73,7 @@ function isMadeByController(object: ApiObject, all: readonly Candidate[]): boole
 /** Returns why an object is left as it is, if so. */
 function whyLeft({ subject, earlier, present }: Candidate): string | undefined {
   const { object, revision, deletion } = earlier;
-  const command = `${subject.command} --to ${revision}`;
+  const command = `balsactl undo ${subject.target} --to ${revision}`;
   if (present === undefined) {
     // A namespace's deletion ends the pods that still run, and can fail their Jobs. Only a Job's later success counts.
     const hasCompleted =
@@ -122,7 +122,7 @@ async function readCandidate(
     const earlier = await stateAtMoment(api, subject, container.moment);
     if (!earlier.isTerminating || isMadeByController(earlier.object, []))
       return { subject, earlier, present: await read(api, subject.path) };
-    return `${subject.name}: stays deleted, because its own deletion had begun. To restore it: ${subject.command}`;
+    return `${subject.name}: stays deleted, because its own deletion had begun. To restore it: balsactl undo ${subject.target}`;
   } catch (error) {
     if (isOutage(error)) throw error;
     return error instanceof NoEarlierStateError ? undefined : `${subject.name}: stays deleted: ${messageOf(error)}`;

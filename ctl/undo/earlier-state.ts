@@ -97,7 +97,7 @@ export async function stateAtMoment(
     const hint =
       state && lastRevision
         ? `; --to ${lastRevision} restores its last state before that`
-        : `; ${subject.command.replace('undo', 'history')} lists its revisions`;
+        : `; balsactl history ${subject.target} lists its revisions`;
     throw new NoEarlierStateError(
       `${subject.name} did not exist then, as far as the history ${formatRange(range)} tells, and undo deletes nothing${hint}`,
     );

@@ -12,6 +12,7 @@ import {
   isOutage,
   messageOf,
   read,
+  readIfAllowed,
   type Subject,
   subjectOf,
   type UndoApi,
@@ -46,27 +47,29 @@ export interface UndoPlan extends Candidate {
   readonly hasLateContents: boolean;
 }
 
-function refuseTerminating({ name, command }: Subject, present: ApiObject | undefined): void {
+function refuseTerminating({ name, target }: Subject, present: ApiObject | undefined): void {
   if (present?.metadata.deletionTimestamp === undefined) return;
   const hasData = ['Namespace', 'PersistentVolumeClaim'].includes(groupKind(present));
   const advice = hasData
     ? '. A volume keeps its data only if its persistentVolumeReclaimPolicy is Retain before its claim goes'
     : '';
   throw new Error(
-    `${name} is terminating, which cannot be stopped: repeat the undo once it is gone. ${command.replace('undo', 'why')} shows what it waits for${advice}`,
+    `${name} is terminating, which cannot be stopped: repeat the undo once it is gone. balsactl why ${target} shows what it waits for${advice}`,
   );
 }
 
-function wayOut({ subject, earlier, present }: Candidate, error: unknown): string {
+/** Kubernetes' words for a field that cannot change: its Status has no reason for that. They choose only a hint. */
+const immutableText = /immutable|Forbidden: |(may not|cannot) change/;
+
+async function wayOut(api: UndoApi, { subject, earlier, present }: Candidate, error: unknown): Promise<string> {
   const { namespace } = earlier.object.metadata;
-  if (messageOf(error) === `namespaces "${namespace}" not found`)
+  if (hasCode(error, status.NOT_FOUND) && namespace && !(await readIfAllowed(api, `/api/v1/namespaces/${namespace}`)))
     return `. Create the namespace, or restore all of it: balsactl undo namespace/${namespace}`;
-  const isImmutable =
-    hasCode(error, status.INVALID_ARGUMENT) && /immutable|Forbidden: |(may not|cannot) change/.test(messageOf(error));
+  const isImmutable = hasCode(error, status.INVALID_ARGUMENT) && immutableText.test(messageOf(error));
   // Deleting these would delete data.
   const holdsData = hasContents(earlier.object) || groupKind(earlier.object).startsWith('PersistentVolume');
   return present !== undefined && isImmutable && !holdsData
-    ? `. To replace the object, delete it and run: ${subject.command} --to ${earlier.revision}`
+    ? `. To replace the object, delete it and run: balsactl undo ${subject.target} --to ${earlier.revision}`
     : '';
 }
 
@@ -76,9 +79,9 @@ async function planNamed(api: UndoApi, candidate: Candidate): Promise<Steps> {
   const { steps, notes } = await planObject(api, candidate);
   const own = steps.at(-1);
   if (own === undefined) return { steps, notes };
-  const tried = await writeStep(api, own, true).catch((error: unknown) => {
+  const tried = await writeStep(api, own, true).catch(async (error: unknown) => {
     if (isOutage(error) || hasCode(error, status.PERMISSION_DENIED)) throw error;
-    throw new Error(`${name} cannot be restored: ${messageOf(error)}${wayOut(candidate, error)}`);
+    throw new Error(`${name} cannot be restored: ${messageOf(error)}${await wayOut(api, candidate, error)}`);
   });
   return {
     steps,

@@ -60,7 +60,7 @@ async function apply(api: UndoApi, plan: UndoPlan, output: NodeJS.WriteStream): 
     if (!isComplete) {
       process.exitCode = exitCodes.refused;
       process.stderr.write(
-        `The undo is incomplete. To see what is left and try again: ${oneLine(plan.subject.command)} ${toFlag(plan.earlier.moment)}\n`,
+        `The undo is incomplete. To see what is left and try again: balsactl undo ${oneLine(plan.subject.target)} ${toFlag(plan.earlier.moment)}\n`,
       );
     }
   }

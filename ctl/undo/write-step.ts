@@ -1,7 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { copyJson, equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { PersistentVolume, Service } from '../../daemon/apimachinery/types/core-v1.ts';
-import { type ApiObject, groupKind, hasCode, messageOf, read, type UndoApi } from './api.ts';
+import { refusedAllocations } from './allocations.ts';
+import { type ApiObject, groupKind, hasCode, read, type UndoApi } from './api.ts';
 import { refusalOf } from './caveats.ts';
 import { changesTo, restored, valueAt } from './cluster-fields.ts';
 import { isDefaultAccount } from './contents.ts';
@@ -18,24 +19,9 @@ export interface Written {
   readonly lacksOwners: boolean;
 }
 
-/** Removes the address or node port that `refusal` names, so that the server allocates another. Returns what it was. */
-function dropRefusedAllocation({ spec }: Service, refusal: string): string | undefined {
-  const { clusterIP, healthCheckNodePort } = spec;
-  if (clusterIP !== undefined && refusal.includes('failed to allocate IP')) {
-    delete spec.clusterIP;
-    delete spec.clusterIPs;
-    return `the cluster IP ${clusterIP}`;
-  }
-  const port = Number(/odePort: Invalid value: (\d+): provided port/.exec(refusal)?.[1]);
-  const holders = (spec.ports ?? []).filter(({ nodePort }) => nodePort === port);
-  for (const holder of holders) delete holder.nodePort;
-  if (healthCheckNodePort === port) delete spec.healthCheckNodePort;
-  return holders.length > 0 || healthCheckNodePort === port ? `the node port ${port}` : undefined;
-}
-
 async function send(
   api: UndoApi,
-  { subject }: Step,
+  { subject, present }: Step,
   wanted: ApiObject,
   isDryRun: boolean,
 ): Promise<Omit<Written, 'lacksOwners'>> {
@@ -50,10 +36,13 @@ async function send(
       if (altered.length > 0) notes.push(`the server's admission or schema changes ${altered.join(', ')}`);
       return { stored, notes };
     } catch (error) {
-      const dropped =
-        groupKind(sent) === 'Service' ? dropRefusedAllocation(sent as Service, messageOf(error)) : undefined;
-      if (dropped === undefined) throw error;
-      notes.push(`${dropped} is not available, so it gets another`);
+      if (groupKind(sent) !== 'Service' || !hasCode(error, status.INVALID_ARGUMENT)) throw error;
+      const refused = await refusedAllocations(api, subject.path, sent as Service, present as Service | undefined);
+      if (refused.length === 0) throw error;
+      for (const { name, drop } of refused) {
+        drop((sent as Service).spec);
+        notes.push(`${name} is not available, so it gets another`);
+      }
     }
   }
 }

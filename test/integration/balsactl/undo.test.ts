@@ -156,13 +156,19 @@ t.test("a user's change after the diff stops the undo, and a controller's does n
 
 t.test('a Service keeps the addresses that are free, and a Job gets a new selector', async (t) => {
   await cluster.apply(service('a'), job);
-  const { spec } = await cluster.get('service/a');
+  const first = await cluster.get('service/a');
+  const { spec } = first;
   await remove('services', 'a');
   t.equal(await undo('service/a'), '');
   t.same((await cluster.get('service/a')).spec, spec);
   await remove('services', 'a');
   await cluster.apply(service('b', spec));
   t.match(await undo('service/a'), /^.*cluster IP.*\n.*node port \d+ is not available, so it gets another$/);
+  await cluster.apply(service('c'));
+  for (const name of ['a', 'b']) await remove('services', name);
+  await patch('services', 'c', { spec: { ports: spec.ports } });
+  t.match(await undo('service/a', at(first)), /^.*node port \d+ is not available, so it gets another$/);
+  t.equal((await cluster.get('service/a')).spec.clusterIP, spec.clusterIP, 'only what is taken is replaced');
   await remove('jobs', 'migrate');
   t.equal(await undo('job/migrate'), 'job.batch/migrate: runs again from the start');
   await cluster.waitFor('job/migrate', 'Complete');
@@ -243,6 +249,10 @@ t.test('a namespace comes back with its contents, also if the undo is cut off af
   await cluster.client.delete(resources.configmaps, { ...shop, name: 'earlier' });
   await remove('namespaces', 'shop');
 
+  await t.rejects(
+    planUndo(api, parseReference('pod/bare', undefined, 'shop'), before),
+    /balsactl undo namespace\/shop$/,
+  );
   const { preview } = await plan('namespace/shop');
   t.same(
     preview.changes.map((change) => change.object).join(' '),
