@@ -146,6 +146,8 @@ export class ObjectStore {
         failure: [{ range: { key } }, ...whoHolds(fence)],
       }),
     );
+    const backlog = this.#hub.backlog();
+    if (backlog !== undefined) await backlog;
     workFor('results of writes');
     checkFence(fence, result);
     if (!result.succeeded) return { newer: this.#newer(current.row, current.key, result.responses[0]) };
@@ -177,6 +179,9 @@ export class ObjectStore {
     try {
       release = this.#limit.reserve(growth);
       const result = await this.#store.txn(request);
+      // The result must not overtake the write's event: quotas and access decisions read the caches.
+      const backlog = this.#hub.backlog();
+      if (backlog !== undefined) await backlog;
       workFor('results of writes');
       if (!result.succeeded) this.#hub.ownWrites.withdraw(write);
       return result;

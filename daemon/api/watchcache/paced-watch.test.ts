@@ -36,7 +36,7 @@ function watched(costMs: number, onEvents = () => {}) {
 
 t.test('wake-ups in a row leave the event loop its turn, and progress waits for the events before it', async (t) => {
   const { watch, seen, behind, drained } = watched(10);
-  for (const revision of upTo(10)) watch.push(eventsAt([revision]), revision);
+  for (const revision of upTo(10)) watch.push(eventsAt(Array(16).fill(revision)), revision);
   watch.push([], 12);
   t.equal(seen.length, 3);
   t.same(behind, [true]);
@@ -64,9 +64,23 @@ t.test('a large delivery is split between revisions, and claims no revision earl
   );
 });
 
+t.test('a few events never wait, and a writer can wait for many', async (t) => {
+  const { watch, seen } = watched(30);
+  for (const revision of upTo(5)) watch.push(eventsAt([revision]), revision);
+  t.equal(seen.length, 5);
+  t.equal(watch.backlog(), undefined);
+  watch.push(eventsAt(upTo(100, 6)), 105);
+  await watch.backlog();
+  t.equal(seen.at(-1).revision, 105);
+  watch.push(eventsAt(upTo(100, 106)), 205);
+  const dropped = watch.backlog();
+  watch.stop();
+  await t.resolves(dropped);
+});
+
 t.test('the backlog is bounded in bytes', async (t) => {
   const { watch, seen } = watched(30);
-  for (const revision of upTo(20)) watch.push(eventsAt([revision], 2 ** 20), revision);
+  for (const revision of upTo(20)) watch.push(eventsAt(Array(32).fill(revision), 2 ** 15), revision);
   t.equal(seen.length, 13);
 });
 

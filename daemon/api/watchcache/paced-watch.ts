@@ -3,7 +3,7 @@ import type { WatchEvent, WatchHandler } from '../../store/store.ts';
 
 /** How long events are delivered in one turn of the event loop, with all that they set off. Longer than other work: reads wait for the caches. */
 const turnMs = 25;
-/** A chunk ends with the revision that reaches so many events. */
+/** A chunk ends with the revision that reaches so many events. Each turn delivers at least as many, however slow other work makes it. */
 const chunkEvents = 32;
 /** Beyond this backlog, events are delivered however long that takes. */
 const maxWaitingBytes = 8 * 2 ** 20;
@@ -13,6 +13,7 @@ interface Chunk {
   readonly events: readonly WatchEvent[];
   readonly revision: number;
   readonly bytes: number;
+  delivery?: { readonly done: Promise<void>; readonly resolve: () => void };
 }
 
 type Receiver = Required<Pick<WatchHandler, 'onEvents' | 'onProgress'>> & {
@@ -31,6 +32,7 @@ export class PacedWatch {
   readonly #waiting: Chunk[] = [];
   #waitingBytes = 0;
   #turnEndsAt: number | undefined;
+  #eventsInTurn = 0;
   #isBehind = false;
   #isStopped = false;
 
@@ -50,10 +52,21 @@ export class PacedWatch {
     while (this.#waitingBytes > maxWaitingBytes) this.#deliverChunk();
   }
 
+  /** Resolves when the present backlog is delivered or dropped. Undefined: there is none. */
+  backlog(): Promise<void> | undefined {
+    const last = this.#waiting.at(-1);
+    if (last !== undefined && last.delivery === undefined) {
+      let resolve!: () => void;
+      const done = new Promise<void>((settle) => (resolve = settle));
+      last.delivery = { done, resolve };
+    }
+    return last?.delivery?.done;
+  }
+
   /** Drops the backlog. Nothing is delivered afterwards. */
   stop(): void {
     this.#isStopped = true;
-    this.#waiting.length = 0;
+    for (const { delivery } of this.#waiting.splice(0)) delivery?.resolve();
     this.#waitingBytes = 0;
     this.#setBehind(false);
   }
@@ -63,12 +76,13 @@ export class PacedWatch {
     const now = performance.now();
     if (this.#turnEndsAt === undefined) {
       this.#turnEndsAt = now + turnMs;
+      this.#eventsInTurn = 0;
       setImmediate(() => {
         this.#turnEndsAt = undefined;
         this.#resume();
       });
     }
-    if (now >= this.#turnEndsAt) {
+    if (now >= this.#turnEndsAt && this.#eventsInTurn >= chunkEvents) {
       this.#setBehind(true);
       return;
     }
@@ -92,7 +106,9 @@ export class PacedWatch {
   }
 
   #deliverChunk(): void {
-    const { events, revision, bytes } = this.#waiting.shift()!;
+    const { events, revision, bytes, delivery } = this.#waiting.shift()!;
+    delivery?.resolve();
+    this.#eventsInTurn += events.length;
     this.#waitingBytes -= bytes;
     if (this.#waiting.length === 0) this.#setBehind(false);
     if (events.length === 0) this.#receiver.onProgress(revision);

@@ -192,6 +192,11 @@ export class WatchCaches {
     this.#watcher?.cancel();
   }
 
+  /** Resolves when the events that the store has reported so far are in the caches. Undefined: they are. */
+  backlog(): Promise<void> | undefined {
+    return this.#paced?.backlog();
+  }
+
   /** Resolves true once the caches have seen `revision`, false after `timeoutMs`. */
   waitFor(revision: number, timeoutMs: number): Promise<boolean> | true {
     if (this.#revision >= revision && this.#loaded) return true;
