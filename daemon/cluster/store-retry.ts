@@ -1,13 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
-import { transientRefusals } from '../raft/refusals.ts';
 import { StoreError, type StoreErrorCode } from '../store/store.ts';
 import { MembershipBusyError, storeErrorTable } from '../store/store-error-table.ts';
 import { JoinError } from './join/join-call.ts';
 
 const transientCodes: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'not_leader', 'leader_changed'];
 /** The join API has one gRPC code for all errors of the store. It passes on etcd's texts, which are protocol, and Raft's reasons. */
-const transientAnswers = [...transientCodes.map((code) => storeErrorTable[code].message), ...transientRefusals];
+const transientAnswers = [
+  ...transientCodes.map((code) => storeErrorTable[code].message),
+  ...['no_leader', 'transferring', 'config_change_pending'],
+];
 const attempts = 6;
 
 /** Whether the store was slow or between two leaders. A write that failed so may still have been done. */

@@ -1,7 +1,7 @@
 import type { ProposalRefusal } from './leader.ts';
 
 /** After these, the same proposal may be taken in a moment. */
-export const transientRefusals: readonly ProposalRefusal[] = ['no_leader', 'transferring', 'config_change_pending'];
+const transientRefusals: readonly ProposalRefusal[] = ['no_leader', 'transferring', 'config_change_pending'];
 
 /** A change of members was not appended to the log. */
 export class ProposalRefusedError extends Error {
