@@ -7,6 +7,7 @@ import type { NominatedPods } from './nominated-pods.ts';
 import { type Cycle, type Rejection, rejection } from './plugin.ts';
 import type { PodInfo } from './pod-info.ts';
 import { type ActiveFilter, forkAll, type Objection, objectionTo, type Unschedulable } from './schedule-pod.ts';
+import { isLeaving } from './selector-counts.ts';
 
 export interface Candidate {
   readonly node: NodeInfo;
@@ -167,9 +168,9 @@ function startOf(pod: PodInfo): number {
   return Date.parse(pod.pod.status?.startTime ?? '') || Number.MAX_SAFE_INTEGER;
 }
 
-/** Higher priority first; of equals the one that has run for longer. */
+/** Higher priority first; of equals the one that has run for longer, and then the one that is not terminating. */
 function moreImportantFirst(a: PodInfo, b: PodInfo): number {
-  return b.priority - a.priority || startOf(a) - startOf(b);
+  return b.priority - a.priority || startOf(a) - startOf(b) || Number(isLeaving(a)) - Number(isLeaving(b));
 }
 
 /** Parts pods by whether taking them (after those before them) would break a disruption budget. */

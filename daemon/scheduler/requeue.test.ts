@@ -94,7 +94,9 @@ async function check(seed: number): Promise<void> {
 
 t.test('a change that lets a pod fit, or preempt, requeues it: the periodic retry finds nothing to do', async () => {
   await fc.assert(fc.asyncProperty(fc.noBias(fc.nat()), check), {
-    numRuns: 30,
+    numRuns: 31,
+    // An update of a pod reorders equal victims, of which one is terminating.
+    examples: [[1658863801]],
     endOnFailure: true,
   });
 });
