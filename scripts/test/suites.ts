@@ -53,6 +53,15 @@ const suites: readonly Suite[] = [
     jobs: 2,
     precompiled: true,
   },
+  // These would take `npm test` beyond eight minutes.
+  {
+    name: 'slow-unit',
+    match:
+      /^daemon\/(api\/(customresources\/with-controllers|client-node)|apimachinery\/cel\/program|plugins\/plugin-host)\./,
+    groups: ['slow'],
+    jobs: 2,
+    precompiled: true,
+  },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
   { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'], jobs: 2 },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
