@@ -18,7 +18,7 @@ const recorder = 'scripts/test/record-coverage';
 
 function plan(words: readonly string[]): Run[] {
   try {
-    const runs = planRuns(words.length > 0 ? words : ['unit'], projectFiles());
+    const runs = planRuns(words.length > 0 ? words : ['unit', 'slow-unit'], projectFiles());
     const other = runs.find((run) => !run.precompiled);
     if (other) throw new Error(`the suite ${other.name} cannot be measured: name unit tests, or nothing`);
     return runs;
