@@ -14,7 +14,10 @@ function fakeNode(t: Test) {
   const add = async (key, parent?, isLayer = true) => node.snapshots.push({ key, parent, isLayer });
   const store = {
     snapshots: async () => [...node.snapshots],
-    shrunkenLayers: async (chains) => chains.flat().filter((key) => node.shrunken.includes(key)),
+    shrunkenLayers: async (chains) => {
+      if (chains.flat().includes(node.unreadable)) throw new Error('Structure needs cleaning');
+      return chains.flat().filter((key) => node.shrunken.includes(key));
+    },
     async removeSnapshot(key) {
       node.snapshots = node.snapshots.filter((one) => one.key !== key);
       node.calls.push(`remove ${key}`);
@@ -60,6 +63,18 @@ t.test('new layers are synced, also those of a failed pull', async (t) => {
   t.same(node.calls, ['sync']);
   await node.start();
   t.same(node.calls, []);
+});
+
+t.test('a layer that cannot be measured is kept and checked again, and others are repaired', async (t) => {
+  const node = fakeNode(t);
+  await node.start();
+  for (const key of ['bad', 'small']) await node.add(key, 'base');
+  Object.assign(node, { unreadable: 'bad', shrunken: ['bad', 'small'] });
+  await node.start();
+  t.same(node.calls, ['remove small', 'unpack']);
+  node.unreadable = undefined;
+  await node.start();
+  t.same(node.calls, ['remove bad', 'unpack']);
 });
 
 t.test('only the layers of an interrupted pull are unpacked again', async (t) => {

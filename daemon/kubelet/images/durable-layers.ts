@@ -67,7 +67,7 @@ export class DurableLayers {
     if (unknown.length === 0 && !isUnpacking) return;
     // Others unpack too, such as nerdctl and earlier releases.
     const tops = unknown.filter((key) => !snapshots.some(({ isLayer, parent }) => isLayer && parent === key));
-    const suspects = isUnpacking ? unknown : await store.shrunkenLayers(tops.map((key) => chainOf(snapshots, key)));
+    const suspects = isUnpacking ? unknown : await this.#shrunken(tops.map((key) => chainOf(snapshots, key)));
     for (const key of suspects) this.#damaged.add(key);
     await this.#sync(snapshots);
     await store.removeLostBlobs();
@@ -104,6 +104,21 @@ export class DurableLayers {
     const damaged = chain.length === 0 ? [] : await store.shrunkenLayers([chain]);
     if (damaged.length > 0) await this.#unpackAgain(snapshots, damaged, false);
     return !damaged.some((key) => this.#damaged.has(key));
+  }
+
+  /** A chain that cannot be measured is kept, but stays out of the record. */
+  async #shrunken(chains: readonly string[][]): Promise<string[]> {
+    const { store, logger } = this.#options;
+    const shrunken: string[] = [];
+    for (const chain of chains) {
+      try {
+        shrunken.push(...(await store.shrunkenLayers([chain])));
+      } catch (err) {
+        logger.warn({ err, layer: chain[0] }, 'cannot check an image layer: it is checked again at the next start');
+        for (const key of chain) if (!this.#synced.has(key)) this.#damaged.add(key);
+      }
+    }
+    return shrunken;
   }
 
   async #unpackAgain(snapshots: readonly Snapshot[], layers: readonly string[], isStarting: boolean): Promise<void> {
