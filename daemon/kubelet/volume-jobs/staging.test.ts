@@ -256,6 +256,9 @@ for (const type of ['Move', 'Restore'] as const)
     await amend({ step: 'Undo', keepsInstalled: true });
     breakIdentity(target.local);
     await t.rejects(target.run(undo), /ELOOP.*balsa-identities/);
+    rmSync(identityFile(target.local.path));
+    writeFileSync(identityFile(target.local.path), '{"gener');
+    await t.rejects(target.run(undo), /is damaged: remove it/);
     t.equal(target.text(), 'new');
   });
 

@@ -77,9 +77,15 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
  * The generation of the identity beside a path, or 0. Unlike `inspectVolume` it mounts no image, and rejects if the identity cannot
  * be read: before files are deleted or replaced, an error must not pass for an older generation.
  */
-export const generationOnDisk = async (path: string, signal?: AbortSignal): Promise<number> =>
-  parseIdentity(await isolatedFiles(path, { signal }).readFile(identityFile(path), 'utf8').catch(ifMissing('')))
-    ?.generation ?? 0;
+export async function generationOnDisk(path: string, signal?: AbortSignal): Promise<number> {
+  const file = identityFile(path);
+  const text = await isolatedFiles(path, { signal }).readFile(file, 'utf8').catch(ifMissing(undefined));
+  if (text === undefined) return 0;
+  const identity = parseIdentity(text);
+  if (identity === undefined)
+    throw new Error(`${file} is damaged: remove it if the files in ${path} may be replaced or deleted`);
+  return identity.generation;
+}
 
 /** What is at a volume's path now, once its image is mounted. Rejects if the file system does not answer. */
 export const inspectVolume = ({ path }: LocalPath, signal?: AbortSignal): Promise<VolumeOnDisk> =>
