@@ -131,27 +131,24 @@ await t.test("the host's name service modules work with the archive's glibc", { 
 await t.test("the host's CAs are trusted, with those of NODE_EXTRA_CA_CERTS", { timeout }, async (t) => {
   const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout own.key -out own.crt';
   execFileSync('openssl', request.split(' '), { cwd: shared, stdio: 'ignore' });
-  const refusal = { kind: 'Status', apiVersion: 'v1', code: 403, reason: 'Forbidden', message: 'past the handshake' };
   writeFileSync(
     join(shared, 'tls.cjs'),
     `const [key, cert] = ['key', 'crt'].map((type) => require('fs').readFileSync('/mnt/own.' + type));
-    const refuse = (_, response) => response.writeHead(403, { 'content-type': 'application/json' }).end('${JSON.stringify(refusal)}');
-    require('http2').createSecureServer({ key, cert, allowHTTP1: true }, refuse).listen(8443, 'localhost');`,
+    require('https').createServer({ key, cert }, (_, response) => response.end()).listen(8443, 'localhost');`,
   );
   await one.sh('systemd-run --quiet --unit tls /opt/balsa/current/libexec/node /mnt/tls.cjs');
   await eventually('it listens', () => one.sh('curl -sS --cacert /mnt/own.crt https://localhost:8443'));
-  const kubeconfig = {
-    'current-context': 'tls',
-    contexts: [{ name: 'tls', context: { cluster: 'tls', user: 'tls' } }],
-    clusters: [{ name: 'tls', cluster: { server: 'https://localhost:8443' } }],
-    users: [{ name: 'tls', user: { token: 'unused' } }],
-  };
-  writeFileSync(join(shared, 'tls.json'), JSON.stringify(kubeconfig));
-  const get = async (before = '') => (await one.try(`${before} balsactl --kubeconfig /mnt/tls.json get nodes`)).output;
-  t.match(await get(), /certificate/);
-  t.match(await get('NODE_EXTRA_CA_CERTS=/mnt/own.crt'), refusal.message);
+  writeFileSync(
+    join(shared, 'get.cjs'),
+    `require('https').get('https://localhost:8443', ({ statusCode }) => { console.log(statusCode); process.exit(); })
+      .on('error', ({ code }) => console.log(code));`,
+  );
+  // The archive's launcher, with another program.
+  await one.sh("sed 's#$balsa/app/balsactl.js#/mnt/get.cjs#' /opt/balsa/current/bin/balsactl > /root/get");
+  t.equal(await one.sh('sh /root/get'), 'DEPTH_ZERO_SELF_SIGNED_CERT');
+  t.equal(await one.sh('NODE_EXTRA_CA_CERTS=/mnt/own.crt sh /root/get'), '200');
   await one.sh('install -D /mnt/own.crt /usr/lib/ssl/cert.pem');
-  t.match(await get(), refusal.message);
+  t.equal(await one.sh('sh /root/get'), '200');
   await one.sh('systemctl stop tls; rm /usr/lib/ssl/cert.pem');
 });
 
