@@ -6,9 +6,18 @@ type Check<T> = () => T | undefined | false | Promise<T | undefined | false>;
 /** Set where everything is slow, as under emulation. */
 const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 
+/** The default pause grows with the wait: a check that starts kubectl five times a second takes half a core from what it waits for. */
+const pauseAfter = (waitedMs: number): number => Math.min(Math.max(waitedMs / 5, 200), 1000);
+
 /** Polls until `check` returns a value. A check that throws is tried again; the timeout's error quotes the last one. */
-export async function eventually<T>(what: string, check: Check<T>, timeoutMs = 60_000, intervalMs = 200): Promise<T> {
-  const end = Date.now() + timeoutMs * slowness;
+export async function eventually<T>(
+  what: string,
+  check: Check<T>,
+  timeoutMs = 60_000,
+  intervalMs?: number,
+): Promise<T> {
+  const start = Date.now();
+  const end = start + timeoutMs * slowness;
   let last: unknown;
   do {
     try {
@@ -17,7 +26,7 @@ export async function eventually<T>(what: string, check: Check<T>, timeoutMs = 6
     } catch (error) {
       last = error;
     }
-    await delay(intervalMs);
+    await delay(intervalMs ?? pauseAfter(Date.now() - start));
   } while (Date.now() < end);
   throw new Error(`not within ${timeoutMs * slowness} ms: ${what}${last instanceof Error ? `\n${last.message}` : ''}`);
 }
