@@ -11,7 +11,7 @@ const filesOf = (...wanted: string[]) =>
 t.test('CI runs every test file once, but those of other systems', async (t) => {
   t.strictSame(
     [...filesOf(), ...filesOf('slow', 'ci-stacks')].sort(),
-    files.filter((file) => file.endsWith('.test.ts') && !/^test\/stacks\/(?!upgrade\.)/.test(file)),
+    files.filter((file) => file.endsWith('.test.ts') && !/^test\/stacks\/(?!(releases|upgrade)\.)/.test(file)),
   );
 });
 
@@ -68,6 +68,7 @@ t.test('only suites that are meant to run together do', async (t) => {
     return seen.filter((names) => names.length > 1);
   };
   t.strictSame(await together('quick', 'slow', 'ci-stacks'), [
+    ['short-simulation', 'tour'],
     ['heavy-nodes', 'heavy-without-nodes'],
     ['upgrade', 'host-stack'],
   ]);

@@ -65,11 +65,17 @@ const suites: readonly Suite[] = [
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
   { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'], jobs: 2 },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
-  { name: 'tour', match: /^test\/integration\/installation\/tour\./, groups: ['quick', 'integration'] },
+  {
+    name: 'tour',
+    match: /^test\/integration\/installation\/tour\./,
+    groups: ['quick', 'integration'],
+    beside: 'short-simulation',
+  },
   { name: 'lint', match: /^test\/lint\//, groups: ['slow'], background: true },
   { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'], background: true },
   { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], background: true },
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
+  { name: 'releases', match: /^test\/stacks\/releases\./, groups: ['ci-stacks'], background: true },
   {
     name: 'node-24',
     match: /^test\/integration\/(daemon\/stack|api\/large-writes)\./,
@@ -93,7 +99,7 @@ const suites: readonly Suite[] = [
     beside: 'heavy-nodes',
   },
   { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
-  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 3 },
+  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 4 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },

@@ -4,7 +4,6 @@ import { existsSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
 import type { Random } from '../simulation/random.ts';
-import { nodeDirectory } from '../stacks/programs.ts';
 import { previousRelease, programsOf } from '../stacks/release.ts';
 import { currentPrograms, demoImage, importedImage, pulledImage, type Site, timeoutMs } from './site.ts';
 
@@ -69,8 +68,7 @@ async function checkDatabase(site: Site): Promise<void> {
 }
 
 async function startLastRelease(site: Site): Promise<void> {
-  const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
-  site.programs.balsad = ['env', '-u', 'BALSA_NATIVE_DIR', ...programsOf(previousRelease, node20).balsad];
+  site.programs.balsad = ['env', '-u', 'BALSA_NATIVE_DIR', ...programsOf(previousRelease).balsad];
   await site.server.start(timeoutMs);
   site.programs.balsad = currentPrograms.balsad;
   await startDatabase(site);

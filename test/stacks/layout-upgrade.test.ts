@@ -12,14 +12,12 @@ import {
   requireRoot,
   type TestNode,
 } from '../harness/test-node.ts';
-import { nodeDirectory } from './programs.ts';
 import { previousRelease, programsOf, releases } from './release.ts';
 
 requireRoot();
 
-const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
 // A build needs the real host.
-if (!isOnOwnHost()) for (const release of releases) programsOf(release, node20);
+if (!isOnOwnHost()) for (const release of releases) programsOf(release);
 
 /** Starts a pod that has written its name to a volume. */
 async function run(node: TestNode, name: string): Promise<void> {
@@ -54,7 +52,7 @@ if (onOwnHost(t, import.meta.url, 1_800_000)) {
   for (const release of releases)
     await t.test(`from ${release.version}`, async (t) => {
       const node = createDefaultNode(t);
-      await switchTo(node, programsOf(release, node20));
+      await switchTo(node, programsOf(release));
       await run(node, 'old');
       const old = await stateOf(node, 'old');
       t.notOk(existsSync('/var/lib/kubelet'));
@@ -68,7 +66,7 @@ if (onOwnHost(t, import.meta.url, 1_800_000)) {
 
       if (release === previousRelease) {
         const recent = await stateOf(node, 'new');
-        await switchTo(node, programsOf(release, node20));
+        await switchTo(node, programsOf(release));
         await run(node, 'back');
         t.same([await stateOf(node, 'old'), await stateOf(node, 'new')], [old, recent], 'after going back');
       }

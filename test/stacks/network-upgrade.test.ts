@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { builtPrograms, requireRoot } from '../harness/test-node.ts';
@@ -6,14 +5,12 @@ import { checks } from '../integration/network/matrix/checks.ts';
 import { ask, type Cluster, startCluster } from '../integration/network/matrix/cluster.ts';
 import { expectRoutes } from '../integration/network/matrix/path-faults.ts';
 import type { Topology } from '../integration/network/matrix/topology.ts';
-import { nodeDirectory } from './programs.ts';
 import { programsOf, releases } from './release.ts';
 
 /** Pod traffic flows while a release's nodes are upgraded one by one, over direct routes and through VXLAN. */
 requireRoot();
 const timeout = 1_200_000;
 t.setTimeout(releases.length * timeout);
-const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
 
 /** Every pod connects to every other until `work` has ended. Nothing is tried twice. */
 async function withTraffic({ pods }: Cluster, work: () => Promise<void>) {
@@ -30,7 +27,7 @@ async function withTraffic({ pods }: Cluster, work: () => Promise<void>) {
 
 for (const release of releases) {
   await t.test(release.version, { timeout }, async (t) => {
-    const programs = { ...programsOf(release, node20) };
+    const programs = { ...programsOf(release) };
     const build = (topology: Topology) => {
       const [near, far] = [topology.subnet('10.77.1'), topology.subnet('10.77.2')];
       topology.route(near, far);

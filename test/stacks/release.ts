@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
 import type { Programs } from '../harness/test-node.ts';
+import { nodeDirectory } from './programs.ts';
 
 export interface Release {
   readonly version: string;
@@ -44,8 +45,10 @@ function shareCompiledObjects(tree: string): void {
   writeFileSync(join(tree, 'binding.gyp'), JSON.stringify({ includes: ['targets.gypi'] }));
 }
 
+const node20 = (): string => (process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node'));
+
 /** Returns the programs of a release, built from this repository's history and cached. */
-export function programsOf({ commit }: Release, node: string): Programs {
+export function programsOf({ commit }: Release, node = node20()): Programs {
   const dist = cached(`release-${commit}`, rocksdbMajor(), (draft) => {
     const tree = join(draft, 'tree');
     mkdirSync(tree);

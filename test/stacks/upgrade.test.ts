@@ -15,7 +15,6 @@ import {
   type TestNode,
 } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
-import { nodeDirectory } from './programs.ts';
 import { previousRelease, programsOf, type Release, releases } from './release.ts';
 
 /** What each release has stored opens whole, and its clusters can be upgraded while they work. */
@@ -23,15 +22,14 @@ requireRoot();
 t.setTimeout(1_800_000);
 t.jobs = 3;
 
-const node20 = process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node');
 // A build blocks this process, so all come before the first node starts.
-for (const release of releases) programsOf(release, node20);
+for (const release of releases) programsOf(release);
 
 const opensNewerData = (release: Release): boolean => release.format > 1;
 
 /** Nodes that run the release until `use` says otherwise. */
 function createNodes(t: Test, release: Release) {
-  const programs = { ...programsOf(release, node20) };
+  const programs = { ...programsOf(release) };
   return {
     nodes: createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode],
     use: (next: Programs) => Object.assign(programs, next),
@@ -237,7 +235,7 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   const proxied = await server.tryKubectl(['get', '--raw', `/api/v1/nodes/${agent.name}/proxy/upgrade`]);
   t.match(proxied.stderr, 'only balsactl upgrade', 'nodes/proxy gives no right to upgrade');
 
-  const installRelease = () => use(programsOf(release, node20));
+  const installRelease = () => use(programsOf(release));
   if (opensNewerData(release)) {
     installRelease();
     await goBackWithData(t, [agent, server]);
@@ -274,7 +272,7 @@ async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
   await server.start();
   await checkKept(t, server, server, before);
   t.equal(formatOf(server), 3);
-  use(programsOf(release, node20));
+  use(programsOf(release));
   await goBackWithData(t, [server]);
 }
 
@@ -310,7 +308,7 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
 
   await moreWrites();
   if (release !== previousRelease) {
-    use(programsOf(previousRelease, node20));
+    use(programsOf(previousRelease));
     await restartTogether(nodes);
     await moreWrites();
   }
@@ -343,7 +341,7 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
     'old Secrets are still read',
   );
 
-  use(programsOf(release, node20));
+  use(programsOf(release));
   if (!opensNewerData(release)) {
     await first.stop();
     await t.rejects(first.start(), /in format 2/, 'the release does not open what it would misread');
