@@ -49,7 +49,10 @@ const licences = 'usr/share/doc/balsa/licences';
 /** What the package holds: the program, as `balsactl install` puts it in place too, and what only a package has. */
 const contents = [
   ...JSON.parse(readFileSync(join(root, 'deploy/files.json'), 'utf8')),
-  { from: 'README.md', to: 'usr/share/doc/balsa/README.md' },
+  ...['README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md'].map((name) => ({
+    from: name,
+    to: `usr/share/doc/balsa/${name}`,
+  })),
   { from: 'LICENSE', to: 'usr/share/doc/balsa/copyright' },
   { from: 'dist/licences', to: licences },
   { from: 'docs', to: 'usr/share/doc/balsa/docs' },

@@ -43,7 +43,8 @@ export function addApplication(stage: string): void {
     if (to.startsWith(packageDirectory) && !machineCode.some((built) => from.startsWith(built)))
       cpSync(join(projectRoot, from), join(stage, 'app', to.slice(packageDirectory.length)), { recursive: true });
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
-  cpSync(join(projectRoot, 'docs'), join(stage, 'docs'), { recursive: true });
+  for (const name of ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md'])
+    cpSync(join(projectRoot, name), join(stage, name), { recursive: true });
 
   for (const { from, to, replace, executable } of templates) {
     let text = readFileSync(join(projectRoot, from), 'utf8');
