@@ -14,7 +14,7 @@ export interface ChartSource {
 const stableRepository = 'https://charts.helm.sh/stable';
 
 /** Returns a URL, or a name in a repository. A path on the server is neither. */
-export function locateChart({ chart = '', repo = '' }: HelmChartSpec): { chart: string; repo?: string } {
+function locateChart({ chart = '', repo = '' }: HelmChartSpec): { chart: string; repo?: string } {
   if (chart === '') throw new Error('set spec.chart or spec.chartContent');
   if (/^(https?|oci):\/\//.test(chart)) return { chart };
   if (repo.startsWith('oci://')) return { chart: `${repo.replace(/\/$/, '')}/${chart}` };

@@ -4,9 +4,9 @@ import { basename, join } from 'node:path';
 import { programDirectories } from '../lib/program-path.ts';
 import { replaceFile } from '../lib/replace-file.ts';
 import { runProgram } from '../lib/run-program.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 
 const timeoutMs = 20_000;
-const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /** Returns the crun that came with the containerd in use, if that is the archive's. */
 export function findShippedCrun(path?: string): string | undefined {
@@ -34,8 +34,8 @@ export async function installLauncher(crun: string, directory: string): Promise<
     replaceFile(join(copies, basename(file)), readFileSync(file), 0o755);
   const launcher = join(directory, 'crun');
   const script = `#!/bin/sh
-[ -x ${quoted(crun)} ] && exec ${quoted(crun)} "$@"
-LD_LIBRARY_PATH=${quoted(copies)} exec ${quoted(join(copies, 'crun'))} "$@"
+[ -x ${shellQuote(crun)} ] && exec ${shellQuote(crun)} "$@"
+LD_LIBRARY_PATH=${shellQuote(copies)} exec ${shellQuote(join(copies, 'crun'))} "$@"
 `;
   replaceFile(launcher, script, 0o755);
   // Fails on a file system that is mounted noexec.

@@ -53,7 +53,7 @@ function passwordPartsOf(url: string): string[] {
   return [password, ...password.split(/[/?#@%]/)];
 }
 
-export function redact(text: string, { location, password, env }: Repository): string {
+function redact(text: string, { location, password, env }: Repository): string {
   const values = Object.entries(env).flatMap(([name, value]) => (secretName.test(name) ? [value] : []));
   return [password, ...values, ...passwordPartsOf(location)]
     .filter((secret) => secret.length >= minSecretLength)

@@ -1,5 +1,5 @@
 // `apply` and `setStatus` of a plug-in's controller.
-import { isApiError } from '../../daemon/apimachinery/api-error.ts';
+import { unlessNotFound } from '../../daemon/apimachinery/api-error.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { isControlledBy, makeControllerReference } from '../../daemon/apimachinery/owner-reference.ts';
@@ -16,11 +16,6 @@ export type OwnedCaches = ReadonlyMap<string, Lister<KubernetesObject>>;
 export interface ControllerWrites {
   apply<O extends KubernetesObject>(owner: KubernetesObject, owned: Resource<O>, object: KubernetesObject): Promise<O>;
   setStatus(object: WithStatus, status: unknown): Promise<void>;
-}
-
-function unlessNotFound(error: unknown): undefined {
-  if (isApiError(error, 'NotFound')) return undefined;
-  throw error;
 }
 
 /** `name` is the plug-in's, and `resource` that of the owners. */
@@ -46,7 +41,7 @@ export function controllerWrites(
       throw new Error(`a ${resource.kind} can own only objects of its own namespace`);
     if (owned.namespaced && namespace === undefined) throw new Error(`the ${owned.kind} needs a metadata.namespace`);
     const key = { name: objectName, ...(owned.namespaced ? { namespace } : {}) };
-    const present = cache.get(keyOf({ metadata: key })) ?? (await client.get(owned, key).catch(unlessNotFound));
+    const present = cache.get(keyOf({ metadata: key })) ?? (await unlessNotFound(client.get(owned, key)));
     if (present !== undefined && !isControlledBy(present, owner))
       throw new Error(`the ${owned.kind} ${objectName} exists and does not belong to this ${resource.kind}`);
     const metadata = {

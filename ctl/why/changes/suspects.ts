@@ -25,7 +25,7 @@ function isWorking(workload: KubernetesObject | undefined): boolean {
 }
 
 /** The periods in which a workload was rolled out and ready, oldest first. */
-export function workingPeriods({ states }: Timeline, now: number): { from: number; to: number }[] {
+function workingPeriods({ states }: Timeline, now: number): { from: number; to: number }[] {
   const periods: { from: number; to: number }[] = [];
   states.forEach(({ time, object }, index) => {
     if (!isWorking(object)) return;

@@ -55,7 +55,7 @@ function manifestOf(object: KubernetesObject, facts: Facts): { manifest: unknown
   }
 }
 
-export function droppedFields(object: KubernetesObject, facts: Facts): Doubt[] {
+function droppedFields(object: KubernetesObject, facts: Facts): Doubt[] {
   const { apiVersion = '', kind = '', metadata } = object;
   // A controller copies its annotations to what it owns.
   const found = metadata?.ownerReferences?.some(({ controller }) => controller) ? undefined : manifestOf(object, facts);

@@ -7,7 +7,7 @@ import { parseSize } from './syntax.ts';
 
 type Translate = (scope: Scope, args: readonly string[]) => void;
 
-export const isAbsoluteUrl = (text: string): boolean => /^(https?:\/\/|\$scheme)/.test(text);
+const isAbsoluteUrl = (text: string): boolean => /^(https?:\/\/|\$scheme)/.test(text);
 /** HAProxy frames messages and upgrades connections by itself. */
 export const isHopHeader = (name: string): boolean => /^(connection|upgrade|content-length)$/i.test(name);
 const successes: Test = { statusIn: [200, 201, 204, 206, 301, 302, 303, 304, 307, 308] };

@@ -9,7 +9,7 @@ import { registryOf } from './reference.ts';
 const timeoutMs = 60_000;
 
 /** The program failed. Its `stderr` may say more about the node than a pod's owner should read, so it is not in the message. */
-export class ProviderError extends Error {
+class ProviderError extends Error {
   override readonly name = 'ProviderError';
   readonly stderr: string;
 
