@@ -130,7 +130,7 @@ t.test("a node's address is given out only if the pool lists it alone", async (t
   await (await startedWith(['10.8.0.1/32'], service('any'))).has('any', '10.8.0.1');
 });
 
-t.test('who waits gets what is given back', async () => {
+t.test('a pending Service gets an address that another releases', async () => {
   const { client, has, said } = await started(service('a'), service('b'));
   await has('a', '10.9.0.1');
   await has('b', '10.9.0.2');

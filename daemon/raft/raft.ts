@@ -247,9 +247,9 @@ export class Raft {
   }
 
   /**
-   * Stands for election though it is no voter (any more), because it had to refuse a voter whose log is behind its own. So it
-   * is when a leader has committed its own removal and crashes before anyone has heard of it: the others still need its vote,
-   * which it cannot give. It will pass on what it has, and hand over.
+   * Campaigns as a removed voter, after refusing a voter whose log is behind. Needed when a leader commits its own removal and
+   * crashes before the others have that entry: they still need its vote, which it cannot give. Once elected, it replicates its
+   * log and transfers the leadership.
    */
   hupAsNonVoter(): void {
     const hearsLeader = this.leader !== 0 && this.electionElapsed < this.electionTicks;

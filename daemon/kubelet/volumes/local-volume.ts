@@ -74,8 +74,8 @@ async function giveToFsGroup(request: VolumeRequest, path: string): Promise<void
 }
 
 /**
- * Applies `fsGroup` once for each pod, which an empty directory of the pod's records. Later the modes are the workload's: PostgreSQL
- * does not start on a directory that its group may write.
+ * Applies `fsGroup` once per pod; an empty marker directory records that it was done. Later the modes are the workload's:
+ * PostgreSQL does not start on a directory that its group may write.
  */
 async function once(request: VolumeRequest, record: string, apply: () => Promise<void>): Promise<void> {
   if ((await namesIn(dirname(record))).includes(basename(record))) return;

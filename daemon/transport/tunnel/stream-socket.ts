@@ -31,7 +31,7 @@ export class StreamSocket extends Duplex {
     super({ allowHalfOpen });
     this.#stream = stream;
     stream.handler = this.handler;
-    // The stream can break before its user listens, who then finds the socket destroyed.
+    // The stream can fail before the caller adds its error listener.
     this.on('error', () => {});
   }
 
