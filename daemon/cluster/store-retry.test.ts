@@ -1,8 +1,9 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { MembershipBusyError, storeError } from '../store/store-error-table.ts';
+import { GrpcError, grpcStatus } from '../transport/grpc/status.ts';
 import { endMembership } from './control/members.ts';
-import { JoinError } from './join/join-call.ts';
+import { joinErrorOf } from './join/join-call.ts';
 import { retryOnSlowStore } from './store-retry.ts';
 
 const failing =
@@ -13,13 +14,23 @@ const failing =
 t.test('a slow store is asked again, but not for ever, and a refusal is final', async (t) => {
   const slow = [
     storeError('timeout'),
-    new JoinError({ code: 14, details: 'etcdserver: request timed out' }),
+    joinErrorOf(new GrpcError(grpcStatus.unavailable, 'in any words')),
     apiError('Timeout', 'slow'),
     new MembershipBusyError('config_change_pending'),
   ];
   t.equal(await retryOnSlowStore(failing(...slow), 0), 'done');
   await t.rejects(retryOnSlowStore(failing(...slow, ...slow), 0));
   await t.rejects(retryOnSlowStore(failing(storeError('unhealthy_cluster')), 0), /unhealthy cluster/);
+});
+
+t.test('a join is not repeated after a refusal or a deadline, or if the server was not reached', async (t) => {
+  const words = 'etcdserver: request timed out';
+  for (const cause of [
+    new GrpcError(grpcStatus.failedPrecondition, words),
+    new GrpcError(grpcStatus.deadlineExceeded, words),
+    Object.assign(new Error(words), { code: 'ECONNREFUSED' }),
+  ])
+    await t.rejects(retryOnSlowStore(failing(joinErrorOf(cause)), 0));
 });
 
 t.test('a removal that timed out and was done all the same is finished', async (t) => {

@@ -1,21 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { StoreError, type StoreErrorCode } from '../store/store.ts';
-import { MembershipBusyError, storeErrorTable } from '../store/store-error-table.ts';
+import { MembershipBusyError } from '../store/store-error-table.ts';
 import { JoinError } from './join/join-call.ts';
 
 const transientCodes: readonly StoreErrorCode[] = ['timeout', 'no_leader', 'not_leader', 'leader_changed'];
-/** The join API has one gRPC code for all errors of the store. It passes on etcd's texts, which are protocol, and Raft's reasons. */
-const transientAnswers = [
-  ...transientCodes.map((code) => storeErrorTable[code].message),
-  ...['no_leader', 'transferring', 'config_change_pending'],
-];
 const attempts = 6;
 
 /** Whether the store was slow or between two leaders. A write that failed so may still have been done. */
 export function isTransientStoreError(error: unknown): boolean {
   if (error instanceof StoreError) return error instanceof MembershipBusyError || transientCodes.includes(error.code);
-  if (error instanceof JoinError) return transientAnswers.some((answer) => error.message.includes(answer));
+  if (error instanceof JoinError) return error.isBusy;
   return isApiError(error, 'Timeout') || isApiError(error, 'ServiceUnavailable');
 }
 

@@ -44,6 +44,7 @@ interface JoinFailure {
   /** One of `grpcStatus`. */
   readonly code: number;
   readonly details: string;
+  readonly wasReached?: boolean;
   readonly isUnknownCa?: boolean;
 }
 
@@ -54,14 +55,17 @@ export class JoinError extends Error {
   readonly isRefusal: boolean;
   /** The server was not reached, or cannot answer now. */
   readonly isUnavailable: boolean;
+  /** The server was reached and cannot answer now, as when its store is slow or has no leader. */
+  readonly isBusy: boolean;
   /** A rejoin has to wait until the node of that name is NotReady. */
   readonly isNodeReady: boolean;
   /** The server's certificate is of a CA that this node does not trust. */
   readonly isUnknownCa: boolean;
 
-  constructor({ code, details, isUnknownCa = false }: JoinFailure) {
+  constructor({ code, details, wasReached = false, isUnknownCa = false }: JoinFailure) {
     super(details);
     this.isUnavailable = code === grpcStatus.unavailable || code === grpcStatus.deadlineExceeded;
+    this.isBusy = wasReached && code === grpcStatus.unavailable;
     this.isNodeReady = code === grpcStatus.aborted;
     this.isRefusal = code === grpcStatus.unauthenticated;
     this.isUnknownCa = isUnknownCa;
@@ -74,7 +78,8 @@ const withClockHint = (reason: string): string =>
 
 /** Converts the error of a call, or of its connection. */
 export function joinErrorOf(error: unknown): JoinError {
-  if (error instanceof GrpcError) return new JoinError({ code: error.status, details: error.message });
+  if (error instanceof GrpcError)
+    return new JoinError({ code: error.status, details: error.message, wasReached: true });
   const code = String((error as NodeJS.ErrnoException).code);
   // The error for a name with several addresses has no message.
   const reason = errorMessage(error) || code;
