@@ -101,3 +101,19 @@ t.test('nothing follows a stop or an exception', async (t) => {
   t.equal(failing.seen.length, 2);
   t.match(failing.errors, [{ message: 'broken' }]);
 });
+
+t.test('an exception in an immediate delivery is reported like a later one', async (t) => {
+  for (const [name, failsAt, bytes] of [
+    ['when idle', 1, 1],
+    ['beyond the backlog', 2, 2 ** 18],
+  ] as const) {
+    const { watch, seen, errors, drained } = watched(30, () => {
+      if (seen.length === failsAt) throw new Error('broken');
+    });
+    t.doesNotThrow(() => watch.push(eventsAt(upTo(100), bytes), 100), name);
+    t.match(errors, [{ message: 'broken' }]);
+    watch.push(eventsAt([101]), 101);
+    await drained();
+    t.equal(seen.length, failsAt);
+  }
+});

@@ -19,7 +19,7 @@ interface Chunk {
 type Receiver = Required<Pick<WatchHandler, 'onEvents' | 'onProgress'>> & {
   /** Whether events are left for later turns. Called in each such turn, and when none are left. */
   onBehind(isBehind: boolean): void;
-  /** A delivery that was put off has thrown. Nothing follows. */
+  /** A delivery has thrown. Nothing follows. */
   onError(error: unknown): void;
 };
 
@@ -48,8 +48,12 @@ export class PacedWatch {
       this.#waiting.push(chunk);
       this.#waitingBytes += chunk.bytes;
     }
-    if (wasIdle) this.#deliverInTurn();
-    while (this.#waitingBytes > maxWaitingBytes) this.#deliverChunk();
+    try {
+      if (wasIdle) this.#deliverInTurn();
+      while (this.#waitingBytes > maxWaitingBytes) this.#deliverChunk();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   /** Resolves when the present backlog is delivered or dropped. Undefined: there is none. */
@@ -100,9 +104,13 @@ export class PacedWatch {
     try {
       this.#deliverInTurn();
     } catch (error) {
-      this.stop();
-      this.#receiver.onError(error);
+      this.#fail(error);
     }
+  }
+
+  #fail(error: unknown): void {
+    this.stop();
+    this.#receiver.onError(error);
   }
 
   #deliverChunk(): void {
