@@ -24,6 +24,10 @@ async function setUp(aliveMs = 0) {
     };
     return client.patch(nodes, key, { status }, { type: 'strategic', subresource: 'status' });
   };
+  const announce = (message: string) => {
+    const conditions = [{ type: 'DuplicateMachine', status: 'True', message }];
+    return client.patch(nodes, key, { status: { conditions } }, { type: 'strategic', subresource: 'status' });
+  };
   const sleep = async (ms: number) => {
     time.ms += ms;
     if (time.ms <= aliveMs) await client.patch(leases, leaseKey, { spec: { renewTime: stamp() } }, { type: 'merge' });
@@ -31,7 +35,7 @@ async function setUp(aliveMs = 0) {
   const logger = createLogger('test', 'silent');
   const guard = (nodeIp: string, bootId = 'boot') =>
     new DuplicateMachineGuard({ client, nodeName: 'n1', nodeIp, bootId, now: () => time.ms, sleep, logger });
-  return { time, write, guard, node: await write(first), read: () => client.get(nodes, key) };
+  return { time, write, announce, guard, node: await write(first), read: () => client.get(nodes, key) };
 }
 
 t.test('a clone that boots is named, and waits until the original has been silent for a minute', async (t) => {
@@ -69,4 +73,32 @@ t.test('of two that run, the one that overwrote the Node yields', async (t) => {
   t.ok(duplicateConditionOf(await original.check(await read())));
   time.ms += 60_000;
   t.notOk(duplicateConditionOf(await original.check(await read())), 'the clone is gone');
+});
+
+t.test('the annotation names the duplicate, whatever the message says', async (t) => {
+  const { time, guard, node, write, read, announce } = await setUp();
+  const [original, clone] = [guard(first), guard(second)];
+  original.remember(node);
+  time.ms += 5000;
+  clone.remember(await write(second));
+  const named = await original.check(await read());
+  t.same(named.metadata.annotations, { 'balsa.io/duplicate-machine': second });
+  t.match(duplicateConditionOf(named)?.message, /^the machine at 192\.0\.2\.11 /, 'as release 9687bbc reads it');
+  await announce('in other words');
+  await t.resolves(original.check(await read()));
+  await t.rejects(clone.check(await write(first)), DuplicateMachineError);
+  await original.check(await read());
+  time.ms += 60_000;
+  t.notOk((await original.check(await read())).metadata.annotations?.['balsa.io/duplicate-machine']);
+});
+
+t.test('a machine of a release without the annotation keeps the Node that it holds', async (t) => {
+  const { time, guard, write, read, announce } = await setUp(100_000);
+  const clone = guard(second);
+  clone.remember(await write(second));
+  await announce('in any words');
+  await t.resolves(clone.check(await read()), 'the holder stays');
+  await t.rejects(clone.check(await write(first)), DuplicateMachineError);
+  await guard(second).waitUntilFree(await read());
+  t.equal(time.ms, 160_000);
 });

@@ -12,6 +12,8 @@ const leasePollMs = 2000;
 const renewalTimeoutMs = 14_000;
 /** After this long without a heartbeat, either machine takes the other for gone. */
 const goneAfterMs = 60_000;
+/** The address of the duplicate, while the condition is true. */
+const duplicateAnnotation = 'balsa.io/duplicate-machine';
 
 export interface DuplicateMachineOptions {
   readonly client: ApiClient;
@@ -28,10 +30,9 @@ export class DuplicateMachineError extends Error {
   override readonly name = 'DuplicateMachineError';
 }
 
-/** A machine recognizes by this text that it is the duplicate. */
-const subject = (address: string): string => `the machine at ${address} `;
+/** Keep the words up to the address: by them, a machine of release 9687bbc recognizes that it is the duplicate. */
 const messageAbout = (address: string): string =>
-  `${subject(address)}has the name and keys of a running node, as a clone does: run balsad --clean --keep-volumes there, and join it with a --node-name of its own`;
+  `the machine at ${address} has the name and keys of a running node, as a clone does: run balsad --clean --keep-volumes there, and join it with a --node-name of its own`;
 
 const heartbeatOf = (node: Node): string | null | undefined =>
   node.status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime;
@@ -78,7 +79,7 @@ export class DuplicateMachineGuard {
       this.#duplicate = { heartbeat, seenAt: now };
     const hasTakenOver = other !== undefined && this.#isNamed(node);
     if (!hasTakenOver && now - this.#duplicate.seenAt < goneAfterMs) return node;
-    return this.#patch({ status: 'False', reason: 'DuplicateGone', message: 'one machine runs as this node' });
+    return this.#patch({ status: 'False', reason: 'DuplicateGone', message: 'one machine runs as this node' }, null);
   }
 
   #foreignAddress(node: Node): string | undefined {
@@ -86,8 +87,10 @@ export class DuplicateMachineGuard {
     return addresses.includes(this.#options.nodeIp) ? undefined : addresses[0];
   }
 
+  /** For a Node with another machine's address. Release 9687bbc writes no annotation: its machine keeps the Node. */
   #isNamed(node: Node): boolean {
-    return duplicateConditionOf(node)?.message?.startsWith(subject(this.#options.nodeIp)) === true;
+    const named = node.metadata.annotations?.[duplicateAnnotation];
+    return duplicateConditionOf(node) !== undefined && (named === undefined || named === this.#options.nodeIp);
   }
 
   async #isLeaseRenewed(isNamed: boolean, signal?: AbortSignal): Promise<boolean> {
@@ -115,15 +118,16 @@ export class DuplicateMachineGuard {
     const message = messageAbout(address);
     this.#options.logger.error(message);
     const since = duplicateConditionOf(node)?.lastTransitionTime;
-    return this.#patch({ status: 'True', reason: 'SameNameAndKeys', message }, since);
+    return this.#patch({ status: 'True', reason: 'SameNameAndKeys', message }, address, since);
   }
 
-  #patch(text: Omit<NodeCondition, 'type'>, since?: string | null): Promise<Node> {
+  #patch(text: Omit<NodeCondition, 'type'>, address: string | null, since?: string | null): Promise<Node> {
     const { client, nodeName: name, now } = this.#options;
     const time = formatTime(new Date(now()));
     const conditions = [
       { type: duplicateConditionType, ...text, lastHeartbeatTime: time, lastTransitionTime: since ?? time },
     ];
-    return client.patch(nodes, { name }, { status: { conditions } }, { type: 'strategic', subresource: 'status' });
+    const patch = { metadata: { annotations: { [duplicateAnnotation]: address } }, status: { conditions } };
+    return client.patch(nodes, { name }, patch, { type: 'strategic', subresource: 'status' });
   }
 }
