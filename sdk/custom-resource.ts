@@ -37,7 +37,7 @@ export interface CustomResource<Spec = unknown, Status = unknown> extends Resour
 
 const anyObject: JSONSchemaProps = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
 
-/** Returns the descriptor of a custom resource for the client, informers and hooks. A plug-in's controller also installs its CRD. */
+/** Returns the descriptor of a custom resource for the client, informers and hooks. A plugin's controller also installs its CRD. */
 export function customResource<Spec, Status = Record<string, unknown>>(
   options: CustomResourceOptions,
 ): CustomResource<Spec, Status> {

@@ -1,4 +1,4 @@
-// `balsa/sdk`: the interfaces of plug-ins, and the client.
+// `balsa/sdk`: the interfaces of plugins, and the client.
 export { ApiError, isApiError } from '../daemon/apimachinery/api-error.ts';
 export type { Identity } from '../daemon/apimachinery/identity.ts';
 export { keyOf, splitKey } from '../daemon/apimachinery/object-key.ts';

@@ -87,7 +87,7 @@ export interface Controller<R extends Resource = Resource> {
   readonly resource: R;
   /** What `apply` may write. A change to an owned object reconciles its owner. */
   readonly owns?: readonly Resource[];
-  /** A change to one of these reconciles every object of `resource`. The plug-in may read them. */
+  /** A change to one of these reconciles every object of `resource`. The plugin may read them. */
   readonly watches?: readonly Watched[];
   /** For one call of `reconcile`. Default: 60. */
   readonly timeoutSeconds?: number;
@@ -124,7 +124,7 @@ export interface Plugin<A extends Resource = Resource, C extends Resource = Reso
   readonly controller?: Controller<C>;
   /** What it may do beside what its controller needs. Default: nothing. */
   readonly permissions?: readonly Permission[];
-  /** What happens to a request or a pod when a hook throws or times out, or the plug-in is restarting. Default: `Fail`. */
+  /** What happens to a request or a pod when a hook throws or times out, or the plugin is restarting. Default: `Fail`. */
   readonly failurePolicy?: 'Fail' | 'Ignore';
   /** For an admission or scheduler call, and for any code that runs without a pause. 1 to 30; default: 5. */
   readonly timeoutSeconds?: number;

@@ -14,7 +14,7 @@ const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', '
 async function list(program: Command, flags: OutputFlags): Promise<void> {
   const reply = await withServer(program, (client) => call<StatusResponse>((done) => client.status({}, done)));
   if (reply.plugins === undefined)
-    throw new Error('listing plug-ins takes the group system:masters, and a server of a release that has them');
+    throw new Error('listing plugins takes the group system:masters, and a server of a release that has them');
   const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
   const plugins = ofEveryServer(reply, answers, (answer) => answer.plugins?.items ?? []);
   const differences = differingPlugins(reply, answers);
@@ -38,7 +38,7 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
   });
   const { directory } = reply.plugins;
   const none =
-    directory === '' ? 'No plug-ins: start the servers with --plugin-dir.\n' : `No plug-ins in ${directory}.\n`;
+    directory === '' ? 'No plugins: start the servers with --plugin-dir.\n' : `No plugins in ${directory}.\n`;
   process.stdout.write(
     flags.output === 'json'
       ? toJson({ plugins, differences, silentServers: silent })
@@ -53,20 +53,20 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
 }
 
 export function addPlugin(program: Command): void {
-  const group = program.command('plugin').description("the cluster's TypeScript plug-ins");
+  const group = program.command('plugin').description("the cluster's TypeScript plugins");
   group
     .command('list')
     .description(
-      "every server's plug-ins with their state, restarts and last error; fails if one does not run, or servers differ",
+      "every server's plugins with their state, restarts and last error; fails if one does not run, or servers differ",
     )
     .addOption(jsonOption())
     .action((flags: OutputFlags) => list(program, flags));
   group
     .command('remove <name>')
-    .description('remove a plug-in whose file no server has, as after a restore')
+    .description('remove a plugin whose file no server has, as after a restore')
     .addOption(jsonOption())
     .action(async (name: string, flags: OutputFlags) => {
       await withSettings(program, (client) => call((done) => client.removePlugin({ name }, done)));
-      tell(flags, `plug-in ${name} removed`, { name });
+      tell(flags, `plugin ${name} removed`, { name });
     });
 }

@@ -19,7 +19,7 @@ export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<big
 export const printDifferingPlugins = (differences: readonly string[]): string =>
   differences.length === 0
     ? ''
-    : `\nPlug-ins differ between the servers:\n${differences.map((line) => `  ${escapeControls(line)}\n`).join('')}`;
+    : `\nPlugins differ between the servers:\n${differences.map((line) => `  ${escapeControls(line)}\n`).join('')}`;
 
 const maxNotCounted = 10;
 

@@ -223,6 +223,7 @@ export const checks: readonly Check[] = [
   programCheck('runc', 'runc', 'failure', 'running pods'),
   programCheck('mount', 'mount (util-linux)', 'failure', 'volumes'),
   {
+    // Scripts find the check by this name in `-o json`, so it keeps its spelling.
     name: 'CNI plug-ins',
     judge: (facts) => {
       const missing = cniPluginNames.filter((name) => !facts.cniPlugins.has(name));

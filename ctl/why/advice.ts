@@ -127,7 +127,7 @@ export function stepForReason(object: KubernetesObject, reason: string | undefin
     };
   if (reason === 'ReconcileFailed' && /plug-?in/.test(source))
     return {
-      next: "change the object or the plug-in's reconcile so that this call succeeds; see where it fails",
+      next: "change the object or the plugin's reconcile so that this call succeeds; see where it fails",
       command: 'balsactl plugin list',
     };
   return {

@@ -150,7 +150,7 @@ t.test('what is not honoured gets an event on the ConfigMap', async (t) => {
   t.match(await soon('an event', async () => (await client.list(events)).items[0]), {
     type: 'Warning',
     involvedObject: { kind: 'ConfigMap', ...key },
-    message: /^a.override:2: the plug-in "whoami" is ignored/,
+    message: /^a.override:2: the plugin "whoami" is ignored/,
   });
   await client.create(configmaps, { metadata: { ...key, name: 'coredns' }, data: { Corefile: '. {}' } });
   const find = async () => (await client.list(events)).items.find((event) => event.involvedObject.name === 'coredns');

@@ -42,7 +42,7 @@ t.test('what is not honoured is named with its key and line, and harms nothing e
     ['a.override', 'hosts {\n 192.0.2.300 a.example\n}', /:2: .* is not an IP address/],
     ['a.override', 'rewrite name regex (a|b)\\.example c.example', /this rewrite is ignored/],
     ['a.override', 'rewrite type ANY HINFO', /this rewrite is ignored/],
-    ['a.override', 'log', /the plug-in "log"/],
+    ['a.override', 'log', /the plugin "log"/],
     ['Corefile', '. {}', /only \*.server and \*.override/],
   ] as const) {
     const { text, warnings } = read({ [key]: value, ...good });

@@ -170,7 +170,7 @@ function addPlugins(directives: readonly Directive[], context: Context): void {
       context.server.isIncomplete ||= !observers.includes(name);
       context.warn(
         directive,
-        `the plug-in ${quoted(name)} is ignored: only forward, hosts, rewrite and template are supported`,
+        `the plugin ${quoted(name)} is ignored: only forward, hosts, rewrite and template are supported`,
       );
     }
   }

@@ -59,7 +59,7 @@ export class SharedPlugins {
   async remove(name: string): Promise<void> {
     const { store } = this.#running;
     const [found] = (await store.range({ key: Buffer.from(prefix + name) })).kvs;
-    if (found === undefined) throw apiError('NotFound', `the cluster has no plug-in ${JSON.stringify(name)}`);
+    if (found === undefined) throw apiError('NotFound', `the cluster has no plugin ${JSON.stringify(name)}`);
     const { files } = decode(found);
     const holders = [...(await this.#servers())].filter(([id]) => id in files).map(([, server]) => server);
     if (holders.length > 0)
@@ -92,7 +92,7 @@ export class SharedPlugins {
         if (error instanceof StoreError && !['no_space', 'corrupt', 'request_too_large'].includes(error.code))
           throw error;
         isFull ||= error instanceof StoreError && error.code === 'no_space';
-        problems.set(name, `the plug-in is not shared with the other servers: ${errorMessage(error)}`);
+        problems.set(name, `the plugin is not shared with the other servers: ${errorMessage(error)}`);
       }
     });
     await Promise.all(syncs);

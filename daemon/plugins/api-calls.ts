@@ -55,7 +55,7 @@ export function serveApiCalls(
       return rest;
     },
     async watch({ term, watch, resource, options }) {
-      if (watches.size >= maxWatches) throw apiError('TooManyRequests', `a plug-in may have ${maxWatches} watches`);
+      if (watches.size >= maxWatches) throw apiError('TooManyRequests', `a plugin may have ${maxWatches} watches`);
       const stop = new AbortController();
       watches.set(watch, stop);
       try {

@@ -58,7 +58,7 @@ export async function checkCrd(client: ApiClient, plugin: string, crd: CustomRes
   const present = await unlessNotFound(client.get(customresourcedefinitions, { name }));
   if (present !== undefined && present.metadata?.labels?.[pluginLabel] === undefined)
     throw new ForeignCrdError(
-      `the CRD ${name} exists and is not a plug-in's; to hand it over, run kubectl label crd ${name} ${pluginLabel}=${plugin}`,
+      `the CRD ${name} exists and is not a plugin's; to hand it over, run kubectl label crd ${name} ${pluginLabel}=${plugin}`,
     );
   await apply(client, customresourcedefinitions, plugin, crd, true);
 }

@@ -93,7 +93,7 @@ await t.test('files load however they were saved, and errors name the true line'
     'no-package': /^failed no-package.ts:2: Cannot find package 'nope'/,
     throws: /^failed lib\/fail.ts:4: SyntaxError/,
     typo: /^failed typo.ts:3: failurPolicy is unknown; there are .*failurePolicy/,
-    empty: /^failed empty.ts: it is not a plug-in/,
+    empty: /^failed empty.ts: it is not a plugin/,
     'script.js': /ends in .ts/,
     'a copy.ts': /name it with/,
   };

@@ -78,7 +78,7 @@ export class PluginHost implements LoadedPlugins {
       ignores: ['node_modules'],
       sync: async (files) => this.#sync(files),
       retry: { initialMs: 1000, maxMs: 15_000 },
-      onProblem: (file, problem) => logger.warn({ file, directory: this.directory, problem }, 'cannot load plug-ins'),
+      onProblem: (file, problem) => logger.warn({ file, directory: this.directory, problem }, 'cannot load plugins'),
       logger,
     });
     await this.#watched.scanned();
@@ -151,7 +151,7 @@ export class PluginHost implements LoadedPlugins {
     try {
       return this.#options.saved?.read(name);
     } catch (err) {
-      this.#options.logger.warn({ plugin: name, err }, 'cannot read the last good version of the plug-in');
+      this.#options.logger.warn({ plugin: name, err }, 'cannot read the last good version of the plugin');
       return undefined;
     }
   }
@@ -173,7 +173,7 @@ export class PluginHost implements LoadedPlugins {
     for (const { name: file } of files) {
       if (file.includes('/') || notPlugins.test(file) || !otherCode.test(file)) continue;
       const name = file.slice(0, -'.ts'.length);
-      if (!file.endsWith('.ts')) problems.set(file, 'it is not loaded: the name of a plug-in ends in .ts');
+      if (!file.endsWith('.ts')) problems.set(file, 'it is not loaded: the name of a plugin ends in .ts');
       else if (validName.test(name)) found.add(name);
       else problems.set(file, "it is not loaded: name it with up to 63 letters, digits, '-', '_' and '.'");
     }
@@ -202,7 +202,7 @@ export class PluginHost implements LoadedPlugins {
       try {
         saved?.remove(plugin.name);
       } catch (err) {
-        logger.warn({ plugin: plugin.name, err }, 'cannot remove the last good version of the plug-in');
+        logger.warn({ plugin: plugin.name, err }, 'cannot remove the last good version of the plugin');
       }
     }
     await this.#drop(gone.filter(({ isShared }) => !isShared));
@@ -213,7 +213,7 @@ export class PluginHost implements LoadedPlugins {
     this.plugins = this.plugins.filter((plugin) => !gone.includes(plugin));
     this.#changed();
     for (const plugin of gone) {
-      logger.info({ plugin: plugin.name }, 'the plug-in is removed');
+      logger.info({ plugin: plugin.name }, 'the plugin is removed');
       this.#removed.add(plugin);
       void plugin.stop(true).then(() => this.#removed.delete(plugin));
     }
@@ -221,7 +221,7 @@ export class PluginHost implements LoadedPlugins {
       try {
         if (access.term !== undefined) await revokePermissions(access.admin!, name);
       } catch (err) {
-        logger.warn({ plugin: name, err }, 'cannot remove the role of the plug-in');
+        logger.warn({ plugin: name, err }, 'cannot remove the role of the plugin');
       }
     // One of them may have had the same CRD.
     for (const plugin of this.plugins) plugin.retryLoad();
@@ -233,7 +233,7 @@ export class PluginHost implements LoadedPlugins {
       (each) => each.name !== name && !this.#absent.includes(each) && each.manifest?.crd?.metadata?.name === crdName,
     );
     if (crdName !== undefined && other !== undefined)
-      throw new Error(`the plug-in ${other.name} already has the CRD ${crdName}`);
+      throw new Error(`the plugin ${other.name} already has the CRD ${crdName}`);
   }
 
   async #installAll(): Promise<void> {

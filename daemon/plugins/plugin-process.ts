@@ -113,7 +113,7 @@ export class PluginProcess {
       try {
         exposeToOomKiller(child.pid!);
       } catch (err) {
-        options.logger.debug({ err }, 'cannot set the OOM score of the plug-in');
+        options.logger.debug({ err }, 'cannot set the OOM score of the plugin');
       }
     });
     // A child of the plug-in that has left the process group may hold the pipes open.
@@ -224,8 +224,7 @@ export class PluginProcess {
   #tick(): void {
     this.#channel.advance(tickMs);
     this.#silentMs += tickMs;
-    if (this.#loggedLines > maxLinesPerTick)
-      this.#options.logger.warn('the plug-in prints too much: lines are dropped');
+    if (this.#loggedLines > maxLinesPerTick) this.#options.logger.warn('the plugin prints too much: lines are dropped');
     this.#loggedLines = 0;
     const timeoutSeconds = this.#manifest?.timeoutSeconds ?? Number.POSITIVE_INFINITY;
     const interrupt = (message: string, location = ''): void => this.#end({ message, location }, 'SIGINT');

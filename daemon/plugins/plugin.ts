@@ -128,11 +128,11 @@ export class Plugin implements PluginHooks {
   reportBadAnswer(hook: AdmissionHookName, message: string): void {
     const fault = { message, location: this.manifest?.hooks[hook] ?? '' };
     this.#failures.answeredBadly(hook, fault);
-    this.#record(fault, 'a hook of the plug-in failed');
+    this.#record(fault, 'a hook of the plugin failed');
   }
 
   reportWarning(hook: AdmissionHookName, message: string): void {
-    this.#record({ message, location: this.manifest?.hooks[hook] ?? '' }, "a part of the plug-in's answer is ignored");
+    this.#record({ message, location: this.manifest?.hooks[hook] ?? '' }, "a part of the plugin's answer is ignored");
   }
 
   status(): PluginStatus {
@@ -184,14 +184,14 @@ export class Plugin implements PluginHooks {
         candidate = this.#spawn(version.manifest.memoryLimitMiB, dirname(version.program.entry));
         await candidate.run(version.program);
         await this.#activate(candidate, version);
-        this.#logger.info({ digest }, "the cluster's version of the plug-in is loaded");
+        this.#logger.info({ digest }, "the cluster's version of the plugin is loaded");
       } catch (error) {
         // Its failure policy holds: an earlier version could admit what the other servers refuse.
         void candidate?.stop();
         this.#process?.retire();
         this.#process = undefined;
         this.#version = version;
-        this.#record(faultOf(error, `${this.name}.ts`), "the cluster's version of the plug-in does not start here");
+        this.#record(faultOf(error, `${this.name}.ts`), "the cluster's version of the plugin does not start here");
         this.#retry('restart', () => this.#restart(1));
         this.#options.onChange();
       }
@@ -271,7 +271,7 @@ export class Plugin implements PluginHooks {
       loadTimeoutMs,
       clientFor: (term) => this.#clientFor(started, term),
       onFault: (fault) => {
-        if (this.#process === started) this.#record(fault, 'a hook of the plug-in failed');
+        if (this.#process === started) this.#record(fault, 'a hook of the plugin failed');
       },
       onCalled: (hook, fault) => {
         if (this.#process === started) this.#failures.called(hook, fault);
@@ -290,7 +290,7 @@ export class Plugin implements PluginHooks {
       if (this.#process !== started) return;
       this.#process = undefined;
       this.#failures.crashed(fault);
-      this.#record(fault, 'the plug-in has failed and will be restarted');
+      this.#record(fault, 'the plugin has failed and will be restarted');
       this.#retry('restart', () => this.#restart(1), performance.now() - since);
     });
     return started;
@@ -301,8 +301,7 @@ export class Plugin implements PluginHooks {
     await access.connected();
     await this.#granted;
     // Two versions of a controller must not write at the same time.
-    if (term !== undefined && caller !== this.#process)
-      throw apiError('ServiceUnavailable', 'the plug-in was replaced');
+    if (term !== undefined && caller !== this.#process) throw apiError('ServiceUnavailable', 'the plugin was replaced');
     return access.clientFor(this.identity, term);
   }
 
@@ -327,7 +326,7 @@ export class Plugin implements PluginHooks {
         const isEdited = isNew && (this.file !== undefined || this.#options.hasStarted());
         const version = { program, manifest };
         await this.#activate(candidate, version, { version, isEdited });
-        this.#logger.info({ digest: program.digest, hooks: Object.keys(manifest.hooks) }, 'the plug-in is loaded');
+        this.#logger.info({ digest: program.digest, hooks: Object.keys(manifest.hooks) }, 'the plugin is loaded');
       }
       this.#loadFault = undefined;
       this.#timers.load.reset();
@@ -342,7 +341,7 @@ export class Plugin implements PluginHooks {
     this.#loadFault = fault;
     this.#record(
       fault,
-      `the plug-in does not load${this.#version === undefined ? '' : '; its last good version stays'}`,
+      `the plugin does not load${this.#version === undefined ? '' : '; its last good version stays'}`,
     );
     if (fault.isPermanent !== true) this.#retry('load', () => this.retryLoad());
     // balsad has just started: the saved version has no process yet.
@@ -359,7 +358,7 @@ export class Plugin implements PluginHooks {
     } catch (error) {
       if (error instanceof ForeignCrdError || isApiError(error, 'Invalid') || isApiError(error, 'BadRequest'))
         throw error;
-      this.#logger.debug({ err: error }, 'cannot check the CRD and the role of the plug-in');
+      this.#logger.debug({ err: error }, 'cannot check the CRD and the role of the plugin');
     }
   }
 
@@ -376,7 +375,7 @@ export class Plugin implements PluginHooks {
       if (isNeeded()) await this.#activate(candidate, { program: version.program, manifest });
     } catch (error) {
       if (!isNeeded()) return;
-      this.#record(faultOf(error, `${this.name}.ts`), 'the plug-in does not start again');
+      this.#record(faultOf(error, `${this.name}.ts`), 'the plugin does not start again');
       if (replaced === undefined) this.#retry('restart', () => this.#restart(1));
       else this.#retry('replace', () => this.#restart(1, replaced));
     } finally {
@@ -427,7 +426,7 @@ export class Plugin implements PluginHooks {
     this.#installFault = failed && faultOf(failed.reason, `${this.name}.ts`);
     if (this.#installFault === undefined) this.#timers.install.reset();
     else {
-      this.#record(this.#installFault, 'cannot install the plug-in; will retry');
+      this.#record(this.#installFault, 'cannot install the plugin; will retry');
       this.#retry('install', () => this.install());
     }
   }

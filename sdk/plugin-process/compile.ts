@@ -96,7 +96,7 @@ export function compile(entry: string, { directory, checksOwners, onReading }: C
     try {
       if (checksOwners) requireTrustedOwners(path);
       bytes += statSync(path).size;
-      if (bytes > maxSourceBytes) throw new Error(`a plug-in and its files may have ${maxSourceBytes >> 20} MiB`);
+      if (bytes > maxSourceBytes) throw new Error(`a plugin and its files may have ${maxSourceBytes >> 20} MiB`);
       content = readFileSync(path);
     } catch (error) {
       throw fault(path, undefined, errorMessage(error), false);

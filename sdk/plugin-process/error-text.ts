@@ -4,14 +4,14 @@ const maxCauses = 4;
 
 /** The way out of errors whose own words name none. */
 const hints: readonly (readonly [RegExp, string])[] = [
-  [/User "system:plugin:[^"]+" cannot /, "add it to the plug-in's permissions"],
+  [/User "system:plugin:[^"]+" cannot /, "add it to the plugin's permissions"],
   [
     /^(cluster)?rolebindings\S* .* is attempting to grant RBAC/,
-    "add the verb bind on that role to the plug-in's permissions",
+    "add the verb bind on that role to the plugin's permissions",
   ],
   [
     /^(cluster)?roles\S* .* is attempting to grant RBAC/,
-    "add those rights or the verb escalate to the plug-in's permissions",
+    "add those rights or the verb escalate to the plugin's permissions",
   ],
   [/could not find the requested resource/, 'check its group, version and plural, and that its CRD is installed'],
   [/'balsa\/sdk' does not provide an export/, 'resources are named as in kubectl api-resources, such as configmaps'],

@@ -55,7 +55,7 @@ const fields =
     }
     for (const names of needs)
       if (names.every((name) => given[name] === undefined))
-        throw new DefinitionError(path, `${path === '' ? 'a plug-in ' : ''}needs ${names.join(' or ')}`);
+        throw new DefinitionError(path, `${path === '' ? 'a plugin ' : ''}needs ${names.join(' or ')}`);
   };
 
 const hook = must('a function', (value) => typeof value === 'function');
@@ -143,7 +143,7 @@ const checkPlugin = fields(
 export function pluginOf(exports: Readonly<Record<string, unknown>>): Plugin {
   const plugin = exports['default'];
   if (!isObject(plugin))
-    throw new DefinitionError('', 'it is not a plug-in: it needs export default definePlugin({ ... })');
+    throw new DefinitionError('', 'it is not a plugin: it needs export default definePlugin({ ... })');
   checkPlugin(plugin, '');
   return plugin;
 }

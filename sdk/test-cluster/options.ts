@@ -21,7 +21,7 @@ export interface ClusterOptions {
   readonly config?: Readonly<Record<string, unknown>>;
   /** Built-in parts to leave out, as for `--disable`, such as `controllers` and `scheduler`. */
   readonly disable?: readonly Part[];
-  /** A directory of plug-ins, as for `--plugin-dir`. The start fails if one does not load. */
+  /** A directory of plugins, as for `--plugin-dir`. The start fails if one does not load. */
   readonly pluginDir?: string;
 }
 

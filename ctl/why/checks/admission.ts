@@ -138,18 +138,19 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   ],
   [/failed calling webhook "([^"]+)": (.*)/s, webhookDown],
   [
-    /plug-in "([^"]+)" failed: (.*)/s,
+    // Here and below: older servers write "plug-in".
+    /plug-?in "([^"]+)" failed: (.*)/s,
     ({ parts: [name, error = ''] }) =>
       fault({
         id: 'PluginFailed',
-        summary: `the admission plug-in ${name} fails, which blocks new pods`,
+        summary: `the admission plugin ${name} fails, which blocks new pods`,
         evidence: [error],
-        next: `correct the plug-in's code, or remove it with balsactl plugin remove ${name}; see where it fails`,
+        next: `correct the plugin's code, or remove it with balsactl plugin remove ${name}; see where it fails`,
         command: 'balsactl plugin list',
       }),
   ],
   [
-    /((?:admission webhook|plug-in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
+    /((?:admission webhook|plug-?in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
     ({ owner, parts: [who = '', message = ''], walk }) =>
       fault({
         id: 'AdmissionDenied',

@@ -44,7 +44,7 @@ const words: Readonly<Record<string, Words>> = {
   }),
   NetworkUnavailable: pressure(
     "the node's pod network is not set up (NetworkUnavailable)",
-    onThatNode('check the CNI plug-in; '),
+    onThatNode('check the CNI plugin; '),
   ),
   PodNetworkDegraded: () => ({
     id: 'PodNetworkDegraded',

@@ -8,14 +8,14 @@ import { removeSeries } from '../../lib/metrics/remove-series.ts';
 export type AdmissionStep = 'admit' | 'validate';
 
 const steps = 'apiserver_admission_step_admission_duration_seconds';
-publishHistogram(steps, 'Seconds that all mutating, and all validating, plug-ins together take for a request.', () =>
+publishHistogram(steps, 'Seconds that all mutating, and all validating, plugins together take for a request.', () =>
   samplesOf(steps, false),
 );
 
 const controllers = 'apiserver_admission_controller_admission_duration_seconds';
 publishHistogram(
   controllers,
-  'Seconds that each admission plug-in takes, by operation, step and whether it refused.',
+  'Seconds that each admission plugin takes, by operation, step and whether it refused.',
   () => samplesOf(controllers, true),
 );
 

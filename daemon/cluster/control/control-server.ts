@@ -311,7 +311,7 @@ function settingsHandlers(options: ControlServerOptions, { administrative }: Cal
         return {};
       },
     ),
-    removePlugin: administrative('remove plug-ins', async ({ name }: RemovePluginRequest) => {
+    removePlugin: administrative('remove plugins', async ({ name }: RemovePluginRequest) => {
       await started(options.sharedPlugins?.()).remove(name);
       return {};
     }),

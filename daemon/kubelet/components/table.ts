@@ -173,7 +173,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
       { logger },
     ) {
       // Such as a path too long for a socket: a node without device plug-ins is a node all the same.
-      await devices.start().catch(without(logger, 'device plug-ins cannot register'));
+      await devices.start().catch(without(logger, 'device plugins cannot register'));
       return devices;
     },
   }),

@@ -146,7 +146,7 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   manager.stop();
 
   const after = new DeviceManager({ directory, logger, onChange: () => changed() });
-  const away = /the device plug-in for example.com\/gpu has not registered/;
+  const away = /the device plugin for example.com\/gpu has not registered/;
   await t.rejects(after.allocate(third, one), away, 'no restart without the device, even before the manager listens');
   await after.start();
   await t.rejects(after.allocate(podWithContainers('new', [one]), one), away, 'nor a first start');

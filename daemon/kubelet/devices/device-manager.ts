@@ -74,9 +74,9 @@ export class DeviceManager {
     const retry = async (): Promise<void> => {
       try {
         await this.#listen();
-        if (!this.#isStopped) logger.info('device plug-ins can register');
+        if (!this.#isStopped) logger.info('device plugins can register');
       } catch (error) {
-        logger.debug({ err: error }, 'device plug-ins still cannot register');
+        logger.debug({ err: error }, 'device plugins still cannot register');
         this.#listenLater(failures + 1);
       }
     };
@@ -157,13 +157,13 @@ export class DeviceManager {
       onChange,
       onEnd: () => {
         if (this.#isStopped || this.#plugins.get(resourceName) !== plugin) return;
-        logger.warn({ resource: resourceName }, 'a device plug-in has gone');
+        logger.warn({ resource: resourceName }, 'a device plugin has gone');
         onChange();
       },
     };
     const plugin = new DevicePlugin(resourceName, socket, options, { ...handlers, logger }, graceMs);
     this.#plugins.set(resourceName, plugin);
-    logger.info({ resource: resourceName, endpoint }, 'a device plug-in has registered');
+    logger.info({ resource: resourceName, endpoint }, 'a device plugin has registered');
   }
 
   /** How many devices the node has of each resource, or how many of them work. */
@@ -210,7 +210,7 @@ export class DeviceManager {
   ): Promise<ContainerAllocateResponse> {
     const plugin = this.#plugins.get(resource);
     // After a reboot the devices may not be set up before their plug-in runs.
-    if (plugin === undefined) throw new Error(`the device plug-in for ${resource} has not registered`);
+    if (plugin === undefined) throw new Error(`the device plugin for ${resource} has not registered`);
     const known = this.#assignments.find(uidOf(pod), name, resource);
     if (known !== undefined) {
       await plugin.prepare(known.deviceIds);

@@ -102,7 +102,7 @@ export class DevicePlugin {
     const request = { containerRequests: [{ devicesIds: [...ids] }] };
     const { containerResponses } = await this.#calls.call(Plugin.allocate, request, CALL_MS);
     if (containerResponses[0] === undefined)
-      throw new Error(`the device plug-in for ${this.resource} allocated nothing`);
+      throw new Error(`the device plugin for ${this.resource} allocated nothing`);
     return containerResponses[0];
   }
 

@@ -106,7 +106,7 @@ const hostChecks: readonly HostCheck[] = [
     run: async () => ifRefused(await vethProblem(), messagePatterns.hostRefuses.veth, remedies.veth),
   },
   {
-    name: 'CNI plug-ins',
+    name: 'CNI plugins',
     // Another runtime has its own setting for their directory.
     applies: (config) => (usesOwnContainerd(config) || usesDocker(config)) && ownsNetwork(config),
     run({ cniBinDir }) {

@@ -2,7 +2,7 @@ import { definePlugin, namespaces, secrets } from 'balsa/sdk';
 
 const source = { namespace: 'default', name: 'registry-login' };
 
-// Keeps a copy of one Secret in every namespace. Without the source, the copies stay and the plug-in is `failing`.
+// Keeps a copy of one Secret in every namespace. Without the source, the copies stay and the plugin is `failing`.
 export default definePlugin({
   controller: {
     resource: namespaces,

@@ -529,13 +529,13 @@ export const broken: Record<string, Setup> = {
     ask: 'deployment/web',
     next: onceRefusing(deployment('web')),
     causes: ['AdmissionDenied'],
-    says: /the plug-in guard denies its pods\n {2}\| not here/,
+    says: /the plugin guard denies its pods\n {2}\| not here/,
   },
   'plug-in-throws': {
     ask: 'deployment/web',
     next: onceRefusing(deployment('web')),
     causes: ['PluginFailed'],
-    says: /plug-in guard fails.*\n.*a bug/,
+    says: /plugin guard fails.*\n.*a bug/,
   },
 
   'each-node-refuses': {
