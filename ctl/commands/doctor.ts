@@ -31,15 +31,12 @@ interface DoctorFlags {
 const colours: Record<Verdict, Colour> = { ok: 'green', warning: 'yellow', failure: 'red' };
 const labels: Record<Verdict, string> = { ok: 'OK', warning: 'warning', failure: 'FAILURE' };
 
-/** The name of a check as the manual spells it. */
-const titleOf = (check: string): string => check.replace('plug-in', 'plugin');
-
 /** A line for each finding, and a second, indented, that says what to do. */
 export function printFindings(findings: readonly Finding[], coloured: boolean): string {
-  const width = Math.max(...findings.map((finding) => titleOf(finding.check).length));
+  const width = Math.max(...findings.map((finding) => finding.check.length));
   const lines = findings.flatMap(({ check, verdict, found, advice }) => {
     const label = labels[verdict].padEnd(7);
-    const line = `${coloured ? paint(colours[verdict], label) : label}  ${titleOf(check).padEnd(width)}  ${found}\n`;
+    const line = `${coloured ? paint(colours[verdict], label) : label}  ${check.padEnd(width)}  ${found}\n`;
     return advice === '' ? [line] : [line, `${' '.repeat(width + 11)}-> ${advice}\n`];
   });
   const count = (verdict: Verdict): number => findings.filter((finding) => finding.verdict === verdict).length;

@@ -162,11 +162,6 @@ t.test("a controller's last error counts only while the obstacle is there", asyn
     ],
   ])
     t.strictSame([idsWith(message, {}), idsWith(message, held)], [[id], []], message);
-  // Older servers write "plug-in".
-  for (const word of ['plugin', 'plug-in']) {
-    t.strictSame(idsWith(`${word} "guard" failed: guard.ts:5: oops`, {}), ['PluginFailed'], word);
-    t.strictSame(idsWith(`${word} "guard" denied the request: no`, {}), ['AdmissionDenied'], word);
-  }
 });
 
 t.test('states that the cluster cleans up too soon for a set-up', async (t) => {

@@ -138,8 +138,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   ],
   [/failed calling webhook "([^"]+)": (.*)/s, webhookDown],
   [
-    // Here and below: older servers write "plug-in".
-    /plug-?in "([^"]+)" failed: (.*)/s,
+    /plug-in "([^"]+)" failed: (.*)/s,
     ({ parts: [name, error = ''] }) =>
       fault({
         id: 'PluginFailed',
@@ -150,7 +149,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
       }),
   ],
   [
-    /((?:admission webhook|plug-?in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
+    /((?:admission webhook|plug-in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
     ({ owner, parts: [who = '', message = ''], walk }) =>
       fault({
         id: 'AdmissionDenied',

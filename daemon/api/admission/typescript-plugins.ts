@@ -74,7 +74,7 @@ function warnOfUnknownFields(plugin: PluginHooks, request: AdmissionRequest, fie
   if (fields.length === 0) return;
   const message = `mutate: ${fields.map((field) => `unknown field ${JSON.stringify(field)} is ignored`).join(', ')}`;
   plugin.reportWarning('mutate', message);
-  request.warn(`plugin ${JSON.stringify(plugin.name)}: ${message}`);
+  request.warn(`plug-in ${JSON.stringify(plugin.name)}: ${message}`);
 }
 
 function replaceFields(target: JsonObject, source: JsonObject | undefined): void {
@@ -84,7 +84,8 @@ function replaceFields(target: JsonObject, source: JsonObject | undefined): void
 }
 
 function applyFailurePolicy({ name, failsOpen }: PluginHooks, request: AdmissionRequest, cause: string): undefined {
-  if (!failsOpen) throw internalError(`plugin ${JSON.stringify(name)} failed: ${cause}`);
+  // Users' tests and released versions of `balsactl why` match "plug-in" in these messages.
+  if (!failsOpen) throw internalError(`plug-in ${JSON.stringify(name)} failed: ${cause}`);
   request.notes?.annotate(`failed-open.plugins.balsa.io/${name}`, cause);
   return undefined;
 }
@@ -155,7 +156,7 @@ export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugin
   async function validateBy(plugin: PluginHooks, request: AdmissionRequest, shown: ResourceDescriptor): Promise<void> {
     const reason = (await ask(plugin, 'validate', request, viewOf(request, shown)))?.refusal;
     if (reason !== undefined)
-      throw refusal(request, `plugin ${JSON.stringify(plugin.name)} denied the request: ${reason}`);
+      throw refusal(request, `plug-in ${JSON.stringify(plugin.name)} denied the request: ${reason}`);
   }
 
   return {

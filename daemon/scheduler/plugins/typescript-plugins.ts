@@ -3,7 +3,7 @@ import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { type PluginVerdicts, type Rejection, rejection, type SchedulerPlugin } from '../plugin.ts';
 
-const notAsked = rejection('node(s) joined while plugins were asked', true);
+const notAsked = rejection('node(s) joined while plug-ins were asked', true);
 
 /** Asks the plug-ins about every node, all at once. Rejects if one fails whose policy is `Fail`. */
 export async function askPlugins(
@@ -15,7 +15,7 @@ export async function askPlugins(
     plugins.map((plugin) =>
       plugin.schedule(pod, nodes).catch((error: unknown) => {
         if (plugin.failsOpen) return undefined;
-        throw new Error(`plugin ${JSON.stringify(plugin.name)} failed: ${errorMessage(error)}`);
+        throw new Error(`plug-in ${JSON.stringify(plugin.name)} failed: ${errorMessage(error)}`);
       }),
     ),
   );

@@ -93,7 +93,7 @@ export function createCluster(
       start({ plugins }) {
         // One that is `failing` has loaded, and a test may be about that.
         const broken = plugins?.components().find(({ state, isAdvisory }) => state === 'unhealthy' && !isAdvisory);
-        if (broken !== undefined) throw new Error(`plugin ${broken.name}: ${broken.message}`);
+        if (broken !== undefined) throw new Error(`plug-in ${broken.name}: ${broken.message}`);
       },
     }),
     nodes: row({

@@ -40,7 +40,7 @@ await t.test('every server admits, and the leader reconciles', async (t) => {
   await first.start();
   const token = await first.createToken('server');
   await second.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`, '--disable=ingress']);
-  for (const node of [first, second]) t.match(await create(node, 'bad'), /plugin "guard" denied the request: no/);
+  for (const node of [first, second]) t.match(await create(node, 'bad'), /plug-in "guard" denied the request: no/);
   const input = '{"apiVersion": "example.com/v1", "kind": "Mark", "metadata": {"name": "m"}, "spec": {}}';
   await eventually('the CRD', () => second.kubectl(['create', '-f', '-'], { input }));
   await markedBy(one);
@@ -87,7 +87,7 @@ await t.test('a killed balsad leaves no plug-in behind, and starts with the last
   const starting = first.start();
   const answer = await eventually('an answer', async () => {
     const stderr = await create(first, 'bad');
-    return (stderr === '' || /plugin/.test(stderr)) && { stderr };
+    return (stderr === '' || /plug-in/.test(stderr)) && { stderr };
   });
   await starting;
   t.match(answer.stderr, /denied the request: no/, 'the first request is validated');

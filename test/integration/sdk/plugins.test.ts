@@ -130,12 +130,12 @@ await t.test('the admission example mutates, refuses and warns', async (t) => {
   t.equal(stderr, 'Warning: the container a has no memory limit\n');
   await t.rejects(createPod('b', 'web'), {
     code: 403,
-    message: 'pods "b" is forbidden: plugin "pod-policy" denied the request: web needs a fixed tag',
+    message: 'pods "b" is forbidden: plug-in "pod-policy" denied the request: web needs a fixed tag',
   });
 });
 
 await t.test('the failure policy says what a failing hook means', async (t) => {
-  await t.rejects(createMap('throw'), { code: 500, message: /plugin "strict" failed: strict.ts:5: oops/ });
+  await t.rejects(createMap('throw'), { code: 500, message: /plug-in "strict" failed: strict.ts:5: oops/ });
   await t.rejects(createMap('false'), {
     message: /strict.ts:4: validate must return the reason to refuse, or nothing; it returned false/,
   });
@@ -221,7 +221,7 @@ await t.test('the scheduler example scores and filters', async (t) => {
     const { metadata } = await createPod(`q${Date.now()}`);
     const { status } = await cluster.waitFor(`pod/${metadata.name}`, (pod) => pod.status.conditions?.length > 0);
     return status.conditions.some(({ message }) =>
-      /plugin "battery" failed: battery.ts:1: score must return/.test(message),
+      /plug-in "battery" failed: battery.ts:1: score must return/.test(message),
     );
   });
   await charge('node-1', '100');
@@ -313,5 +313,5 @@ export default { admission: { resources: [leases, nodes], subresources: ['status
 
 await t.test('a test cluster does not start with a plug-in that does not load', async (t) => {
   const broken = new PluginDirectory(t, { 'bad.ts': '\nconst = 1;' });
-  await t.rejects(startCluster({ nodes: 0, pluginDir: broken.path }), { message: /plugin bad: failed: bad.ts:2: / });
+  await t.rejects(startCluster({ nodes: 0, pluginDir: broken.path }), { message: /plug-in bad: failed: bad.ts:2: / });
 });

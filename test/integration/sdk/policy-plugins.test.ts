@@ -133,7 +133,7 @@ await t.test('clean-up-pods deletes a pod when its week is over', async (t) => {
 await t.test('a misspelt field is reported', async (t) => {
   const create = ['create', 'configmap', 'typo', '--from-literal=code=map.metadata.lables = {}'];
   const { stderr } = await run([kubectls[0]!.program, ...create]);
-  t.equal(stderr, 'Warning: plugin "script": mutate: unknown field "metadata.lables" is ignored\n');
+  t.equal(stderr, 'Warning: plug-in "script": mutate: unknown field "metadata.lables" is ignored\n');
   await listed(/script +running .* script.ts:4: mutate: unknown field "metadata.lables"/);
   await runInHook("client.create(sdk.secrets, { metadata: { name: 'typo', namespace: 'default' }, date: {} })");
   await listed(/script +running .* create of secrets: unknown field "date" is ignored/);

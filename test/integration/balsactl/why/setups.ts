@@ -529,7 +529,7 @@ export const broken: Record<string, Setup> = {
     ask: 'deployment/web',
     next: onceRefusing(deployment('web')),
     causes: ['AdmissionDenied'],
-    says: /the plugin guard denies its pods\n {2}\| not here/,
+    says: /the plug-in guard denies its pods\n {2}\| not here/,
   },
   'plug-in-throws': {
     ask: 'deployment/web',
