@@ -9,8 +9,6 @@ export const cacheBytes = {
 
 /** An entry's record, its slot in a map, the header of its key, and a value of a few fields. */
 const entryOverheadBytes = 200;
-/** V8 keeps an integer below this in the field itself. */
-const maxEpoch = 2 ** 29;
 
 /** The most that a string takes: V8 uses two bytes a character unless all are Latin-1. */
 export const textBytes = (text: string): number => 2 * text.length;
@@ -55,7 +53,7 @@ export class CacheBudget {
     this.#bytes += entry.bytes;
     while (this.#bytes > this.#maxBytes && this.#end.newer !== this.#end) this.remove(this.#end.newer);
     entry.map.set(entry.key, entry);
-    this.#epoch = (this.#epoch % maxEpoch) + 1;
+    this.#epoch++;
     this.touch(entry);
   }
 
