@@ -106,6 +106,8 @@ const upstreamRates = await measureUpstream(bench, measurements);
 printNote(
   `${clients} clients, ${bench.seconds} s each. "slow sync" (fsyncs over 32 ms), "full GC" and "stolen ms" (CPU steal time) belong to "half p99".`,
 );
+if (process.env['BALSA_BENCH_HALF'] === 'goal')
+  printNote('BALSA_BENCH_HALF=goal has no effect: no row has a goal, so "half p99" is at half the measured rate.');
 await printFloor(bench);
 printHead('request');
 const printed = new Rows();
