@@ -61,9 +61,7 @@ const resyncMs = 600_000;
  */
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { client, runDir, listen, provideService = true, program = nativeProgram('balsa-dns'), logger } = options;
-  const domain = options.clusterDomain.toLowerCase().replace(/\.$/, '');
-  if (!isValidName(`hostmaster.${domain}`))
-    throw new Error(`--cluster-domain: ${JSON.stringify(options.clusterDomain)} is not a DNS name`);
+  const domain = zoneDomain(options.clusterDomain);
   const directory = new ZoneDirectory(join(dnsDirectory(runDir), 'zone'));
   const informers = createSharedInformers(client, logger);
   const writer = new ZoneWriter({
@@ -118,15 +116,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
         metricsServer = await serveMetrics({ host: listen.host, port: metricsPort, registry, logger });
       }
       try {
-        if (rules !== undefined) directory.write(rulesFile, rules.length === 0 ? undefined : rules);
-        directory.write(
-          upstreamsFile,
-          Buffer.from(
-            resolvers()
-              .map((address) => `${address}\n`)
-              .join(''),
-          ),
-        );
+        writeRulesAndUpstreams(directory, rules, resolvers);
       } finally {
         // The cluster's names do not depend on the host's resolv.conf.
         await sharing?.sync();
@@ -171,4 +161,21 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
       await podListener?.stop();
     },
   };
+}
+
+function zoneDomain(clusterDomain: string): string {
+  const domain = clusterDomain.toLowerCase().replace(/\.$/, '');
+  if (!isValidName(`hostmaster.${domain}`))
+    throw new Error(`--cluster-domain: ${JSON.stringify(clusterDomain)} is not a DNS name`);
+  return domain;
+}
+
+function writeRulesAndUpstreams(
+  directory: ZoneDirectory,
+  rules: Buffer | undefined,
+  resolvers: () => readonly string[],
+): void {
+  if (rules !== undefined) directory.write(rulesFile, rules.length === 0 ? undefined : rules);
+  const lines = resolvers().map((address) => `${address}\n`);
+  directory.write(upstreamsFile, Buffer.from(lines.join('')));
 }

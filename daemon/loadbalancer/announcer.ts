@@ -48,7 +48,7 @@ const mindedEndpointNodes = 16;
  * ready.
  */
 export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(): Promise<void> }> {
-  const { client, logger, nodeName, nodeIps } = options;
+  const { client, logger, nodeName } = options;
   const netlink = options.netlink ?? loadNetlink();
   const pool = new AddressPool(options.pool);
   const informers = createSharedInformers(client, logger);
@@ -99,6 +99,55 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
     options.onSilence?.(peers.silentNodes());
     return own;
   };
+  let held = 0;
+  const loop = new SyncLoop({
+    sync: async () => {
+      if (!synced) return;
+      const addresses = wanted();
+      held = addresses.size;
+      await holder.hold(addresses);
+    },
+    failure: 'cannot announce load balancer addresses',
+    minInterval: 50,
+    maxInterval: 30_000,
+    logger,
+  });
+  const changed = (): void => loop.request();
+  const holder = addressHolder(options, netlink, pool, changed);
+  const peers = new PeerHealth({ port: options.healthPort, onChange: changed, logger });
+  const repeat = every(repeatMs, { logger }, () => {
+    if (held > 0) changed();
+  });
+  const handler = { onAdd: changed, onUpdate: changed, onDelete: changed };
+  const stops = [
+    serviceInformer.addHandler(handler),
+    sliceInformer.addHandler(handler),
+    nodeInformer.addHandler(handler),
+  ];
+  await informers.start();
+  synced = true;
+  changed();
+  return {
+    async stop() {
+      // Services go on without the daemon, and so do their addresses.
+      for (const stop of stops) stop();
+      void repeat.stop();
+      holder.stop();
+      peers.stop();
+      await loop.stop();
+      await informers.stop();
+    },
+  };
+}
+
+/** `hold` makes the given addresses the only ones of the pool on this host, and announces them. `changed` requests another call. */
+function addressHolder(
+  { nodeIps, logger }: AnnouncerOptions,
+  netlink: Netlink,
+  pool: AddressPool,
+  changed: () => void,
+) {
+  let insist: NodeJS.Timeout | undefined;
   let repeatedAt = 0;
   const hold = async (addresses: ReadonlyMap<string, boolean>): Promise<void> => {
     const uplink = await uplinkOf(netlink, nodeIps);
@@ -129,45 +178,7 @@ export async function startAnnouncer(options: AnnouncerOptions): Promise<{ stop(
       });
     }
   };
-  let held = 0;
-  let insist: NodeJS.Timeout | undefined;
-  const loop = new SyncLoop({
-    sync: async () => {
-      if (!synced) return;
-      const addresses = wanted();
-      held = addresses.size;
-      await hold(addresses);
-    },
-    failure: 'cannot announce load balancer addresses',
-    minInterval: 50,
-    maxInterval: 30_000,
-    logger,
-  });
-  const changed = (): void => loop.request();
-  const peers = new PeerHealth({ port: options.healthPort, onChange: changed, logger });
-  const repeat = every(repeatMs, { logger }, () => {
-    if (held > 0) changed();
-  });
-  const handler = { onAdd: changed, onUpdate: changed, onDelete: changed };
-  const stops = [
-    serviceInformer.addHandler(handler),
-    sliceInformer.addHandler(handler),
-    nodeInformer.addHandler(handler),
-  ];
-  await informers.start();
-  synced = true;
-  changed();
-  return {
-    async stop() {
-      // Services go on without the daemon, and so do their addresses.
-      for (const stop of stops) stop();
-      void repeat.stop();
-      clearTimeout(insist);
-      peers.stop();
-      await loop.stop();
-      await informers.stop();
-    },
-  };
+  return { hold, stop: () => clearTimeout(insist) };
 }
 
 /** Takes back every address of the pool that a run of the daemon added to this host. */

@@ -38,9 +38,9 @@ export function createPathHandler(services: PathServices): PathHandler {
         plainJson(exchange, versionInfo);
       },
     ],
-    ['/api', (context) => discoveryRoot(context, true)],
-    ['/apis', (context) => discoveryRoot(context, false)],
-    ['/', ({ exchange }) => plainJson(exchange, { paths: rootPaths() })],
+    ['/api', (context) => discoveryRoot(services, context, true)],
+    ['/apis', (context) => discoveryRoot(services, context, false)],
+    ['/', ({ exchange }) => plainJson(exchange, { paths: rootPaths(services) })],
     ['/metrics', metricsText],
     [
       '/metrics/slis',
@@ -56,7 +56,7 @@ export function createPathHandler(services: PathServices): PathHandler {
         sendBytes(exchange, 200, headers, 'application/json', profile);
       },
     ],
-    ['/.well-known/openid-configuration', openIdConfiguration],
+    ['/.well-known/openid-configuration', (context) => openIdConfiguration(services, context)],
     ...Object.entries(dumps).map(([name, dump]): [string, Handler] => [
       `/debug/api_priority_and_fairness/${name}`,
       ({ exchange, info }) =>
@@ -72,55 +72,13 @@ export function createPathHandler(services: PathServices): PathHandler {
     ],
   ]);
 
-  function rootPaths(): string[] {
-    return [
-      '/.well-known/openid-configuration',
-      ...discovery.paths(),
-      ...Object.keys(dumps).map((name) => `/debug/api_priority_and_fairness/${name}`),
-      '/debug/pprof/profile',
-      ...health.paths(),
-      '/metrics',
-      '/metrics/slis',
-      '/openapi/v2',
-      '/openapi/v3',
-      '/openapi/v3/',
-      '/openid/v1/jwks',
-      '/version',
-    ].sort();
-  }
-
-  function discoveryRoot({ exchange, info }: PathContext, core: boolean): void {
-    const aggregated = aggregatedVersion(exchange.headers.accept);
-    if (aggregated !== undefined) {
-      const { text, tag } = discovery.aggregated(core, aggregated);
-      const headers = { ...commonHeaders(exchange), ETag: tag, Vary: 'Accept', 'Cache-Control': 'public' };
-      // Clients keep the document and ask whether it still holds.
-      if (exchange.headers['if-none-match'] === tag) exchange.respond(304, headers, '');
-      else {
-        const contentType = `application/json;g=apidiscovery.k8s.io;v=${aggregated};as=APIGroupDiscoveryList`;
-        sendBytes(exchange, 200, headers, contentType, text);
-      }
-      return;
-    }
-    json(exchange, info.query, core ? discovery.coreVersions(services.serverAddress) : discovery.groupList(), {
-      Vary: 'Accept',
-    });
-  }
-
-  async function openIdConfiguration({ exchange }: PathContext): Promise<void> {
-    const headers = commonHeaders(exchange);
-    headers['Cache-Control'] = 'public, max-age=3600';
-    const body = await tokens.configuration(`https://${services.serverAddress}/openid/v1/jwks`);
-    sendBytes(exchange, 200, headers, 'application/json', JSON.stringify(body));
-  }
-
   return async (context) => {
     const { exchange, info } = context;
     const path = info.path.length > 1 && info.path.endsWith('/') ? info.path.slice(0, -1) : info.path;
     if (path.startsWith('/openapi/') && services.openApi !== undefined && (await services.openApi(context)))
       return true;
     const health = healthHandler(services.health, path);
-    const handler = exact.get(path) ?? health ?? groupHandler(path);
+    const handler = exact.get(path) ?? health ?? groupHandler(discovery, path);
     if (handler === undefined) {
       // Of its own groups a server knows the versions; any other path leads nowhere.
       const [, root, group = ''] = path.split('/');
@@ -132,17 +90,60 @@ export function createPathHandler(services: PathServices): PathHandler {
     await handler(context);
     return true;
   };
+}
 
-  function groupHandler(path: string): Handler | undefined {
-    const parts = path.split('/');
-    let document: object | undefined;
-    if (parts[1] === 'api' && parts.length === 3) document = discovery.resources('', parts[2]!);
-    else if (parts[1] === 'apis' && parts.length === 3) document = discovery.group(parts[2]!);
-    else if (parts[1] === 'apis' && parts.length === 4) document = discovery.resources(parts[2]!, parts[3]!);
-    if (document === undefined) return undefined;
-    const found = document;
-    return ({ exchange, info }) => json(exchange, info.query, found);
+function rootPaths({ discovery, health }: PathServices): string[] {
+  return [
+    '/.well-known/openid-configuration',
+    ...discovery.paths(),
+    ...Object.keys(dumps).map((name) => `/debug/api_priority_and_fairness/${name}`),
+    '/debug/pprof/profile',
+    ...health.paths(),
+    '/metrics',
+    '/metrics/slis',
+    '/openapi/v2',
+    '/openapi/v3',
+    '/openapi/v3/',
+    '/openid/v1/jwks',
+    '/version',
+  ].sort();
+}
+
+function discoveryRoot(services: PathServices, { exchange, info }: PathContext, core: boolean): void {
+  const { discovery } = services;
+  const aggregated = aggregatedVersion(exchange.headers.accept);
+  if (aggregated !== undefined) {
+    const { text, tag } = discovery.aggregated(core, aggregated);
+    const headers = { ...commonHeaders(exchange), ETag: tag, Vary: 'Accept', 'Cache-Control': 'public' };
+    // Clients keep the document and ask whether it still holds.
+    if (exchange.headers['if-none-match'] === tag) exchange.respond(304, headers, '');
+    else {
+      const contentType = `application/json;g=apidiscovery.k8s.io;v=${aggregated};as=APIGroupDiscoveryList`;
+      sendBytes(exchange, 200, headers, contentType, text);
+    }
+    return;
   }
+  json(exchange, info.query, core ? discovery.coreVersions(services.serverAddress) : discovery.groupList(), {
+    Vary: 'Accept',
+  });
+}
+
+async function openIdConfiguration(services: PathServices, { exchange }: PathContext): Promise<void> {
+  const headers = commonHeaders(exchange);
+  headers['Cache-Control'] = 'public, max-age=3600';
+  const body = await services.tokens.configuration(`https://${services.serverAddress}/openid/v1/jwks`);
+  sendBytes(exchange, 200, headers, 'application/json', JSON.stringify(body));
+}
+
+function groupHandler(discovery: Discovery, path: string): Handler | undefined {
+  const parts = path.split('/');
+  let document: object | undefined;
+  if (parts[1] === 'api' && parts.length === 3) document = discovery.resources('', parts[2]!);
+  else if (parts[1] === 'apis' && parts.length === 3) document = discovery.group(parts[2]!);
+  else if (parts[1] === 'apis' && parts.length === 4) document = discovery.resources(parts[2]!, parts[3]!);
+  if (document === undefined) return undefined;
+  const found = document;
+  return ({ exchange, info }) => json(exchange, info.query, found);
 }
 
 /** What is no API object is JSON for people, whatever was asked for. */

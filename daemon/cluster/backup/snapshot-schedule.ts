@@ -49,6 +49,42 @@ export interface RunningSchedule {
 
 export const defaultSnapshotDirectory = (dataDir: string): string => join(dataDir, 'snapshots');
 
+const directoryOf = ({ directory }: SnapshotSchedule, config: Config): string =>
+  directory || defaultSnapshotDirectory(config.dataDir);
+
+function hasRecentSnapshot(
+  directory: string,
+  schedule: SnapshotSchedule,
+  configMap: ConfigMap | undefined,
+  now: () => Date,
+): boolean {
+  const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
+  const age = now().getTime() - newest;
+  // An earlier cluster may have left its snapshots here.
+  const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
+  const isFromBefore = newest < createdAt && createdAt <= now().getTime();
+  return age >= 0 && age < schedule.everySeconds * 1000 && !isFromBefore;
+}
+
+/** By the schedule as it is now: a snapshot takes time, and `keep` may have been raised meanwhile. */
+async function prune(
+  client: ApiClient,
+  directory: string,
+  config: Config,
+  now: () => Date,
+  logger: Logger,
+): Promise<void> {
+  const configMap = await readScheduleConfig(client);
+  const schedule = scheduleOf(configMap);
+  if (configMap === undefined || schedule.everySeconds === 0 || directoryOf(schedule, config) !== directory) return;
+  const removed = await pruneSnapshots(directory, {
+    keep: schedule.keep,
+    now: now(),
+    isOwn: (label) => isTakenBy(configMap, config.nodeName, label),
+  });
+  if (removed.length > 0) logger.info({ removed }, 'old snapshots removed');
+}
+
 /** Takes snapshots of this server's store as the cluster's schedule says. After a restart it goes on from the newest file. */
 export function startSnapshotSchedule(options: {
   /** Undefined until the API server has started. */
@@ -60,8 +96,6 @@ export function startSnapshotSchedule(options: {
 }): RunningSchedule {
   const { store, config, logger } = options;
   const now = options.now ?? (() => new Date());
-  const directoryOf = ({ directory }: SnapshotSchedule): string =>
-    directory || defaultSnapshotDirectory(config.dataDir);
   const stopping = new AbortController();
   let again = false;
   let working: Promise<void> | undefined;
@@ -75,32 +109,14 @@ export function startSnapshotSchedule(options: {
     ? new SnapshotUploads({ store, config, now, signal: stopping.signal, logger })
     : undefined;
 
-  /** By the schedule as it is now: a snapshot takes time, and `keep` may have been raised meanwhile. */
-  async function prune(client: ApiClient, directory: string): Promise<void> {
-    const configMap = await readScheduleConfig(client);
-    const schedule = scheduleOf(configMap);
-    if (configMap === undefined || schedule.everySeconds === 0 || directoryOf(schedule) !== directory) return;
-    const removed = await pruneSnapshots(directory, {
-      keep: schedule.keep,
-      now: now(),
-      isOwn: (label) => isTakenBy(configMap, config.nodeName, label),
-    });
-    if (removed.length > 0) logger.info({ removed }, 'old snapshots removed');
-  }
-
   async function takeIfDue(client: ApiClient, configMap: ConfigMap | undefined): Promise<void> {
     const schedule = scheduleOf(configMap);
     if (schedule.everySeconds === 0) {
       pruneFailure = '';
       return;
     }
-    const directory = directoryOf(schedule);
-    const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
-    const age = now().getTime() - newest;
-    // An earlier cluster may have left its snapshots here.
-    const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
-    const isFromBefore = newest < createdAt && createdAt <= now().getTime();
-    if (age >= 0 && age < schedule.everySeconds * 1000 && !isFromBefore) return;
+    const directory = directoryOf(schedule, config);
+    if (hasRecentSnapshot(directory, schedule, configMap, now)) return;
     const draft = draftIn(directory, config.nodeName);
     requireRoom(directory, (await store.store.status()).dbSizeInUse);
     const label = { withoutKeys: false, now: now(), schedule: configMap?.metadata.uid };
@@ -109,7 +125,7 @@ export function startSnapshotSchedule(options: {
     await writeSnapshot({ path, draft }, bytes, stopping.signal);
     logger.info({ path }, 'snapshot taken');
     pruneFailure = '';
-    await prune(client, directory).catch((error: unknown) => {
+    await prune(client, directory, config, now, logger).catch((error: unknown) => {
       pruneFailure = errorMessage(error);
       throw error;
     });
@@ -123,7 +139,10 @@ export function startSnapshotSchedule(options: {
     try {
       // A full disk does not keep an earlier snapshot from being uploaded.
       await takeIfDue(client, configMap).finally(() =>
-        uploads?.sync(client, schedule.everySeconds === 0 ? [] : byAge(snapshotsIn(directoryOf(schedule)), now())),
+        uploads?.sync(
+          client,
+          schedule.everySeconds === 0 ? [] : byAge(snapshotsIn(directoryOf(schedule, config)), now()),
+        ),
       );
       snapshotFailure = undefined;
     } catch (error) {
@@ -162,7 +181,7 @@ export function startSnapshotSchedule(options: {
     async list() {
       const client = (await store.store.status()).leader === 0n ? undefined : options.client();
       const schedule = scheduleOf(await (client ? readScheduleConfig(client) : localScheduleConfig(store.store)));
-      return { schedule, snapshots: snapshotsIn(directoryOf(schedule)), failure };
+      return { schedule, snapshots: snapshotsIn(directoryOf(schedule, config)), failure };
     },
     uploads,
     problem: () => uploads && (snapshotFailure ?? uploads.saveFailure),

@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
-import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { nodes, services } from '../../apimachinery/types/resources.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -90,21 +90,8 @@ export function startEndpointSliceController(context: ControllerContext, workers
     for (const type of types) {
       const owned = existing.filter((slice) => slice.addressType === type);
       const groups = groupByPorts(endpointsOf(service, members, type));
-      if (hasTopologyMode(service)) hintZones(service, type, groups, owned);
+      if (hasTopologyMode(service)) hintZones(context, nodeInformer.lister.list(), service, type, groups, owned);
       await slices.write(key, { ...template, addressType: type }, owned, planSlices(owned, groups));
-    }
-  }
-
-  function hintZones(service: Service, type: AddressType, groups: PortGroup[], existing: EndpointSlice[]): void {
-    const problem = addZoneHints(
-      groups.flatMap(({ endpoints }) => endpoints),
-      nodeInformer.lister.list(),
-    );
-    if (problem !== undefined)
-      context.event(services, service, 'Warning', 'TopologyAwareHintsDisabled', `${problem}, addressType: ${type}`);
-    else if (!hasHints(existing)) {
-      const message = `Topology Aware Hints has been enabled, addressType: ${type}`;
-      context.event(services, service, 'Normal', 'TopologyAwareHintsEnabled', message);
     }
   }
 
@@ -124,6 +111,26 @@ export function startEndpointSliceController(context: ControllerContext, workers
       const endpoint = podEndpoint(pod, node, service, type);
       if (endpoint !== undefined) yield { ports: endpointPortsOf(service, pod), endpoint };
     }
+  }
+}
+
+function hintZones(
+  context: ControllerContext,
+  allNodes: readonly Node[],
+  service: Service,
+  type: AddressType,
+  groups: PortGroup[],
+  existing: EndpointSlice[],
+): void {
+  const problem = addZoneHints(
+    groups.flatMap(({ endpoints }) => endpoints),
+    allNodes,
+  );
+  if (problem !== undefined)
+    context.event(services, service, 'Warning', 'TopologyAwareHintsDisabled', `${problem}, addressType: ${type}`);
+  else if (!hasHints(existing)) {
+    const message = `Topology Aware Hints has been enabled, addressType: ${type}`;
+    context.event(services, service, 'Normal', 'TopologyAwareHintsEnabled', message);
   }
 }
 

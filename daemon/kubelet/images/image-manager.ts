@@ -89,18 +89,10 @@ async function inspectImage(
   }
 }
 
-export function createImageManager(
-  runtime: ContainerRuntime,
-  config: ConfigSource,
-  events: KubeletEvents,
-  recordsDirectory: string,
-  nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
-  importedId: (image: string) => string | undefined = () => undefined,
-  runtimeName = 'containerd',
-  registriesAdvice: () => string = () => '',
-): ImageManager {
-  const records = new PullRecords(recordsDirectory, runtime);
-  const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
+type Pull<Result> = (pod: Pod, container: Container, image: string, options: PullOptions) => Promise<Result>;
+
+/** Wraps `pull` so that pulls take turns, back off after a failure, and are reported as events. */
+function pacedPulls(runtime: ContainerRuntime, events: KubeletEvents, pull: Pull<string>): Pull<EnsuredImage> {
   const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
   const lastErrors = new BoundedCache<{ message: string; diagnosis: Diagnosis | undefined }>(cacheBytes.small);
   // Pods that want the same image take turns, and all but the first find its layers there.
@@ -109,37 +101,7 @@ export function createImageManager(
   const inTurn = <T>(image: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> =>
     images.run(image, signal, () => registries.run(registryOf(image), signal, task));
 
-  async function pull(
-    pod: Pod,
-    container: Container,
-    image: string,
-    { sandbox, signal }: PullOptions,
-  ): Promise<string> {
-    let last: unknown;
-    let triedLogin = false;
-    for await (const { auth, grants } of attempts(pod, image, signal)) {
-      try {
-        return await records.whilePulling(image, async () => {
-          const ref = await runtime.pullImage(image, auth, sandbox, signal);
-          const id = (await runtime.imageStatus(ref))?.id ?? ref;
-          await records.grant(id, grants);
-          return ref;
-        });
-      } catch (error) {
-        signal?.throwIfAborted();
-        last = error;
-        triedLogin ||= auth !== undefined;
-      }
-    }
-    const message = errorMessage(last);
-    const attempt = { image, error: message, triedLogin, runtimeName };
-    const diagnosis = await diagnosePull(runtime, attempt, policyOf(container, image), last);
-    const advice = (diagnosis.reason === 'PullFailed' ? '' : `. Next: ${diagnosis.remedy}`) + registriesAdvice();
-    events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
-    throw diagnosed(new ImageError('ErrImagePull', message), diagnosis);
-  }
-
-  async function pullWithBackOff(pod: Pod, container: Container, image: string, options: PullOptions) {
+  return async (pod, container, image, options) => {
     const key = `${uidOf(pod)}_${image}`;
     const wait = backOff.remainingSinceFailure(key);
     if (wait > 0) {
@@ -179,6 +141,51 @@ export function createImageManager(
         throw error;
       }
     });
+  };
+}
+
+export function createImageManager(
+  runtime: ContainerRuntime,
+  config: ConfigSource,
+  events: KubeletEvents,
+  recordsDirectory: string,
+  nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
+  importedId: (image: string) => string | undefined = () => undefined,
+  runtimeName = 'containerd',
+  registriesAdvice: () => string = () => '',
+): ImageManager {
+  const records = new PullRecords(recordsDirectory, runtime);
+  const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
+  const pullWithBackOff = pacedPulls(runtime, events, pull);
+
+  async function pull(
+    pod: Pod,
+    container: Container,
+    image: string,
+    { sandbox, signal }: PullOptions,
+  ): Promise<string> {
+    let last: unknown;
+    let triedLogin = false;
+    for await (const { auth, grants } of attempts(pod, image, signal)) {
+      try {
+        return await records.whilePulling(image, async () => {
+          const ref = await runtime.pullImage(image, auth, sandbox, signal);
+          const id = (await runtime.imageStatus(ref))?.id ?? ref;
+          await records.grant(id, grants);
+          return ref;
+        });
+      } catch (error) {
+        signal?.throwIfAborted();
+        last = error;
+        triedLogin ||= auth !== undefined;
+      }
+    }
+    const message = errorMessage(last);
+    const attempt = { image, error: message, triedLogin, runtimeName };
+    const diagnosis = await diagnosePull(runtime, attempt, policyOf(container, image), last);
+    const advice = (diagnosis.reason === 'PullFailed' ? '' : `. Next: ${diagnosis.remedy}`) + registriesAdvice();
+    events.container(pod, container, 'Warning', 'Failed', `Failed to pull image ${quoted(image)}: ${message}${advice}`);
+    throw diagnosed(new ImageError('ErrImagePull', message), diagnosis);
   }
 
   return {

@@ -88,6 +88,23 @@ async function setUpOrKeep(
   }
 }
 
+function requireAllMounted(
+  volumes: readonly Volume[],
+  results: readonly PromiseSettledResult<MountedVolume>[],
+): Map<string, MountedVolume> {
+  const mounted = new Map<string, MountedVolume>();
+  const missing = new Map<string, Error>();
+  results.forEach((result, index) => {
+    const name = volumes[index]?.name ?? '';
+    if (result.status === 'fulfilled') mounted.set(name, result.value);
+    else missing.set(name, result.reason);
+  });
+  for (const [volume, problem] of missing) if (problem instanceof VolumeError) throw Object.assign(problem, { volume });
+  const [waiting] = missing.values();
+  if (waiting !== undefined) throw new VolumePending(waiting.message, [...missing.keys()]);
+  return mounted;
+}
+
 export function createVolumeManager(
   paths: KubeletPaths,
   sources: VolumeSources,
@@ -169,17 +186,7 @@ export function createVolumeManager(
       const results = await Promise.allSettled(
         volumes.map((volume) => setUpOne(pod, volume, facts, isRunning, signal)),
       );
-      const mounted = new Map<string, MountedVolume>();
-      const missing = new Map<string, Error>();
-      results.forEach((result, index) => {
-        const name = volumes[index]?.name ?? '';
-        if (result.status === 'fulfilled') mounted.set(name, result.value);
-        else missing.set(name, result.reason);
-      });
-      for (const [volume, problem] of missing)
-        if (problem instanceof VolumeError) throw Object.assign(problem, { volume });
-      const [waiting] = missing.values();
-      if (waiting !== undefined) throw new VolumePending(waiting.message, [...missing.keys()]);
+      const mounted = requireAllMounted(volumes, results);
       mountedPods.add(uidOf(pod));
       return mounted;
     },

@@ -56,6 +56,9 @@ interface Field {
   readonly length: number;
 }
 
+const isTranslated = [loadCt('status', firstRegister), ...anyBit(firstRegister, ctStatus.destinationNat)];
+const jump = (to: string) => verdict(jumpTo(to));
+
 export class Layout {
   readonly family: IpFamily;
   readonly sets: ReadonlyMap<SetName, SetLayout>;
@@ -141,29 +144,14 @@ export class Layout {
       { operation: 'addChain', family, table: tableName, chain: name },
       ...rules.map((expressions) => this.#rule(name, expressions)),
     ];
-    const base = (
-      name: string,
-      type: 'filter' | 'nat',
-      hook: keyof typeof hooks,
-      priority: number,
-      ...rules: NftablesExpression[][]
-    ): NftablesOperation[] => [
-      { operation: 'addChain', family, table: tableName, chain: name, type, hook: hooks[hook], priority },
-      ...rules.map((expressions) => this.#rule(name, expressions)),
-    ];
     const r = firstRegister;
-    const isNew = [loadCt('state', r), ...anyBit(r, ctState.new)];
-    const beforeNat = priorities.destinationNat - 10;
-    const afterNat = priorities.destinationNat + 10;
-    const isTranslated = [loadCt('status', r), ...anyBit(r, ctStatus.destinationNat)];
     // IPv6 cannot route from loopback to a pod. Refused at once, a client of `localhost` goes on to IPv4.
     const routable = family === 'ip6' ? this.#fields.destinationWithin('notEqual', parsePrefix('::1')!) : [];
     const nodePort = [...routable, ...isLocal('destination', r), ...this.#fields.nodePort(r)];
-    const jump = (to: string) => verdict(jumpTo(to));
     // The kernel skips the second pass for a connection that the first has translated.
     const translate = (hook: keyof typeof hooks): NftablesOperation[] =>
       withSecondPass(`nat-${hook}`, priorities.destinationNat).flatMap(({ name, priority }) =>
-        base(name, 'nat', hook, priority, [jump('services')]),
+        this.#base(name, 'nat', hook, priority, [jump('services')]),
       );
     return [
       { operation: 'addTable', family, table: tableName },
@@ -194,7 +182,7 @@ export class Layout {
       ),
       ...translate('prerouting'),
       ...translate('output'),
-      ...base(
+      ...this.#base(
         'nat-postrouting',
         'nat',
         'postrouting',
@@ -216,17 +204,27 @@ export class Layout {
           masquerade,
         ],
       ),
-      ...base('filter-prerouting', 'filter', 'prerouting', beforeNat, [...isNew, jump('firewall-check')]),
-      ...base('filter-prerouting-after-nat', 'filter', 'prerouting', afterNat, [
+      ...this.#filterChains(),
+    ];
+  }
+
+  #filterChains(): NftablesOperation[] {
+    const r = firstRegister;
+    const isNew = [loadCt('state', r), ...anyBit(r, ctState.new)];
+    const beforeNat = priorities.destinationNat - 10;
+    const afterNat = priorities.destinationNat + 10;
+    return [
+      ...this.#base('filter-prerouting', 'filter', 'prerouting', beforeNat, [...isNew, jump('firewall-check')]),
+      ...this.#base('filter-prerouting-after-nat', 'filter', 'prerouting', afterNat, [
         ...isNew,
         ...isTranslated,
         jump('affinity-update'),
       ]),
-      ...base('filter-input', 'filter', 'input', beforeNat, ...this.#guardLoopback(), [
+      ...this.#base('filter-input', 'filter', 'input', beforeNat, ...this.#guardLoopback(), [
         ...isNew,
         jump('endpoint-check'),
       ]),
-      ...base(
+      ...this.#base(
         'filter-forward',
         'filter',
         'forward',
@@ -234,8 +232,8 @@ export class Layout {
         [...isNew, jump('endpoint-check')],
         [...isNew, jump('cluster-ip-check')],
       ),
-      ...base('filter-output', 'filter', 'output', beforeNat, [...isNew, jump('firewall-check')]),
-      ...base(
+      ...this.#base('filter-output', 'filter', 'output', beforeNat, [...isNew, jump('firewall-check')]),
+      ...this.#base(
         'filter-output-after-nat',
         'filter',
         'output',
@@ -244,6 +242,20 @@ export class Layout {
         [...isNew, jump('cluster-ip-check')],
         [...isNew, ...isTranslated, jump('affinity-update')],
       ),
+    ];
+  }
+
+  #base(
+    name: string,
+    type: 'filter' | 'nat',
+    hook: keyof typeof hooks,
+    priority: number,
+    ...rules: NftablesExpression[][]
+  ): NftablesOperation[] {
+    const { family } = this;
+    return [
+      { operation: 'addChain', family, table: tableName, chain: name, type, hook: hooks[hook], priority },
+      ...rules.map((expressions) => this.#rule(name, expressions)),
     ];
   }
 

@@ -21,7 +21,7 @@ import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomTok
 import type { MembershipChanges } from './membership.ts';
 import { type NativeStore, openStore } from './native.ts';
 import { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix, type PeerSetup } from './raft-thread-protocol.ts';
+import { type MemberRecord, memberKeyPrefix, type PeerSetup, type RaftThreadSetup } from './raft-thread-protocol.ts';
 
 /** PEM certificates; `ca` is what the other side must show a certificate of. */
 export interface StoreTls {
@@ -113,7 +113,7 @@ const electionGraceMs = 3000;
  * member then leads already. Throws when the directory is unusable or an address is taken.
  */
 export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise<RunningStore> {
-  const { logger, nodeName, dataDir } = options;
+  const { logger, dataDir } = options;
   makeDurableDirectory(dataDir, 0o700);
   // A reset opens the store without peers.
   if (options.peerListen !== undefined) refuseDivergedMember(dataDir);
@@ -129,21 +129,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   const { peerListen } = options;
   const thread = new RaftThread(
     native,
-    {
-      dataDir: directory,
-      memberId: identity.memberId,
-      clusterId: String(identity.clusterId),
-      name: nodeName,
-      clientUrls: options.clientUrls ?? [],
-      heartbeatInterval: options.heartbeatInterval ?? 100,
-      electionTimeout: options.electionTimeout ?? 1000,
-      autoCompaction: options.autoCompaction ?? 300,
-      corruptionCheck: options.corruptionCheck ?? 3600,
-      peer: peerListen && peerSetup(peerListen, options),
-      bootstrap: identity.bootstrap,
-      knownPeers: identity.joined ?? [],
-      logLevel: logger.level,
-    },
+    threadSetup(directory, identity, options),
     {
       onState: (state) => {
         logger.debug({ role: state.role, leader: state.leader, term: state.term }, 'Raft state changed');
@@ -253,6 +239,29 @@ async function closeIfCloned(native: NativeStore, identity: Identity, options: E
     native.close();
     throw error;
   }
+}
+
+function threadSetup(
+  directory: string,
+  identity: Identity,
+  options: EmbeddedStoreOptions,
+): Omit<RaftThreadSetup, 'alone' | 'fsyncs'> {
+  const { logger, nodeName, peerListen } = options;
+  return {
+    dataDir: directory,
+    memberId: identity.memberId,
+    clusterId: String(identity.clusterId),
+    name: nodeName,
+    clientUrls: options.clientUrls ?? [],
+    heartbeatInterval: options.heartbeatInterval ?? 100,
+    electionTimeout: options.electionTimeout ?? 1000,
+    autoCompaction: options.autoCompaction ?? 300,
+    corruptionCheck: options.corruptionCheck ?? 3600,
+    peer: peerListen && peerSetup(peerListen, options),
+    bootstrap: identity.bootstrap,
+    knownPeers: identity.joined ?? [],
+    logLevel: logger.level,
+  };
 }
 
 /** The store's thread passes all of this on to `connectPeers`. */

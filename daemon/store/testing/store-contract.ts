@@ -93,8 +93,11 @@ export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>
     });
 
   await keyValueContract(test);
+  await historyAndUpdateContract(test);
   await transactionContract(test);
+  await atomicityContract(test);
   await watchContract(test);
+  await watchOptionsContract(test);
   await leaseAndStatusContract(test);
 }
 
@@ -165,7 +168,9 @@ async function keyValueContract(test: StoreTest): Promise<void> {
     t.same(await named({ maxCreateRevision: base + 1 }), ['a=2']);
     t.equal((await store.range({ ...everything, maxCreateRevision: base + 1 })).count, 3);
   });
+}
 
+async function historyAndUpdateContract(test: StoreTest): Promise<void> {
   await test('a past revision is still there until it is compacted', async (t, store, base) => {
     await store.put({ key: bytes('a'), value: bytes('1') });
     await store.put({ key: bytes('a'), value: bytes('2') });
@@ -270,7 +275,9 @@ async function transactionContract(test: StoreTest): Promise<void> {
     t.equal(await holds({ ...both, result: 'equal', target: { version: 2 } }), false, 'of every key in the range');
     t.equal(await failure(t, holds({ key: bytes(''), result: 'equal', target: { version: 0 } })), 'empty_key');
   });
+}
 
+async function atomicityContract(test: StoreTest): Promise<void> {
   await test('a transaction is one revision and sees its own writes', async (t, store, base) => {
     await store.put({ key: bytes('gone'), value: bytes('x') });
     const result = await store.txn({
@@ -382,7 +389,9 @@ async function watchContract(test: StoreTest): Promise<void> {
     t.ok(watch.events.every((event) => event.kv.modRevision === base + 1));
     watch.cancel();
   });
+}
 
+async function watchOptionsContract(test: StoreTest): Promise<void> {
   await test('a watch may leave out puts or deletions', async (t, store, base) => {
     const puts = await Recorder.start(store, { ...everything, filters: ['nodelete'] });
     const deletes = await Recorder.start(store, { ...everything, filters: ['noput'] });
