@@ -98,12 +98,14 @@ export function parseYamlDocuments(text: string, dialect: Dialect = 'kubernetes'
   const options = { ...dialects[dialect], intAsBigInt: true };
   const lineAt = (position: number): number => lineCounter.linePos(position).line;
   const clean = normalizeText(text);
-  const documents = [...new Composer(options).compose(yamlTokens(clean, lineCounter.addNewLine), true, clean.length)];
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is looked for
   const control = clean.search(/[\0-\x08\x0b-\x1f]/);
-  if (control === -1) return documents.map((document) => readDocument(document, lineAt));
-  const line = lineAt(control);
-  return [{ value: null, line, repeated: [], refusal: { line, cause: 'control characters are not allowed' } }];
+  if (control !== -1) {
+    const line = clean.slice(0, control).split('\n').length;
+    return [{ value: null, line, repeated: [], refusal: { line, cause: 'control characters are not allowed' } }];
+  }
+  const documents = [...new Composer(options).compose(yamlTokens(clean, lineCounter.addNewLine), true, clean.length)];
+  return documents.map((document) => readDocument(document, lineAt));
 }
 
 /** Several JSON objects with nothing but space between them, as `jq` prints them. Undefined for any other text. */
