@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
+import { getSystemErrorMap } from 'node:util';
 import { Device, Mount, MountPropagation, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
-import { errorMessage, ifMissing } from '../../lib/errors.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import type { KubeletHost } from '../host.ts';
@@ -55,7 +56,11 @@ function isRecursiveReadOnly({ name, recursiveReadOnly = 'Disabled' }: VolumeMou
 }
 
 /** Such as ": permission denied", without the paths of the host that the error names. */
-const systemReason = (error: unknown): string => /^E[A-Z]+(: [^,]+),/.exec(errorMessage(error))?.[1] ?? '';
+function systemReason(error: unknown): string {
+  const { code } = error as NodeJS.ErrnoException;
+  const known = [...getSystemErrorMap().values()].find(([name]) => name === code);
+  return known === undefined ? '' : `: ${known[1]}`;
+}
 
 async function volumeMount(mount: VolumeMount, index: number, options: MountOptions): Promise<Mount> {
   const volume = options.volumes.get(mount.name);

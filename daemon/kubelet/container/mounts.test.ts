@@ -1,0 +1,13 @@
+import t from 'tap';
+import { containerMounts } from './mounts.ts';
+
+t.test("a subPath's failure gives the cause by its code, and no path of the host", async (t) => {
+  const mounts = containerMounts({
+    pod: { metadata: { uid: 'u' } },
+    container: { name: 'c', volumeMounts: [{ name: 'v', mountPath: '/v', subPath: 'etc' }] },
+    paths: { root: '/kubelet' },
+    volumes: new Map([['v', { path: '/host/v' }]]),
+    bindSubPath: () => Promise.reject(Object.assign(new Error('other words about /host/v'), { code: 'EACCES' })),
+  });
+  await t.rejects(mounts, { message: /of container "c": permission denied$/ });
+});
