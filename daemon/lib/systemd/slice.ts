@@ -1,11 +1,17 @@
 import { type ProgramError, runProgram } from '../run-program.ts';
 
 const manager = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
-/** systemd's text: busctl does not print the name of a D-Bus error. */
+/** systemd's text: busctl does not print the name of a D-Bus error. An active slice is recognized without it. */
 const unitExistsText = /already (loaded|exists)/;
 
 const call = (method: string, signature: string, ...values: string[]): Promise<unknown> =>
   runProgram('busctl', ['call', ...manager, method, signature, ...values], { timeoutMs: 60_000 });
+
+const isActive = (name: string): Promise<boolean> =>
+  runProgram('systemctl', ['is-active', name], { timeoutMs: 60_000 }).then(
+    () => true,
+    () => false,
+  );
 
 /**
  * Makes a slice for as long as this system runs, or changes the one that is there; systemd makes its cgroup and those above it.
@@ -19,7 +25,7 @@ export async function setSlice(name: string, properties: Readonly<Record<string,
   try {
     await call('StartTransientUnit', 'ssa(sv)a(sa(sv))', name, 'replace', ...all, '0');
   } catch (error) {
-    if (!unitExistsText.test((error as ProgramError).stderr)) throw error;
+    if (!unitExistsText.test((error as ProgramError).stderr) && !(await isActive(name))) throw error;
     await call('SetUnitProperties', 'sba(sv)', name, 'true', String(rows.length), ...values);
   }
 }
