@@ -1,5 +1,5 @@
 import { Metadata } from '@grpc/grpc-js';
-import { isFailing } from '../../daemon/apimachinery/component-report.ts';
+import { isFailing } from '../../daemon/apimachinery/balsa/component-report.ts';
 import type { Component, ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';

@@ -1,7 +1,7 @@
 import { summarizePod } from '../../daemon/api/table/pod-status.ts';
+import { nodeProblems } from '../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { entriesOf, type GatewayRoute } from '../../daemon/apimachinery/gateway-api.ts';
-import { nodeProblems } from '../../daemon/apimachinery/node-problems.ts';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';

@@ -1,4 +1,4 @@
-import { isMissing, localPathOf } from '../../daemon/apimachinery/local-path.ts';
+import { isMissing, localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';

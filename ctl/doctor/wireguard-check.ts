@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { runProgram } from '../../daemon/lib/run-program.ts';
 import { loadNetlink } from '../../daemon/netlink/netlink.ts';
-import { tunnels } from '../../daemon/netlink/tunnels.ts';
+import { tunnels } from '../../daemon/netlink/pod-tunnels.ts';
 import { guardTableName, hasGuardTable } from '../../daemon/network/wireguard/guard-table.ts';
 import { keyFileOf } from '../../daemon/network/wireguard/key.ts';
 import { findLink, hasSession, linkName, readDevice, wg } from '../../daemon/network/wireguard/wg.ts';

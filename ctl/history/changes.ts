@@ -1,4 +1,4 @@
-import type { HistoryPage, HistoryRange, RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { HistoryPage, HistoryRange, RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import { type FieldChange, fieldChanges } from './field-changes.ts';
 import { type GetText, historyPages } from './pages.ts';
 

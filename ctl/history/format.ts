@@ -1,5 +1,5 @@
+import type { HistoryRange, RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import { formatDuration } from '../../daemon/apimachinery/duration.ts';
-import type { HistoryRange, RecordedChange } from '../../daemon/apimachinery/history.ts';
 import { paint } from '../output/colours.ts';
 import { formatBytes } from '../output/columns.ts';
 import { escapeControls } from '../output/terminal.ts';

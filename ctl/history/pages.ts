@@ -1,5 +1,5 @@
+import type { HistoryPage } from '../../daemon/apimachinery/balsa/history.ts';
 import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
-import type { HistoryPage } from '../../daemon/apimachinery/history.ts';
 
 /** Returns the body of a GET of the Kubernetes API, and throws unless the status is 2xx. */
 export type GetText = (path: string) => Promise<string>;

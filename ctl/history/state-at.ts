@@ -1,4 +1,4 @@
-import type { HistoryRange, ObjectState, RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { HistoryRange, ObjectState, RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import { type GetText, historyPages, type PageOptions } from './pages.ts';
 import { formatLocalTime, type Moment } from './times.ts';
 

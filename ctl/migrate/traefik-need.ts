@@ -1,9 +1,10 @@
 // Whether a cluster's objects need the real Traefik that k3s bundles, or the built-in proxy serves them.
+
+import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/balsa/helm-chart.ts';
+import { traefikAnnotationsOf } from '../../daemon/apimachinery/balsa/traefik-annotations.ts';
 import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
-import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/helm-chart.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import { traefikAnnotationsOf } from '../../daemon/apimachinery/traefik-annotations.ts';
 import { nodes, services } from '../../daemon/apimachinery/types/resources.ts';
 import { type ClusterExport, objectsOf, type ResourceType } from './export-file.ts';
 import { addonOf } from './replaced-parts.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { generationOf, localPathObject, makeOrderOf } from '../../daemon/apimachinery/local-path.ts';
+import { generationOf, localPathObject, makeOrderOf } from '../../daemon/apimachinery/balsa/local-path.ts';
 import { writeIdentity } from '../../daemon/kubelet/volumes/local-path-identity.ts';
 import { requireRoom } from './room.ts';
 import { planVolumes } from './volume-plan.ts';

@@ -6,10 +6,10 @@ import {
   generationOf,
   localPathOf,
   makeOrderAnnotation,
-} from '../../daemon/apimachinery/local-path.ts';
+} from '../../daemon/apimachinery/balsa/local-path.ts';
+import { operationAnnotation, type VolumeOperation } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { operationAnnotation, type VolumeOperation } from '../../daemon/apimachinery/volume-operation.ts';
 import { type Order, operationFor, withOperation } from '../../daemon/client/volume-operations.ts';
 import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
 import type { Config } from '../../daemon/config/options.ts';

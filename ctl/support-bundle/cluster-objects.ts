@@ -1,7 +1,7 @@
 // What a bundle reads through the Kubernetes API: nodes and events to show, and Secrets and charts' values to hide.
 
 import { parse } from 'yaml';
-import type { HelmChart } from '../../daemon/apimachinery/helm-chart.ts';
+import type { HelmChart } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject, ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Event, Node, Pod, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';

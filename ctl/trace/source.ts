@@ -1,4 +1,4 @@
-import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject, ObjectList, Resource } from '../../daemon/apimachinery/resource.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';

@@ -1,4 +1,4 @@
-import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 
 /** `upperBound`: at that time or earlier. `second`: from an object's own timestamp. */
 export type Precision = 'millisecond' | 'upperBound' | 'second';

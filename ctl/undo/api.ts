@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
+import { undoManager } from '../../daemon/apimachinery/balsa/history.ts';
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
-import { undoManager } from '../../daemon/apimachinery/history.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
 import { collectionPath, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';

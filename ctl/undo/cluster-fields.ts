@@ -1,15 +1,21 @@
 // The fields that the cluster sets. An undo takes them from the present object, or leaves them out if there is none.
 
-import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
-import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
-import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
 import {
   deleteOrderAnnotation,
   generationAnnotation,
   localPathOf,
   makeOrderAnnotation,
-} from '../../daemon/apimachinery/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/local-path-size.ts';
+} from '../../daemon/apimachinery/balsa/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/balsa/local-path-size.ts';
+import {
+  backupNamedBy,
+  operationAnnotation,
+  outcomesAnnotation,
+  sourceBackupAnnotation,
+} from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
+import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
+import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
 import { controlPlaneLabel, k3sRolesLabel } from '../../daemon/apimachinery/node-roles.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
@@ -20,12 +26,6 @@ import {
   selectedNode,
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
-import {
-  backupNamedBy,
-  operationAnnotation,
-  outcomesAnnotation,
-  sourceBackupAnnotation,
-} from '../../daemon/apimachinery/volume-operation.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';

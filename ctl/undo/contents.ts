@@ -1,5 +1,5 @@
 // Plans the return of what was deleted with a namespace or a CRD.
-import type { DeletedContents, DeletedObject } from '../../daemon/apimachinery/history.ts';
+import type { DeletedContents, DeletedObject } from '../../daemon/apimachinery/balsa/history.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { formatLocalTime } from '../history/times.ts';
 import {

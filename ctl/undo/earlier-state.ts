@@ -1,5 +1,5 @@
 // Chooses the state that an undo goes back to.
-import type { HistoryRange, ObjectState, RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { HistoryRange, ObjectState, RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import { formatRange } from '../history/format.ts';
 import { historyPages } from '../history/pages.ts';
 import { stateAt } from '../history/state-at.ts';

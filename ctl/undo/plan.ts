@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { isApiError } from '../../daemon/apimachinery/api-error.ts';
-import type { RecordedChange } from '../../daemon/apimachinery/history.ts';
+import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import { objectPath } from '../history/object-path.ts';
 import type { Moment } from '../history/times.ts';
 import type { ObjectReference } from '../objects/objects.ts';

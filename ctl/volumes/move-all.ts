@@ -1,7 +1,7 @@
 // The volumes' part in `balsactl node drain`.
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { localPathOf } from '../../daemon/apimachinery/local-path.ts';
-import { enforcesSize, sizeOf } from '../../daemon/apimachinery/local-path-size.ts';
+import { localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
+import { enforcesSize, sizeOf } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ClaimName } from '../../daemon/cluster/control/volumes/claims.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';

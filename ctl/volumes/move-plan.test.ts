@@ -1,6 +1,6 @@
 import t from 'tap';
-import { localPathRootAnnotation } from '../../daemon/apimachinery/local-path.ts';
-import { roomAnnotation } from '../../daemon/apimachinery/local-path-room.ts';
+import { localPathRootAnnotation } from '../../daemon/apimachinery/balsa/local-path.ts';
+import { roomAnnotation } from '../../daemon/apimachinery/balsa/local-path-room.ts';
 import { planMoves } from './move-plan.ts';
 
 const nodeWith = (name: string, freeBytes: number) => {

@@ -4,7 +4,7 @@ import {
   localPathObject,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/apimachinery/local-path.ts';
+} from '../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
   type ApplyResponse,

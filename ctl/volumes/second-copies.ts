@@ -1,12 +1,12 @@
 // `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
-import { acceptOrderFor, localPathOf } from '../../daemon/apimachinery/local-path.ts';
-import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { acceptOrderFor, localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
 import {
   operationAnnotation,
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../daemon/apimachinery/volume-operation.ts';
+} from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { type Order, operationFor } from '../../daemon/client/volume-operations.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';

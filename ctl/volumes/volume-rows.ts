@@ -7,10 +7,10 @@ import {
   orphansOf,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/apimachinery/local-path.ts';
+} from '../../daemon/apimachinery/balsa/local-path.ts';
+import { leftoversAnnotation, operationOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
-import { leftoversAnnotation, operationOf } from '../../daemon/apimachinery/volume-operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';

@@ -1,6 +1,6 @@
 /** Helm's records of its releases, as the checks read them. */
 import { gunzipSync } from 'node:zlib';
-import { releaseNameAnnotation } from '../../daemon/apimachinery/helm-chart.ts';
+import { releaseNameAnnotation } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { parseLabelSelector } from '../../daemon/apimachinery/label-selector.ts';
 import { readManifests } from '../../daemon/apimachinery/manifests.ts';
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';

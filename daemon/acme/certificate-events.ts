@@ -3,7 +3,7 @@ import {
   certManagerAnnotationOf,
   isIssuedByCertManager,
   secretPrefix,
-} from '../apimachinery/acme.ts';
+} from '../apimachinery/balsa/acme.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';

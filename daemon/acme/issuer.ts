@@ -1,4 +1,4 @@
-import type { CertificateReason } from '../apimachinery/acme.ts';
+import type { CertificateReason } from '../apimachinery/balsa/acme.ts';
 import { digest } from '../haproxy/encoding.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { type Account, type AccountOptions, newPrivateKey } from './account.ts';

@@ -1,6 +1,6 @@
 /** Which certificates the Ingresses and Gateways ask for. */
 import { isIP } from 'node:net';
-import { asksForCertificates, certManagerAnnotationOf, retryAnnotation } from '../apimachinery/acme.ts';
+import { asksForCertificates, certManagerAnnotationOf, retryAnnotation } from '../apimachinery/balsa/acme.ts';
 import { certificateRefsOf, entriesOf, type Gateway, isSecretReference } from '../apimachinery/gateway-api.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { byAge, isHostName, type Owner } from '../haproxy/routing.ts';

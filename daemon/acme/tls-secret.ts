@@ -1,7 +1,7 @@
 /** The Secrets that hold issued certificates. */
 import { X509Certificate } from 'node:crypto';
-import { serverAnnotation } from '../apimachinery/acme.ts';
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { serverAnnotation } from '../apimachinery/balsa/acme.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import { secrets } from '../apimachinery/types/resources.ts';

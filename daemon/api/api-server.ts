@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
 import type { Identity } from '../apimachinery/identity.ts';
-import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { backgroundWork } from '../lib/background-work.ts';

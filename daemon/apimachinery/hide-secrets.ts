@@ -1,4 +1,4 @@
-import type { ObjectState } from './history.ts';
+import type { ObjectState } from './balsa/history.ts';
 import type { Secret } from './types/core-v1.ts';
 
 /** Annotations in which tools keep a copy of the whole object. */

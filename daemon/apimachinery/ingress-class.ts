@@ -1,4 +1,4 @@
-import { awaitsTraefik, hasTraefikTakenOver, isTraefiksClass } from './traefik.ts';
+import { awaitsTraefik, hasTraefikTakenOver, isTraefiksClass } from './balsa/traefik.ts';
 import type { Ingress, IngressClass } from './types/networking-v1.ts';
 
 /** What IngressClasses name as `spec.controller` to be served here. */

@@ -1,5 +1,5 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { encryptionSetting } from '../apimachinery/network-encryption.ts';
+import { encryptionSetting } from '../apimachinery/balsa/network-encryption.ts';
 import { configmaps } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from './api-client.ts';
 

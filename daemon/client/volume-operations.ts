@@ -1,10 +1,7 @@
 // Writes the operation of a local-path volume. Each write names the version that was read.
 import { randomBytes } from 'node:crypto';
 import { apiError, isApiError } from '../apimachinery/api-error.ts';
-import { acceptOrderFor, type LocalPath, localPathOf } from '../apimachinery/local-path.ts';
-import { formatTime } from '../apimachinery/time.ts';
-import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
-import { persistentvolumes } from '../apimachinery/types/resources.ts';
+import { acceptOrderFor, type LocalPath, localPathOf } from '../apimachinery/balsa/local-path.ts';
 import {
   describeOperation,
   type Outcome,
@@ -14,7 +11,10 @@ import {
   outcomesOf,
   stepsOf,
   type VolumeOperation,
-} from '../apimachinery/volume-operation.ts';
+} from '../apimachinery/balsa/volume-operation.ts';
+import { formatTime } from '../apimachinery/time.ts';
+import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from './api-client.ts';
 
 /** Enough for a client that polls to find its own, although scheduled backups follow. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
-import { storageLimitCause } from '../apimachinery/storage-limit-error.ts';
+import { storageLimitCause } from '../apimachinery/balsa/storage-limit-error.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { limitedRecordingLogger } from '../lib/testing/recording-logger.ts';
 import { createWorkQueue } from './work-queue.ts';

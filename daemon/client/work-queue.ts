@@ -1,5 +1,5 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { isStorageLimitError } from '../apimachinery/storage-limit-error.ts';
+import { isStorageLimitError } from '../apimachinery/balsa/storage-limit-error.ts';
 import type { BackgroundWork } from '../lib/background-work.ts';
 import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ChannelCredentials, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { externalAddressesOn } from '../apimachinery/server-addresses.ts';
+import { externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';

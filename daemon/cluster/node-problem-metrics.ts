@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import { type NodeProblem, nodeProblems, roomProblems } from '../apimachinery/node-problems.ts';
+import { type NodeProblem, nodeProblems, roomProblems } from '../apimachinery/balsa/node-problems.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,5 +1,5 @@
-import { proxyServiceKey, standsInForTraefik } from '../apimachinery/ingress-service.ts';
-import { traefikKey } from '../apimachinery/traefik.ts';
+import { proxyServiceKey, standsInForTraefik } from '../apimachinery/balsa/ingress-service.ts';
+import { traefikKey } from '../apimachinery/balsa/traefik.ts';
 import type { Namespace, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';

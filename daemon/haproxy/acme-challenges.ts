@@ -1,5 +1,5 @@
 /** A node's part of ACME: HAProxy answers the HTTP-01 challenges that the leader publishes. */
-import { asksForCertificates } from '../apimachinery/acme.ts';
+import { asksForCertificates } from '../apimachinery/balsa/acme.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

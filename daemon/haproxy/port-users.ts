@@ -1,8 +1,9 @@
 // Pods and Services have ports of the node through NAT rules, so a successful bind does not show that a port is free.
+
+import { nodeLoadBalancerCondition } from '../apimachinery/balsa/node-load-balancer.ts';
 import { findCondition, isPodTerminal } from '../apimachinery/conditions.ts';
 import { hostPortsOf } from '../apimachinery/host-ports.ts';
 import { isOurClass, servingLabel } from '../apimachinery/ingress-class.ts';
-import { nodeLoadBalancerCondition } from '../apimachinery/node-load-balancer.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Pod, Service } from '../apimachinery/types/core-v1.ts';
 import { ingressclasses, nodes, pods, services } from '../apimachinery/types/resources.ts';

@@ -1,5 +1,5 @@
 // Takes over a release that another cluster's controller deployed, without running helm: an upgrade would run hooks, and could fetch a newer chart.
-import { adoptRevisionAnnotation, type HelmChart } from '../apimachinery/helm-chart.ts';
+import { adoptRevisionAnnotation, type HelmChart } from '../apimachinery/balsa/helm-chart.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { ownLabels, type Release, type Revision, readHistory, storageOf } from './release-history.ts';
 

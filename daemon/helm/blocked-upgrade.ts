@@ -1,5 +1,5 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { deleteClaimsAnnotation, type HelmChart, helmcharts } from '../apimachinery/helm-chart.ts';
+import { deleteClaimsAnnotation, type HelmChart, helmcharts } from '../apimachinery/balsa/helm-chart.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { PersistentVolumeClaim } from '../apimachinery/types/core-v1.ts';
 import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';

@@ -7,7 +7,7 @@ import {
   isManagedByBalsa,
   k3sFinalizer,
   managedByAnnotation,
-} from '../apimachinery/helm-chart.ts';
+} from '../apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 

@@ -1,4 +1,4 @@
-import type { HelmChartSpec } from '../apimachinery/helm-chart.ts';
+import type { HelmChartSpec } from '../apimachinery/balsa/helm-chart.ts';
 import type { HelmFiles } from './helm-process.ts';
 import type { References } from './references.ts';
 import { findStaticChart } from './static-charts.ts';

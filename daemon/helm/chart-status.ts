@@ -1,5 +1,5 @@
+import { type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/balsa/helm-chart.ts';
 import { findCondition, withCondition } from '../apimachinery/conditions.ts';
-import { type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/helm-chart.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { own } from '../lib/own-keys.ts';

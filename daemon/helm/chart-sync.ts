@@ -1,5 +1,4 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { isConditionTrue } from '../apimachinery/conditions.ts';
 import {
   type HelmChart,
   type HelmChartConfigSpec,
@@ -7,7 +6,8 @@ import {
   helmchartconfigs,
   helmcharts,
   redeployAnnotation,
-} from '../apimachinery/helm-chart.ts';
+} from '../apimachinery/balsa/helm-chart.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -8,7 +8,7 @@ import {
   helmcharts,
   isManagedByBalsa,
   managedByAnnotation,
-} from '../apimachinery/helm-chart.ts';
+} from '../apimachinery/balsa/helm-chart.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type {
   CustomResourceDefinition,

@@ -1,7 +1,7 @@
 // When the controller lets helm delete something. The integration tests run helm itself.
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { deleteClaimsAnnotation, helmcharts } from '../apimachinery/helm-chart.ts';
+import { deleteClaimsAnnotation, helmcharts } from '../apimachinery/balsa/helm-chart.ts';
 import { namespaces, persistentvolumeclaims, secrets, serviceaccounts } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';

@@ -1,7 +1,8 @@
 // k3s's chart of Traefik's CRDs has those of Gateway API too, which the cluster may have from elsewhere and in a newer version.
+
+import { releaseNameAnnotation } from '../apimachinery/balsa/helm-chart.ts';
+import { traefikCrdKey } from '../apimachinery/balsa/traefik.ts';
 import { gatewayGroup } from '../apimachinery/gateway-api.ts';
-import { releaseNameAnnotation } from '../apimachinery/helm-chart.ts';
-import { traefikCrdKey } from '../apimachinery/traefik.ts';
 import { customresourcedefinitions } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ChartEdit } from './helm-process.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
+import type { HelmChartSpec } from '../apimachinery/balsa/helm-chart.ts';
 import { parseDuration } from '../apimachinery/duration.ts';
-import type { HelmChartSpec } from '../apimachinery/helm-chart.ts';
 import type { Revision } from './release-history.ts';
 import { setArguments, type ValuesFile } from './values.ts';
 

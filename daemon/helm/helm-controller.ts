@@ -1,5 +1,4 @@
 import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
-import { isConditionTrue } from '../apimachinery/conditions.ts';
 import {
   crdNameOf,
   deleteClaimsAnnotation,
@@ -8,9 +7,10 @@ import {
   helmcharts,
   isManagedByBalsa,
   redeployAnnotation,
-} from '../apimachinery/helm-chart.ts';
+} from '../apimachinery/balsa/helm-chart.ts';
+import { traefikKey, useTraefikCommand } from '../apimachinery/balsa/traefik.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
-import { traefikKey, useTraefikCommand } from '../apimachinery/traefik.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
 import { customresourcedefinitions } from '../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { chown, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { missingApiAdvice } from '../apimachinery/traefik.ts';
+import { missingApiAdvice } from '../apimachinery/balsa/traefik.ts';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { isInstalled, programDirectories } from '../lib/program-path.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';

@@ -1,5 +1,5 @@
 // Tells a release that the user's own helm has changed from one that its HelmChart has outdated.
-import { type HelmChart, redeployAnnotation } from '../apimachinery/helm-chart.ts';
+import { type HelmChart, redeployAnnotation } from '../apimachinery/balsa/helm-chart.ts';
 import { annotateCommand } from './chart-status.ts';
 import type { Revision } from './release-history.ts';
 

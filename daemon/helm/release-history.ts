@@ -1,7 +1,7 @@
 // Helm's own records of a release: a Secret or ConfigMap for each revision.
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import type { HelmChart } from '../apimachinery/helm-chart.ts';
+import type { HelmChart } from '../apimachinery/balsa/helm-chart.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ConfigMap, Secret } from '../apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';

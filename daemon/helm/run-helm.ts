@@ -1,6 +1,6 @@
 // The runs of helm that change a release: install, upgrade and uninstall.
 import { apiError } from '../apimachinery/api-error.ts';
-import type { HelmChart, HelmChartSpec } from '../apimachinery/helm-chart.ts';
+import type { HelmChart, HelmChartSpec } from '../apimachinery/balsa/helm-chart.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';

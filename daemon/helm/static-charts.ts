@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { staticChartPrefix } from '../apimachinery/helm-chart.ts';
+import { staticChartPrefix } from '../apimachinery/balsa/helm-chart.ts';
 
 /** k3s publishes the charts that it bundles. */
 const published = /^charts\/(traefik|traefik-crd|gateway-api-crd)-\d[\w.+-]*\.tgz$/;

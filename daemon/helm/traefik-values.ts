@@ -1,7 +1,7 @@
 // A HelmChartConfig for k3s's Traefik was written for some earlier chart. Chart 39 ignores the keys that have moved since, without a
 // word: a site would lose its redirect to HTTPS, its certificates or the middlewares of its entry point.
 import { parseDocument } from 'yaml';
-import { type HelmChartSpec, staticChartPrefix } from '../apimachinery/helm-chart.ts';
+import { type HelmChartSpec, staticChartPrefix } from '../apimachinery/balsa/helm-chart.ts';
 import type { ValuesFile } from './values.ts';
 
 type Values = Record<string, unknown>;

@@ -1,4 +1,4 @@
-import type { HelmChartConfigSpec, HelmChartSpec } from '../apimachinery/helm-chart.ts';
+import type { HelmChartConfigSpec, HelmChartSpec } from '../apimachinery/balsa/helm-chart.ts';
 import type { References } from './references.ts';
 
 export interface ValuesFile {

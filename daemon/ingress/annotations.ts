@@ -1,6 +1,7 @@
 /** The annotations of ingress-nginx that are honoured, and what becomes of all others. */
+
+import { traefikAdvice, traefikPrefix } from '../apimachinery/balsa/traefik-annotations.ts';
 import { caAnnotations, classNameOf, nginxPrefix, traefikClassName } from '../apimachinery/ingress-class.ts';
-import { traefikAdvice, traefikPrefix } from '../apimachinery/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { changeableHeader, checked, cidr, fieldName, headerValue, integer, urlText } from '../haproxy/encoding.ts';
 import { regexLiteral, type SafeRegex, safeRegex } from '../haproxy/regex.ts';

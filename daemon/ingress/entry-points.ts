@@ -1,5 +1,5 @@
 /** What becomes of a rule on the HTTP port and on the HTTPS port. */
-import type { EntryPoint } from '../apimachinery/traefik-annotations.ts';
+import type { EntryPoint } from '../apimachinery/balsa/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { isGuarded } from '../haproxy/route-lookup.ts';
 import { type Action, challengePath, type Listener, type Route } from '../haproxy/routing.ts';

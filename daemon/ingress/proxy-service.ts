@@ -1,7 +1,12 @@
 /** Keeps the Service that leads to the proxy. Its endpoints are the nodes whose HAProxy serves Ingresses. */
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
-import { isProxyService, proxyServiceKey, proxyServiceLabels, traefikAlias } from '../apimachinery/ingress-service.ts';
+import {
+  isProxyService,
+  proxyServiceKey,
+  proxyServiceLabels,
+  traefikAlias,
+} from '../apimachinery/balsa/ingress-service.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';

@@ -1,5 +1,5 @@
 /** Decides which Ingress of a namespace gets each host and path: rules, redirects, default backends and canaries. */
-import type { EntryPoint } from '../apimachinery/traefik-annotations.ts';
+import type { EntryPoint } from '../apimachinery/balsa/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { isGuarded, pathKey } from '../haproxy/route-lookup.ts';
 import { type Action, anyHost, type Condition, InvalidValue, type PathMatch } from '../haproxy/routing.ts';

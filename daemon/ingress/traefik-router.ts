@@ -4,7 +4,7 @@ import {
   entryPoints,
   type TraefikAnnotation,
   traefikAnnotationsOf,
-} from '../apimachinery/traefik-annotations.ts';
+} from '../apimachinery/balsa/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 
 export interface TraefikRouter {

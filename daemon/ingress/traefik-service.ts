@@ -1,6 +1,7 @@
 /** Traefik reads how to reach a backend from the annotations of its Service. */
+
+import { traefikAdvice, traefikAnnotationsOf } from '../apimachinery/balsa/traefik-annotations.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
-import { traefikAdvice, traefikAnnotationsOf } from '../apimachinery/traefik-annotations.ts';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import { InvalidValue } from '../haproxy/routing.ts';
 import { own } from '../lib/own-keys.ts';

@@ -1,4 +1,6 @@
 /** Gives a Warning event to each Ingress that nothing serves. It runs on the leader, whichever controller the cluster has. */
+
+import { traefikAdvice } from '../apimachinery/balsa/traefik-annotations.ts';
 import {
   classNameOf,
   isOurClass,
@@ -8,7 +10,6 @@ import {
   traefikClassName,
 } from '../apimachinery/ingress-class.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
-import { traefikAdvice } from '../apimachinery/traefik-annotations.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,4 +1,4 @@
-import { diagnosisEventReason } from '../apimachinery/pod-diagnosis.ts';
+import { diagnosisEventReason } from '../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, ObjectReference, PersistentVolumeClaim, Pod } from '../apimachinery/types/core-v1.ts';
 import type { EventRecorder, EventType } from '../client/event-recorder.ts';
 

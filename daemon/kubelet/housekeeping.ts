@@ -1,4 +1,4 @@
-import { classPathsOf, diskOf } from '../apimachinery/local-path-room.ts';
+import { classPathsOf, diskOf } from '../apimachinery/balsa/local-path-room.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { every, type Periodic } from '../lib/periodic.ts';

@@ -1,6 +1,6 @@
-import type { ComponentReport } from '../apimachinery/component-report.ts';
+import type { ComponentReport } from '../apimachinery/balsa/component-report.ts';
+import type { StreamJobs } from '../apimachinery/balsa/volume-job.ts';
 import type { Pod, Taint } from '../apimachinery/types/core-v1.ts';
-import type { StreamJobs } from '../apimachinery/volume-job.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import { measuredClient } from '../client/measured-client.ts';

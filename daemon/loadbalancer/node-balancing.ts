@@ -1,6 +1,7 @@
 // What the nodes and the leader share when LoadBalancer Services are served on the nodes' own addresses.
+
+import { nodeLoadBalancerCondition } from '../apimachinery/balsa/node-load-balancer.ts';
 import { findCondition } from '../apimachinery/conditions.ts';
-import { nodeLoadBalancerCondition } from '../apimachinery/node-load-balancer.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import { addressWriters } from './other-load-balancers.ts';
 

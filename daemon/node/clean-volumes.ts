@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { parseDirectoryName } from '../apimachinery/local-path.ts';
-import { stagingName } from '../apimachinery/volume-operation.ts';
+import { parseDirectoryName } from '../apimachinery/balsa/local-path.ts';
+import { stagingName } from '../apimachinery/balsa/volume-operation.ts';
 import { isBelow, mountsBelow } from '../kubelet/mount-table.ts';
 import { snapshotsName } from '../kubelet/volume-jobs/view/view-paths.ts';
 import { defaultEntries, exists, volumeDirectories } from '../kubelet/volumes/local-path-directories.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { apiComponents } from '../api/server/components.ts';
-import { componentsAnnotation } from '../apimachinery/component-report.ts';
-import { nodeProblems } from '../apimachinery/node-problems.ts';
+import { componentsAnnotation } from '../apimachinery/balsa/component-report.ts';
+import { nodeProblems } from '../apimachinery/balsa/node-problems.ts';
 import { kubeletComponents } from '../kubelet/components/table.ts';
 import { ComponentReporter } from '../kubelet/node/component-reporter.ts';
 import { nodeConditions } from '../kubelet/node/node-status.ts';

@@ -1,6 +1,6 @@
 // The health of this node's components, for its Node and its metrics. `balsactl status` asks a server for the same rows.
 import { Gauge } from 'prom-client';
-import type { ComponentReport } from '../apimachinery/component-report.ts';
+import type { ComponentReport } from '../apimachinery/balsa/component-report.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { metrics, nodeMetrics } from '../lib/metrics/metrics.ts';
 import { nodeComponents } from './components.ts';

@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
+import { isProxyService, proxyServiceKey } from '../apimachinery/balsa/ingress-service.ts';
+import { localPathProvisioner } from '../apimachinery/balsa/local-path.ts';
 import { type GatewayClass, gatewayControllerName } from '../apimachinery/gateway-api.ts';
 import { className, controllerName } from '../apimachinery/ingress-class.ts';
-import { isProxyService, proxyServiceKey } from '../apimachinery/ingress-service.ts';
-import { localPathProvisioner } from '../apimachinery/local-path.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import {
   apiservices,

@@ -1,12 +1,12 @@
 // Each part of an agent that reads the network view has to come to the same result as with whole objects.
 import fc from 'fast-check';
 import t from 'tap';
-import { publicKeyAnnotation, relaysAnnotation } from '../apimachinery/network-encryption.ts';
+import { publicKeyAnnotation, relaysAnnotation } from '../apimachinery/balsa/network-encryption.ts';
+import { brokenPathsCondition, routingAnnotation } from '../apimachinery/balsa/pod-network.ts';
+import { externalAddressesAnnotation, externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import { applyDelta, deltaOf } from '../apimachinery/network-view/deltas.ts';
 import { reducerOf } from '../apimachinery/network-view/reduce.ts';
 import { internalIpsOf, nodeIpsAnnotation } from '../apimachinery/node-addresses.ts';
-import { brokenPathsCondition, routingAnnotation } from '../apimachinery/pod-network.ts';
-import { externalAddressesAnnotation, externalAddressesOn } from '../apimachinery/server-addresses.ts';
 import { endpointslices, namespaces, nodes, pods, services } from '../apimachinery/types/resources.ts';
 import { withLocalEndpoints } from '../cluster/checkpoint/local-endpoints.ts';
 import { serviceRecords } from '../dns/records.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { encryptionLockout } from '../apimachinery/network-encryption.ts';
+import { encryptionLockout } from '../apimachinery/balsa/network-encryption.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';

@@ -1,5 +1,5 @@
 import type { ApiServer } from '../api/api-server.ts';
-import type { ComponentReport } from '../apimachinery/component-report.ts';
+import type { ComponentReport } from '../apimachinery/balsa/component-report.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import type { CheckpointWriter } from '../cluster/checkpoint/writer.ts';

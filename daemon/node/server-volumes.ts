@@ -1,4 +1,4 @@
-import type { StreamJobs } from '../apimachinery/volume-job.ts';
+import type { StreamJobs } from '../apimachinery/balsa/volume-job.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
 import type { Identity } from '../apimachinery/identity.ts';
-import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
 import type { ComponentStatus, Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type FileProblems, type FoundFile, WatchedDirectory } from '../lib/watched-directory.ts';

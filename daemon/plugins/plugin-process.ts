@@ -5,7 +5,7 @@ import type {
   AdmissionHookName,
   AdmissionQuestion,
   SchedulingAnswer,
-} from '../apimachinery/plugin-hooks.ts';
+} from '../apimachinery/balsa/plugin-hooks.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';

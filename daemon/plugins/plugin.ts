@@ -1,14 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { apiError, isApiError } from '../apimachinery/api-error.ts';
-import type { Identity } from '../apimachinery/identity.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
   AdmissionQuestion,
   PluginHooks,
   SchedulingAnswer,
-} from '../apimachinery/plugin-hooks.ts';
+} from '../apimachinery/balsa/plugin-hooks.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { errorMessage } from '../lib/errors.ts';

@@ -1,12 +1,12 @@
 // What balsad and the process of a plug-in (sdk/plugin-process/) say to each other.
 import type { Stats } from 'node:fs';
-import type { Identity } from '../apimachinery/identity.ts';
 import type {
   AdmissionAnswer,
   AdmissionQuestion,
   PluginHooks,
   SchedulingAnswer,
-} from '../apimachinery/plugin-hooks.ts';
+} from '../apimachinery/balsa/plugin-hooks.ts';
+import type { Identity } from '../apimachinery/identity.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../apimachinery/types/apiextensions-v1.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';

@@ -1,4 +1,4 @@
-import { asDialled, externalAddressesOn } from '../apimachinery/server-addresses.ts';
+import { asDialled, externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import type { Config } from '../config/config.ts';
 import { canonicalIp, IpRange, parseIp } from '../lib/ip.ts';
-import { tunnels } from '../netlink/tunnels.ts';
+import { tunnels } from '../netlink/pod-tunnels.ts';
 import type { ServicePortRule } from './service-rules.ts';
 
 /** What the cluster itself needs, and no Service may capture. Ports are written as `6443/TCP`. */

@@ -1,6 +1,6 @@
+import { roomAnnotation } from '../apimachinery/balsa/local-path-room.ts';
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
-import { roomAnnotation } from '../apimachinery/local-path-room.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../apimachinery/types/resource-v1.ts';

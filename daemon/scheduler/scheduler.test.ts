@@ -1,6 +1,6 @@
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
-import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
+import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
 import type { Event, Node, Pod } from '../apimachinery/types/core-v1.ts';
 import {

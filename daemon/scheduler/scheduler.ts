@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import type { LoadedPlugins } from '../apimachinery/plugin-hooks.ts';
+import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
 import {
   csidrivers,
   csinodes,

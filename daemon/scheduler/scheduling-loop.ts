@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { isTooLate } from '../apimachinery/api-error.ts';
-import type { LoadedPlugins, PluginHooks } from '../apimachinery/plugin-hooks.ts';
+import type { LoadedPlugins, PluginHooks } from '../apimachinery/balsa/plugin-hooks.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,6 +1,6 @@
 // The HelmCharts of k3s's manifests/traefik.yaml.
-import { type HelmChart, type HelmChartSpec, staticChartPrefix } from '../apimachinery/helm-chart.ts';
-import { traefikCrdKey, traefikKey } from '../apimachinery/traefik.ts';
+import { type HelmChart, type HelmChartSpec, staticChartPrefix } from '../apimachinery/balsa/helm-chart.ts';
+import { traefikCrdKey, traefikKey } from '../apimachinery/balsa/traefik.ts';
 
 export const chartVersion = '39.0.701+up39.0.7';
 export const traefikImage = { repository: 'rancher/mirrored-library-traefik', tag: '3.6.12' };

@@ -1,10 +1,10 @@
 // What keeps a switch from going ahead: it would open a guarded site, or leave one unserved.
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { isForTraefik } from '../apimachinery/balsa/traefik.ts';
 import { entriesOf, type Gateway, type GatewayClass, gatewayControllerName } from '../apimachinery/gateway-api.ts';
 import { classNameOf } from '../apimachinery/ingress-class.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
-import { isForTraefik } from '../apimachinery/traefik.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { gatewayResource } from '../gateway/gateway-objects.ts';

@@ -1,6 +1,7 @@
 // Traefik serves every IngressClass that names it as its controller. So the switch changes the class `balsa`, and no Ingress.
+
+import { awaitsTraefikAnnotation, isTraefiksClass, traefikController } from '../apimachinery/balsa/traefik.ts';
 import { className, type controllerName } from '../apimachinery/ingress-class.ts';
-import { awaitsTraefikAnnotation, isTraefiksClass, traefikController } from '../apimachinery/traefik.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,7 +1,8 @@
 // What the Helm release of Traefik has in the cluster.
+
+import { type HelmChart, releaseNameAnnotation } from '../apimachinery/balsa/helm-chart.ts';
+import { nodeLoadBalancerCondition } from '../apimachinery/balsa/node-load-balancer.ts';
 import { findCondition } from '../apimachinery/conditions.ts';
-import { type HelmChart, releaseNameAnnotation } from '../apimachinery/helm-chart.ts';
-import { nodeLoadBalancerCondition } from '../apimachinery/node-load-balancer.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { DaemonSet, Deployment } from '../apimachinery/types/apps-v1.ts';

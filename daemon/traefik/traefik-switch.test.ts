@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap';
-import { helmcharts } from '../apimachinery/helm-chart.ts';
+import { helmcharts } from '../apimachinery/balsa/helm-chart.ts';
+import { traefikController } from '../apimachinery/balsa/traefik.ts';
 import { controllerName } from '../apimachinery/ingress-class.ts';
-import { traefikController } from '../apimachinery/traefik.ts';
 import { ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { loadConfig } from '../config/config.ts';

@@ -1,9 +1,6 @@
-import { asksForCertificates, certManagerAnnotationOf } from '../apimachinery/acme.ts';
 import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
-import { isConditionTrue } from '../apimachinery/conditions.ts';
-import { type HelmChart, helmcharts } from '../apimachinery/helm-chart.ts';
-import { className, classNameOf, controllerName, isOurs } from '../apimachinery/ingress-class.ts';
-import { keyOf } from '../apimachinery/object-key.ts';
+import { asksForCertificates, certManagerAnnotationOf } from '../apimachinery/balsa/acme.ts';
+import { type HelmChart, helmcharts } from '../apimachinery/balsa/helm-chart.ts';
 import {
   awaitsTraefik,
   hasTraefikTakenOver,
@@ -11,7 +8,10 @@ import {
   traefikController,
   traefikKey,
   useTraefikCommand,
-} from '../apimachinery/traefik.ts';
+} from '../apimachinery/balsa/traefik.ts';
+import { isConditionTrue } from '../apimachinery/conditions.ts';
+import { className, classNameOf, controllerName, isOurs } from '../apimachinery/ingress-class.ts';
+import { keyOf } from '../apimachinery/object-key.ts';
 import type { Ingress, IngressClass } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,5 +1,5 @@
 // The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
-import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
+import { fillsNewVolume } from '../apimachinery/balsa/volume-operation.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../client/volume-backups.ts';
 import type { Repository } from '../config/backup-config.ts';
 import { Mutex } from '../lib/mutex.ts';

@@ -1,10 +1,10 @@
 // The leader's end of `POST /volume-jobs`. Each server reaches each kubelet, directly or through the agent's tunnel.
 import type { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type JobReply, type JobRequest, type StreamJobs, volumeJobsPath } from '../apimachinery/balsa/volume-job.ts';
+import type { Progress } from '../apimachinery/balsa/volume-operation.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
-import { type JobReply, type JobRequest, type StreamJobs, volumeJobsPath } from '../apimachinery/volume-job.ts';
-import type { Progress } from '../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { type HttpRequest, requestText } from '../transport/http/client.ts';

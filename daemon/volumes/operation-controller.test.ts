@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap';
 import { startTestingServer } from '../api/testing/server.ts';
-import { generationOf, localPathObject, localPathOf } from '../apimachinery/local-path.ts';
+import { generationOf, localPathObject, localPathOf } from '../apimachinery/balsa/local-path.ts';
+import { holdOf, operationOf, outcomesOf } from '../apimachinery/balsa/volume-operation.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
 import {
   nodes,
@@ -9,7 +10,6 @@ import {
   pods,
   serviceaccounts,
 } from '../apimachinery/types/resources.ts';
-import { holdOf, operationOf, outcomesOf } from '../apimachinery/volume-operation.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { changeVolume, failed, orderOperation, withOperation } from '../client/volume-operations.ts';
 import { createLogger } from '../lib/logger.ts';

@@ -1,6 +1,6 @@
+import { operationOf } from '../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
 import { persistentvolumes, pods } from '../apimachinery/types/resources.ts';
-import { operationOf } from '../apimachinery/volume-operation.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import type { Logger } from '../lib/logger.ts';

@@ -1,8 +1,6 @@
 // Takes the operation of one volume from step to step. All state is on the PersistentVolume, so the next leader goes on from there.
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { makeOrderAnnotation } from '../apimachinery/local-path.ts';
-import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
-import { persistentvolumes } from '../apimachinery/types/resources.ts';
+import { makeOrderAnnotation } from '../apimachinery/balsa/local-path.ts';
 import {
   committed,
   fillsNewVolume,
@@ -12,7 +10,9 @@ import {
   type Step,
   stepsOf,
   type VolumeOperation,
-} from '../apimachinery/volume-operation.ts';
+} from '../apimachinery/balsa/volume-operation.ts';
+import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import { changeVolume, failed, finished, maxMessageLength, withOperation } from '../client/volume-operations.ts';

@@ -1,5 +1,5 @@
+import type { Progress, VolumeOperation } from '../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
-import type { Progress, VolumeOperation } from '../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Kubelets } from './node-jobs.ts';
 

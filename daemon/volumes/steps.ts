@@ -1,6 +1,4 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { persistentvolumeclaims, persistentvolumes } from '../apimachinery/types/resources.ts';
-import { selectedNode } from '../apimachinery/volume-match.ts';
 import {
   type OperationType,
   operationOf,
@@ -8,7 +6,9 @@ import {
   type Step,
   stagingDirectoryOf,
   stepsOf,
-} from '../apimachinery/volume-operation.ts';
+} from '../apimachinery/balsa/volume-operation.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../apimachinery/types/resources.ts';
+import { selectedNode } from '../apimachinery/volume-match.ts';
 import { StepFailed } from './node-jobs.ts';
 import type { StepAction, StepContext } from './step-context.ts';
 import { evictStragglers, stopPods } from './stop-pods.ts';

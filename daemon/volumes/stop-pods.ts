@@ -1,9 +1,9 @@
 import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
+import { fillsNewVolume } from '../apimachinery/balsa/volume-operation.ts';
 import { podsUsing, whyPodStays } from '../apimachinery/claim-users.ts';
 import { isConditionTrue } from '../apimachinery/conditions.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../apimachinery/types/resources.ts';
-import { fillsNewVolume } from '../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { StepFailed } from './node-jobs.ts';
 import type { StepContext } from './step-context.ts';

@@ -1,13 +1,13 @@
 // Calls a plug-in's admission and scheduler hooks, and checks what they return.
 import { inspect } from 'node:util';
-import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
-import { isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
   AdmissionQuestion,
   SchedulingAnswer,
-} from '../../daemon/apimachinery/plugin-hooks.ts';
+} from '../../daemon/apimachinery/balsa/plugin-hooks.ts';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import type { Node, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Admission, PluginContext, Scheduler } from '../plugin.ts';
 

@@ -3,7 +3,7 @@
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { relative } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
-import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/plugin-hooks.ts';
+import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/balsa/plugin-hooks.ts';
 import { every } from '../../daemon/lib/periodic.ts';
 import { Channel } from '../../daemon/plugins/channel.ts';
 import { type Fault, locate, maxFaultLength, PluginError, withCause } from '../../daemon/plugins/fault.ts';

@@ -1,6 +1,6 @@
 // What must hold after a move. Each check throws.
 import assert from 'node:assert/strict';
-import { helmcharts } from '../../daemon/apimachinery/helm-chart.ts';
+import { helmcharts } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import * as kinds from '../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../daemon/client/api-client.ts';

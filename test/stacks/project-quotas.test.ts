@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { sizeOf } from '../../daemon/apimachinery/local-path-size.ts';
+import { sizeOf } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import {
   backingOf,
   makeDirectory,

@@ -1,8 +1,8 @@
 // What must be gone once no operation is in flight. Each row returns what it finds.
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { localPathOf } from '../../daemon/apimachinery/local-path.ts';
-import { enforcesSize } from '../../daemon/apimachinery/local-path-size.ts';
+import { localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
+import { enforcesSize } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../harness/test-node.ts';

@@ -1,5 +1,5 @@
+import { helmGroup } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
-import { helmGroup } from '../../../daemon/apimachinery/helm-chart.ts';
 import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
 import * as builtIn from '../../../daemon/apimachinery/types/resources.ts';
 import { customRules } from '../../../daemon/dns/custom-rules.ts';

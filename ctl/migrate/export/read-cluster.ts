@@ -1,5 +1,5 @@
 // Reads all that a running cluster holds.
-import { helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type ObjectList } from '../../../daemon/apimachinery/resource.ts';
 import type { APIGroupList, APIResourceList } from '../../../daemon/apimachinery/types/meta-v1.ts';

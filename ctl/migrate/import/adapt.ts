@@ -1,13 +1,14 @@
 // What an import changes in an object, by resource: all that was only true of the old cluster's nodes, keys and controllers.
-import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
+
 import {
   adoptRevisionAnnotation,
   type HelmChart,
   helmControllerName,
   managedByAnnotation,
-} from '../../../daemon/apimachinery/helm-chart.ts';
+} from '../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { localPathProvisioner } from '../../../daemon/apimachinery/balsa/local-path.ts';
+import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { accountUidAnnotation, tokenSecretType } from '../../../daemon/apimachinery/legacy-token.ts';
-import { localPathProvisioner } from '../../../daemon/apimachinery/local-path.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../../../daemon/apimachinery/types/apiextensions-v1.ts';

@@ -1,6 +1,6 @@
 // The work of an import: the checks before the hold, and the writes under it.
 import { status } from '@grpc/grpc-js';
-import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';

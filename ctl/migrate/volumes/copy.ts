@@ -2,14 +2,14 @@
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceError } from '@grpc/grpc-js';
-import { freeBytesOf, roomTolerance } from '../../../daemon/apimachinery/local-path-room.ts';
-import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { freeBytesOf, roomTolerance } from '../../../daemon/apimachinery/balsa/local-path-room.ts';
 import {
   awaitedDirectoryOf,
   operationOf,
   type Progress,
   type VolumeOperation,
-} from '../../../daemon/apimachinery/volume-operation.ts';
+} from '../../../daemon/apimachinery/balsa/volume-operation.ts';
+import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { requireRsync } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { copyBulk, copyLive, copyRest } from '../../../daemon/volumes/copy/passes.ts';

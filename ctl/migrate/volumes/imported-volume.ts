@@ -6,7 +6,7 @@ import {
   localPathFinalizer,
   localPathObject,
   makeOrderAnnotation,
-} from '../../../daemon/apimachinery/local-path.ts';
+} from '../../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { withOperation } from '../../../daemon/client/volume-operations.ts';
 import { type CopiedVolume, isProvisioned } from './old-volumes.ts';

@@ -1,8 +1,8 @@
 // An old volume's directory on this machine. Programs read it only through a read-only mount, so not even access times change.
 import { readFile, realpath, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { CopySource } from '../../../daemon/apimachinery/volume-copy.ts';
-import type { OldDirectory } from '../../../daemon/apimachinery/volume-operation.ts';
+import type { CopySource } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
+import type { OldDirectory } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { shell } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
 import { holeBytesIn, isSparse, tracksChanges } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';

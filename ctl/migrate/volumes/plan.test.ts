@@ -1,6 +1,6 @@
 import t from 'tap';
-import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
-import { holdOf } from '../../../daemon/apimachinery/volume-operation.ts';
+import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
+import { holdOf } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { withoutRememberedOrder } from '../../../daemon/cluster/backup/remembered-operations.ts';
 import { exportOf, object } from '../testing/old-cluster.ts';
 import { planVolumes } from './plan.ts';

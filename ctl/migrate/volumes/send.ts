@@ -1,8 +1,8 @@
 // balsactl as the source of a copy: the sender of `volume move`, over the control API.
 import { Duplex } from 'node:stream';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import type { CopyPass, PassResult } from '../../../daemon/apimachinery/volume-copy.ts';
-import type { Progress } from '../../../daemon/apimachinery/volume-operation.ts';
+import type { CopyPass, PassResult } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
+import type { Progress } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { ifInterrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
 import { sendPass } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
 import type { CopyEnds } from '../../../daemon/volumes/copy/passes.ts';

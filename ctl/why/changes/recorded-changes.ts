@@ -1,4 +1,4 @@
-import type { DeletedContents, ObjectState, RecordedChange } from '../../../daemon/apimachinery/history.ts';
+import type { DeletedContents, ObjectState, RecordedChange } from '../../../daemon/apimachinery/balsa/history.ts';
 import { apiVersionOf, type KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { resourcePath } from '../../../daemon/client/resource-path.ts';
 import { type FieldChange, fieldChanges } from '../../history/field-changes.ts';

@@ -1,5 +1,5 @@
 /** The step that takes a change back. */
-import { releaseNameAnnotation } from '../../../daemon/apimachinery/helm-chart.ts';
+import { releaseNameAnnotation } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { typedName } from '../../objects/objects.ts';
 import { planUndo, undoApi } from '../../undo/index.ts';

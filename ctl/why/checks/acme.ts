@@ -7,7 +7,7 @@ import {
   retryAnnotation,
   secretPrefix,
   serverAnnotation,
-} from '../../../daemon/apimachinery/acme.ts';
+} from '../../../daemon/apimachinery/balsa/acme.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';

@@ -1,5 +1,5 @@
 /** TLS Secrets that cert-manager is to issue. */
-import { acmeAnnotation, certManagerAnnotationOf } from '../../../daemon/apimachinery/acme.ts';
+import { acmeAnnotation, certManagerAnnotationOf } from '../../../daemon/apimachinery/balsa/acme.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';

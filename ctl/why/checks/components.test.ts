@@ -1,5 +1,5 @@
 import t from 'tap';
-import { componentsAnnotation } from '../../../daemon/apimachinery/component-report.ts';
+import { componentsAnnotation } from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { node, pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { HeldFacts } from '../held-facts.ts';
 import { walkFrom } from '../walk.ts';

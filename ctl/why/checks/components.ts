@@ -1,5 +1,5 @@
 // The failing components of nodes, and the objects that they matter to.
-import { componentReportOf, failuresIn, isFailing } from '../../../daemon/apimachinery/component-report.ts';
+import { componentReportOf, failuresIn, isFailing } from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { findCondition, isConditionTrue, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import {
   entriesOf,

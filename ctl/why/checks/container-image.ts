@@ -1,4 +1,4 @@
-import { diagnosisOf } from '../../../daemon/apimachinery/pod-diagnosis.ts';
+import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import type { Facts } from '../facts.ts';

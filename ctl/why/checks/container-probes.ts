@@ -1,5 +1,5 @@
+import { type Diagnosis, type DiagnosisReason, diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
-import { type Diagnosis, type DiagnosisReason, diagnosisOf } from '../../../daemon/apimachinery/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type CauseId, type Finding, type Step, warning } from '../explanation.ts';

@@ -1,4 +1,4 @@
-import { diagnosisOf } from '../../../daemon/apimachinery/pod-diagnosis.ts';
+import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Check } from '../walk.ts';
 import { failedRun, restarts, type Subject } from './container-subject.ts';
 import { causeOf, diagnosisText, remedyStep, unexplained } from './diagnosis.ts';

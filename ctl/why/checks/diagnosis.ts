@@ -1,5 +1,9 @@
 // Turns a kubelet's diagnosis into a finding.
-import { type Diagnosis, type DiagnosisReason, valueOfField } from '../../../daemon/apimachinery/pod-diagnosis.ts';
+import {
+  type Diagnosis,
+  type DiagnosisReason,
+  valueOfField,
+} from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { CauseId, Step } from '../explanation.ts';

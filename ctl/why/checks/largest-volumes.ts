@@ -1,4 +1,4 @@
-import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
+import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { readUsages } from '../../cluster/volume-usage.ts';
 import { formatBytes } from '../../output/columns.ts';

@@ -1,13 +1,13 @@
-import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
-import { isMissing, localPathOf } from '../../../daemon/apimachinery/local-path.ts';
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { isMissing, localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import {
   awaitedDirectoryOf,
   describeOperation,
   fillsNewVolume,
   holdOf,
-} from '../../../daemon/apimachinery/volume-operation.ts';
+} from '../../../daemon/apimachinery/balsa/volume-operation.ts';
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import type { Check } from '../walk.ts';
 

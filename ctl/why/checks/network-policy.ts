@@ -1,7 +1,7 @@
 import { BlockList, isIPv6 } from 'node:net';
+import { proxyServiceKey, standsInForTraefik } from '../../../daemon/apimachinery/balsa/ingress-service.ts';
 import { isConditionTrue, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import { isOurs, servingLabel } from '../../../daemon/apimachinery/ingress-class.ts';
-import { proxyServiceKey, standsInForTraefik } from '../../../daemon/apimachinery/ingress-service.ts';
 import { formatLabelSelector, labelSelectorMatcher, matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer } from '../../../daemon/apimachinery/types/networking-v1.ts';

@@ -1,6 +1,6 @@
+import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { collide } from '../../../daemon/apimachinery/host-ports.ts';
-import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../../daemon/apimachinery/node-roles.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';

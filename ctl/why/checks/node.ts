@@ -1,7 +1,7 @@
-import { componentsCondition } from '../../../daemon/apimachinery/component-report.ts';
+import { componentsCondition } from '../../../daemon/apimachinery/balsa/component-report.ts';
+import { nodeProblems } from '../../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isConditionTrue, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
-import { nodeProblems } from '../../../daemon/apimachinery/node-problems.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';

@@ -1,5 +1,5 @@
+import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
-import { diagnosisOf } from '../../../daemon/apimachinery/pod-diagnosis.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { Finding } from '../explanation.ts';

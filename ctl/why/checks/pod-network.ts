@@ -1,4 +1,4 @@
-import { brokenPathsOf } from '../../../daemon/apimachinery/pod-network.ts';
+import { brokenPathsOf } from '../../../daemon/apimachinery/balsa/pod-network.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { Finding } from '../explanation.ts';

@@ -1,5 +1,5 @@
+import { nodeProblems } from '../../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
-import { nodeProblems } from '../../../daemon/apimachinery/node-problems.ts';
 import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';

@@ -1,5 +1,5 @@
+import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { isConditionTrue } from '../../../daemon/apimachinery/conditions.ts';
-import { diagnosisOf } from '../../../daemon/apimachinery/pod-diagnosis.ts';
 import type { ContainerStatus, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { CauseId, Step } from '../explanation.ts';

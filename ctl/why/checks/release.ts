@@ -1,7 +1,7 @@
 /** A Helm release: its state, and each object of its manifest. */
 
+import type { HelmChart } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
-import type { HelmChart } from '../../../daemon/apimachinery/helm-chart.ts';
 import { equalJson, isObject } from '../../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';

@@ -1,7 +1,7 @@
+import { diagnosisEventReason } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { type AnyCondition, findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
-import { diagnosisEventReason } from '../../../daemon/apimachinery/pod-diagnosis.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Event, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';

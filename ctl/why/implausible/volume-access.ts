@@ -1,6 +1,6 @@
 /** A program that is denied access, against the owners that its volumes have. Its message need not name the path. */
 
-import { localPathOf } from '../../../daemon/apimachinery/local-path.ts';
+import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import type { Volume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { type Doubt, type Inspected, type Inspection, logged } from './doubt.ts';

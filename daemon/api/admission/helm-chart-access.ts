@@ -1,5 +1,5 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
-import { crdNameOf, helmchartconfigs, helmcharts, isManagedByBalsa } from '../../apimachinery/helm-chart.ts';
+import { crdNameOf, helmchartconfigs, helmcharts, isManagedByBalsa } from '../../apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { customresourcedefinitions } from '../../apimachinery/types/resources.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';

@@ -6,7 +6,7 @@ import {
   isManagedByBalsa,
   k3sFinalizer,
   managedByAnnotation,
-} from '../../apimachinery/helm-chart.ts';
+} from '../../apimachinery/balsa/helm-chart.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
 

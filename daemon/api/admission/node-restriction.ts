@@ -1,6 +1,11 @@
+import {
+  generationAnnotation,
+  generationOf,
+  makeOrderAnnotation,
+  makeOrderOf,
+} from '../../apimachinery/balsa/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { generationAnnotation, generationOf, makeOrderAnnotation, makeOrderOf } from '../../apimachinery/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/local-path-size.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';

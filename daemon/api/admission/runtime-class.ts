@@ -1,6 +1,6 @@
+import { k3sRuntimeClasses } from '../../apimachinery/balsa/k3s-runtimes.ts';
 import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { k3sRuntimeClasses } from '../../apimachinery/k3s-runtimes.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';

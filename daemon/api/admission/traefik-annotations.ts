@@ -1,6 +1,6 @@
+import { isTraefiksClass } from '../../apimachinery/balsa/traefik.ts';
+import { traefikAdvice, traefikAnnotationsOf } from '../../apimachinery/balsa/traefik-annotations.ts';
 import { isOurClass, isOurs } from '../../apimachinery/ingress-class.ts';
-import { isTraefiksClass } from '../../apimachinery/traefik.ts';
-import { traefikAdvice, traefikAnnotationsOf } from '../../apimachinery/traefik-annotations.ts';
 import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';

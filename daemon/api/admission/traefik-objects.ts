@@ -1,13 +1,13 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
-import { crdNameOf, helmchartconfigs, helmcharts } from '../../apimachinery/helm-chart.ts';
-import { nginxPrefix } from '../../apimachinery/ingress-class.ts';
+import { crdNameOf, helmchartconfigs, helmcharts } from '../../apimachinery/balsa/helm-chart.ts';
 import {
   hasTraefikTakenOver,
   isForTraefik,
   isTraefiksClass,
   traefikKey,
   useTraefikCommand,
-} from '../../apimachinery/traefik.ts';
+} from '../../apimachinery/balsa/traefik.ts';
+import { nginxPrefix } from '../../apimachinery/ingress-class.ts';
 import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';

@@ -1,12 +1,12 @@
-import { customSchema } from '../../apimachinery/codec/custom-schemas.ts';
-import { decodeObject } from '../../apimachinery/codec/decode.ts';
-import type { JsonObject } from '../../apimachinery/json-value.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
   LoadedPlugins,
   PluginHooks,
-} from '../../apimachinery/plugin-hooks.ts';
+} from '../../apimachinery/balsa/plugin-hooks.ts';
+import { customSchema } from '../../apimachinery/codec/custom-schemas.ts';
+import { decodeObject } from '../../apimachinery/codec/decode.ts';
+import type { JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { selfIdentity } from '../bootstrap/bootstrap.ts';

@@ -1,5 +1,5 @@
+import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import { gatewayGroup } from '../../apimachinery/gateway-api.ts';
-import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
 import { controllerRoles } from './controller-roles.ts';
 import { events, rule, urls } from './rules.ts';

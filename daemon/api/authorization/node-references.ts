@@ -1,9 +1,9 @@
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
+import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
-import { operationOf } from '../../apimachinery/volume-operation.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 

@@ -4,8 +4,8 @@ import {
   generationAnnotation,
   localPathObject,
   makeOrderAnnotation,
-} from '../../apimachinery/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,

@@ -1,8 +1,8 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { externalAddressesAnnotation, externalAddressesOf } from '../../apimachinery/balsa/server-addresses.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { fallbackNodeIp } from '../../apimachinery/node-addresses.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { externalAddressesAnnotation, externalAddressesOf } from '../../apimachinery/server-addresses.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { nthAddress } from '../../lib/ip.ts';

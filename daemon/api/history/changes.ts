@@ -1,4 +1,4 @@
-import type { ObjectState, RecordedChange } from '../../apimachinery/history.ts';
+import type { ObjectState, RecordedChange } from '../../apimachinery/balsa/history.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import { type Entry, timeOf } from './entry.ts';

@@ -1,5 +1,5 @@
 // The names of what was deleted in a namespace, or of a CRD's kind. Their states are in their own histories.
-import type { DeletedContents, DeletedObject } from '../../apimachinery/history.ts';
+import type { DeletedContents, DeletedObject } from '../../apimachinery/balsa/history.ts';
 import { integerParameter } from '../http/options.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';

@@ -1,6 +1,6 @@
+import type { HistoryPage, ObjectState } from '../../apimachinery/balsa/history.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { secretHider } from '../../apimachinery/hide-secrets.ts';
-import type { HistoryPage, ObjectState } from '../../apimachinery/history.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { nextTurn, turnMs } from '../../lib/time-slices.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';

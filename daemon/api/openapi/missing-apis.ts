@@ -1,6 +1,6 @@
 // kubectl and helm refuse an object of an API that is not served without sending it. Their only request about it is for the OpenAPI
 // document of its group version, if the index lists one. So their index lists Traefik's, and the empty document comes with a warning.
-import { missingApiAdvice } from '../../apimachinery/traefik.ts';
+import { missingApiAdvice } from '../../apimachinery/balsa/traefik.ts';
 import { type OpenApiDocument, smallDocument } from './openapi.ts';
 
 /** Other clients may read every document. */

@@ -1,5 +1,5 @@
+import { undoManager } from '../../apimachinery/balsa/history.ts';
 import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
-import { undoManager } from '../../apimachinery/history.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';

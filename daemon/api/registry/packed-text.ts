@@ -1,8 +1,8 @@
 // Large objects that the server's own components do not decode are kept compressed outside the heap.
 
+import { helmGroup } from '../../apimachinery/balsa/helm-chart.ts';
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { gatewayGroup } from '../../apimachinery/gateway-api.ts';
-import { helmGroup } from '../../apimachinery/helm-chart.ts';
 import { tokenSecretType } from '../../apimachinery/legacy-token.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';

@@ -1,6 +1,6 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { storageLimitCause } from '../../apimachinery/balsa/storage-limit-error.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
-import { storageLimitCause } from '../../apimachinery/storage-limit-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { formatMebibytes, mebibyte, memoryBudget } from '../memory-budget.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { generationOf, localPathObject } from '../../apimachinery/local-path.ts';
-import { holdOf, operationOf, stepsOf } from '../../apimachinery/volume-operation.ts';
+import { generationOf, localPathObject } from '../../apimachinery/balsa/local-path.ts';
+import { holdOf, operationOf, stepsOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { withOperation } from '../../client/volume-operations.ts';
 import { withoutRememberedOrder } from './remembered-operations.ts';
 

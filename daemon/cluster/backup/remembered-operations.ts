@@ -1,6 +1,7 @@
 // A snapshot's volume operations may have been finished or cancelled since, and pods may have written newer files.
+
+import { committed, fillsNewVolume, operationOf, withoutOperation } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { committed, fillsNewVolume, operationOf, withoutOperation } from '../../apimachinery/volume-operation.ts';
 import { failed, withOperation } from '../../client/volume-operations.ts';
 
 /** These remove only what the disks still mark as the operation's. */

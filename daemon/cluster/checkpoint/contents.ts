@@ -1,12 +1,12 @@
+import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
+import { routingAnnotation } from '../../apimachinery/balsa/pod-network.ts';
+import { externalAddressesAnnotation } from '../../apimachinery/balsa/server-addresses.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
-import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/network-encryption.ts';
 import { nodeIpsAnnotation } from '../../apimachinery/node-addresses.ts';
 import { splitKey } from '../../apimachinery/object-key.ts';
-import { routingAnnotation } from '../../apimachinery/pod-network.ts';
 import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { servedPortsOf } from '../../apimachinery/served-ports.ts';
-import { externalAddressesAnnotation } from '../../apimachinery/server-addresses.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { TokenRequest } from '../../apimachinery/types/authentication-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';

@@ -1,5 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
-import { missingApiAdvice } from '../../apimachinery/traefik.ts';
+import { missingApiAdvice } from '../../apimachinery/balsa/traefik.ts';
 import type { APIResourceList } from '../../apimachinery/types/meta-v1.ts';
 import type { RestCaller } from './rest-caller.ts';
 

@@ -6,12 +6,12 @@ import type {
   StatusResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
-import { componentReportOf, componentsCondition } from '../../apimachinery/component-report.ts';
+import { componentReportOf, componentsCondition } from '../../apimachinery/balsa/component-report.ts';
+import { nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
+import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
-import { nodeProblems } from '../../apimachinery/node-problems.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
-import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import { resourcePath } from '../../client/resource-path.ts';

@@ -6,10 +6,10 @@ import {
   UpgradesClient,
 } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { duplicateConditionOf } from '../../apimachinery/duplicate-node.ts';
-import { wireguardFailureOf } from '../../apimachinery/network-encryption.ts';
-import { nodeProblems } from '../../apimachinery/node-problems.ts';
-import { brokenPathsOf } from '../../apimachinery/pod-network.ts';
+import { duplicateConditionOf } from '../../apimachinery/balsa/duplicate-node.ts';
+import { wireguardFailureOf } from '../../apimachinery/balsa/network-encryption.ts';
+import { nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
+import { brokenPathsOf } from '../../apimachinery/balsa/pod-network.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { Member, Store } from '../../store/store.ts';
 import { sendToAgent, tooOld } from '../upgrade/agent-route.ts';

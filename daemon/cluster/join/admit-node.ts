@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import type { JoinAgentRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { encryptionLockout } from '../../apimachinery/balsa/network-encryption.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
-import { encryptionLockout } from '../../apimachinery/network-encryption.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';

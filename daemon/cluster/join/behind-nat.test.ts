@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:tls';
 import t from 'tap';
 import { newCa, servingCertificate } from '../../api/testing/certificates.ts';
-import { asDialled, externalAddressesAnnotation } from '../../apimachinery/server-addresses.ts';
+import { asDialled, externalAddressesAnnotation } from '../../apimachinery/balsa/server-addresses.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { NodeAddresses } from './node-addresses.ts';

@@ -1,5 +1,5 @@
 import type { ClusterSettings } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
+import { externalAddressesOn } from '../../apimachinery/balsa/server-addresses.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { apiServersOf } from './api-servers.ts';

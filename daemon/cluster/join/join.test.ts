@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
+import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';

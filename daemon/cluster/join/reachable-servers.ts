@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { externalAddressesOf } from '../../apimachinery/server-addresses.ts';
+import { externalAddressesOf } from '../../apimachinery/balsa/server-addresses.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { externalAddressesOn } from '../../apimachinery/server-addresses.ts';
+import { externalAddressesOn } from '../../apimachinery/balsa/server-addresses.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { UpgradeStep } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
-import { unavailableCondition } from '../../apimachinery/network-encryption.ts';
+import { unavailableCondition } from '../../apimachinery/balsa/network-encryption.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
 import { ComponentManager } from '../../lib/components/manager.ts';
 import { createLogger } from '../../lib/logger.ts';

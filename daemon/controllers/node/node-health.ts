@@ -1,4 +1,4 @@
-import { componentsCondition } from '../../apimachinery/component-report.ts';
+import { componentsCondition } from '../../apimachinery/balsa/component-report.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';

@@ -1,7 +1,7 @@
 import { isAbsolute, resolve } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { classDirectoryOf, isLocalPathClass } from '../../apimachinery/local-path.ts';
-import { classPathsAnnotation, roomAnnotation } from '../../apimachinery/local-path-room.ts';
+import { classDirectoryOf, isLocalPathClass } from '../../apimachinery/balsa/local-path.ts';
+import { classPathsAnnotation, roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes, storageclasses } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';

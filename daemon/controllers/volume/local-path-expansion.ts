@@ -1,6 +1,5 @@
 // The controller's part in the growth of a local-path volume: the node first, then the PersistentVolume, then the claim.
-import { withCondition } from '../../apimachinery/conditions.ts';
-import { equalJson } from '../../apimachinery/json-value.ts';
+
 import {
   bytesOf,
   enforcesSize,
@@ -8,7 +7,9 @@ import {
   growOrderAnnotation,
   mayGrow,
   sizeNotApplied,
-} from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path-size.ts';
+import { withCondition } from '../../apimachinery/conditions.ts';
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';

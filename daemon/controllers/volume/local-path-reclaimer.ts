@@ -1,5 +1,4 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
-import { stableStringify } from '../../apimachinery/hash.ts';
 import {
   deleteOrderAnnotation,
   deleteOrderFor,
@@ -9,10 +8,11 @@ import {
   localPathOf,
   orderedVolumesAnnotation,
   usesDirectory,
-} from '../../apimachinery/local-path.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
+import { stableStringify } from '../../apimachinery/hash.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { operationOf } from '../../apimachinery/volume-operation.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';

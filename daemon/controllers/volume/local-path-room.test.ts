@@ -1,5 +1,6 @@
 import t from 'tap';
-import { classPathsAnnotation, roomAnnotation } from '../../apimachinery/local-path-room.ts';
+import { classPathsAnnotation, roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
+import { volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import {
   nodes,
   persistentvolumeclaims,
@@ -7,7 +8,6 @@ import {
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const localClass = (name: string, parameters: object) => ({

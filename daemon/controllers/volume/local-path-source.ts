@@ -1,9 +1,9 @@
 // Where the first files of a new local-path volume come from.
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
-import { firstGeneration, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
+import { firstGeneration, type LocalPath, localPathOf } from '../../apimachinery/balsa/local-path.ts';
+import { backupNamedBy, runsVolumeJobs, type VolumeOperation } from '../../apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { backupNamedBy, runsVolumeJobs, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { newOperationId } from '../../client/volume-operations.ts';
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { localPathObject, type VolumeType } from '../../apimachinery/local-path.ts';
-import { enforceSizeParameter } from '../../apimachinery/local-path-size.ts';
+import { localPathObject, type VolumeType } from '../../apimachinery/balsa/local-path.ts';
+import { enforceSizeParameter } from '../../apimachinery/balsa/local-path-size.ts';
+import { backupNamedBy, runsVolumeJobs } from '../../apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
-import { backupNamedBy, runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 import { clonedClaimOf } from './local-path-source.ts';
 
 /** What a claim asks for that an empty directory is not; undefined if nothing. */

@@ -9,13 +9,14 @@ import {
   localPathRootAnnotation,
   makeOrderOf,
   orderedVolumesAnnotation,
-} from '../../apimachinery/local-path.ts';
+} from '../../apimachinery/balsa/local-path.ts';
 import {
   enforceSizeAnnotation,
   enforcesSize,
   grownAnnotation,
   growOrderAnnotation,
-} from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path-size.ts';
+import { operationOf, volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
   nodes,
@@ -26,7 +27,6 @@ import {
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { operationOf, volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [

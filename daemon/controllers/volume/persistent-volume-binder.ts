@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
-import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';

@@ -9,9 +9,9 @@ import {
   localPathProvisioner,
   localPathRootOf,
   makeOrderAnnotation,
-} from '../../apimachinery/local-path.ts';
-import { freeBytesOf } from '../../apimachinery/local-path-room.ts';
-import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { freeBytesOf } from '../../apimachinery/balsa/local-path-room.ts';
+import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../apimachinery/balsa/local-path-size.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';

@@ -1,7 +1,7 @@
 // Balsa's provisioner stands in for Rancher's, which k3s ships, unless that is installed.
 import { isAbsolute, resolve } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { classDirectoryOf, localPathProvisioner, rancherProvisioner } from '../../apimachinery/local-path.ts';
+import { classDirectoryOf, localPathProvisioner, rancherProvisioner } from '../../apimachinery/balsa/local-path.ts';
 import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { Container, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments } from '../../apimachinery/types/resources.ts';

@@ -1,4 +1,4 @@
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';

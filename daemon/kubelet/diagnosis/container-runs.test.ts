@@ -1,5 +1,5 @@
 import t from 'tap';
-import { diagnosisOf, isDiagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import { diagnosisOf, isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { configmaps, pods } from '../../apimachinery/types/resources.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { RuntimeError } from '../runtime.ts';

@@ -1,5 +1,5 @@
 // When the kubelet looks into a container's failure, and when a diagnosis ends.
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container } from '../../apimachinery/types/core-v1.ts';
 import { unlessAborted, withTimeout } from '../../lib/bounded-wait.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';

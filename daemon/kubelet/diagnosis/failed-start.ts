@@ -1,6 +1,6 @@
 // Why a container could not be created or started, or ended at once. The runtime's message is not read: each has its own words.
 import { existsSync } from 'node:fs';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isForeign, otherPlatform } from '../images/image-advice.ts';
 import { architecture } from '../node/host-facts.ts';

@@ -1,5 +1,5 @@
 // Why an image cannot be had: by the status code of the pull, the pull policy, and the images that the node has.
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { nearestName } from '../../lib/near-name.ts';
 import { type PullAttempt, pullHint } from '../images/image-advice.ts';
 import { fullImageName, repositoryOf } from '../images/reference.ts';

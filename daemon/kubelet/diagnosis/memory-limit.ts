@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 

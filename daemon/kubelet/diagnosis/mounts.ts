@@ -1,6 +1,6 @@
 // Why a container's mounts cannot be made, or take away what it needs.
 import { posix } from 'node:path';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { type ContainerFiles, type Entry, type FileMount, isDirectory, type LookUp } from './container-files.ts';
 import { suggestion } from './diagnosed-error.ts';
 import { type Inspection, specOfMount, writtenKind } from './inspection.ts';

@@ -5,7 +5,7 @@ import {
   diagnosisMessage,
   diagnosisType,
   isDiagnosis,
-} from '../../apimachinery/pod-diagnosis.ts';
+} from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import type { KubeletEvents } from '../events.ts';

@@ -1,6 +1,6 @@
 // Why a probe fails: by the kind of its failure, and by a look at the running container.
 import { readFile } from 'node:fs/promises';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { parseSocketTables } from '../../lib/socket-tables.ts';

@@ -1,6 +1,6 @@
 // Why a program cannot be run in a container: the steps of execvp and execve, taken on the files.
 import { posix } from 'node:path';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { nearestName } from '../../lib/near-name.ts';
 import { isForeign, otherPlatform } from '../images/image-advice.ts';
 import { architecture } from '../node/host-facts.ts';

@@ -1,6 +1,6 @@
 // Why the runtime has refused a pod's sandbox.
 import { existsSync } from 'node:fs';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { dottedSysctl } from '../container/sandbox-config.ts';

@@ -1,5 +1,5 @@
 // What the events about an image add to the runtime's words: the way out.
-import type { Diagnosis, DiagnosisReason } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis, DiagnosisReason } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { own } from '../../lib/own-keys.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { architecture } from '../node/host-facts.ts';

@@ -1,5 +1,5 @@
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { errorMessage } from '../../lib/errors.ts';

@@ -1,4 +1,4 @@
-import { type ComponentReport, isFailing } from '../../apimachinery/component-report.ts';
+import { type ComponentReport, isFailing } from '../../apimachinery/balsa/component-report.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { duplicateConditionOf } from '../../apimachinery/duplicate-node.ts';
+import { duplicateConditionOf } from '../../apimachinery/balsa/duplicate-node.ts';
 import { leases, nodes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';

@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { duplicateConditionOf, duplicateConditionType } from '../../apimachinery/duplicate-node.ts';
+import { duplicateConditionOf, duplicateConditionType } from '../../apimachinery/balsa/duplicate-node.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node, NodeCondition } from '../../apimachinery/types/core-v1.ts';

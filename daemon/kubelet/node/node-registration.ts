@@ -4,14 +4,14 @@ import {
   type ComponentReport,
   componentsAnnotation,
   lastComponentReportOf,
-} from '../../apimachinery/component-report.ts';
-import { identitiesAnnotation, localPathRootAnnotation } from '../../apimachinery/local-path.ts';
-import { roomAnnotation } from '../../apimachinery/local-path-room.ts';
+} from '../../apimachinery/balsa/component-report.ts';
+import { identitiesAnnotation, localPathRootAnnotation } from '../../apimachinery/balsa/local-path.ts';
+import { roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
+import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
+import { volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
-import { settingOverridesAnnotation } from '../../apimachinery/setting-overrides.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
-import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';

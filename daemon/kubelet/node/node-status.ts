@@ -1,4 +1,4 @@
-import { type ComponentReport, componentsCondition, failuresIn } from '../../apimachinery/component-report.ts';
+import { type ComponentReport, componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { formatTime } from '../../apimachinery/time.ts';

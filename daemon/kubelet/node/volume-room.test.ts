@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { classPathsAnnotation, disksOf, roomAnnotation } from '../../apimachinery/local-path-room.ts';
+import { classPathsAnnotation, disksOf, roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { freeSpaceAt } from './free-space.ts';
 import { VolumeRoom } from './volume-room.ts';

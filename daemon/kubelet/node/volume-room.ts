@@ -1,6 +1,6 @@
 // The node's report of its room for local-path volumes. Every change of a Node goes to all nodes, so the report is coarse.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { classPathsOf, type DiskRoom, disksOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
+import { classPathsOf, type DiskRoom, disksOf, roomTolerance } from '../../apimachinery/balsa/local-path-room.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { EvictionThreshold } from '../../config/kubelet-settings.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import { specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';

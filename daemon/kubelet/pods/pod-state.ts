@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';

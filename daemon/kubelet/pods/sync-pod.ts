@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { k3sRuntimeClasses } from '../../apimachinery/balsa/k3s-runtimes.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
-import { k3sRuntimeClasses } from '../../apimachinery/k3s-runtimes.ts';
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
 import { errorMessage } from '../../lib/errors.ts';

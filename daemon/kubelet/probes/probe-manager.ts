@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../apimachinery/pod-diagnosis.ts';
+import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 import { endsWithin } from '../../lib/bounded-wait.ts';
 import { errorMessage } from '../../lib/errors.ts';

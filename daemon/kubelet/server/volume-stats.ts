@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isMissing, localPathOf, parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { isMissing, localPathOf, parseDirectoryName } from '../../apimachinery/balsa/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { KubeletContext } from '../context.ts';
 import type { LocalPathFigures } from '../volumes/local-path-usage.ts';

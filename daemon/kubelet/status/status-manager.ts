@@ -1,6 +1,6 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
+import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
-import { isDiagnosis } from '../../apimachinery/pod-diagnosis.ts';
 import type { Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';

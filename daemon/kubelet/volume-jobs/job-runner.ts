@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { JobReply, JobRequest } from '../../apimachinery/balsa/volume-job.ts';
+import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
-import type { JobReply, JobRequest } from '../../apimachinery/volume-job.ts';
-import { operationOf } from '../../apimachinery/volume-operation.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import { own } from '../../lib/own-keys.ts';

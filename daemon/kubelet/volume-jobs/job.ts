@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
+import type { Progress, Step, VolumeOperation } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import type { Progress, Step, VolumeOperation } from '../../apimachinery/volume-operation.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 

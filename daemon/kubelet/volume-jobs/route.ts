@@ -1,7 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import {
+  type JobReply,
+  type JobRequest,
+  jobStreamProtocol,
+  type StreamJobs,
+} from '../../apimachinery/balsa/volume-job.ts';
 import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
-import { type JobReply, type JobRequest, jobStreamProtocol, type StreamJobs } from '../../apimachinery/volume-job.ts';
 import { textChunks } from '../../transport/http/client.ts';
 import { urlOf } from '../server/access.ts';
 import { HttpError } from '../server/http-error.ts';

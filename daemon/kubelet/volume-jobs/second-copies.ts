@@ -1,5 +1,5 @@
 // The jobs on a copy of a volume: a directory of the volume on another node, as one has that was given up and has returned.
-import { generationOf, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
+import { generationOf, type LocalPath, localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { openDirectory, removeDirectory } from '../volumes/local-path-backing.ts';

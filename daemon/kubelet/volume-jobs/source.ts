@@ -1,7 +1,7 @@
 // The jobs on the node that has a volume's old files.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
+import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';

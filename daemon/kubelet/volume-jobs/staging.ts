@@ -1,7 +1,7 @@
 // New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
 import { basename, dirname, join } from 'node:path';
-import { generationOf, localPathOf } from '../../apimachinery/local-path.ts';
-import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/volume-operation.ts';
+import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
+import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/balsa/volume-operation.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';

@@ -1,9 +1,9 @@
 // Makes, renames and removes the directory of a local-path volume, with whatever enforces its size.
 import { basename, dirname, join } from 'node:path';
-import { isAccepted } from '../../apimachinery/local-path.ts';
-import { enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
+import { isAccepted } from '../../apimachinery/balsa/local-path.ts';
+import { enforcesSize, sizeOf } from '../../apimachinery/balsa/local-path-size.ts';
+import { stagingName } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { stagingName } from '../../apimachinery/volume-operation.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, readlink, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type LocalPath, parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { type LocalPath, parseDirectoryName } from '../../apimachinery/balsa/local-path.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';

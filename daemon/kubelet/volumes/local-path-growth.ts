@@ -1,9 +1,9 @@
 // The node's part in the size of a volume whose class enforces it.
 import { dirname } from 'node:path';
 import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
-import type { LocalPath } from '../../apimachinery/local-path.ts';
-import { totalFor } from '../../apimachinery/local-path-image-size.ts';
-import { freeBytesOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
+import type { LocalPath } from '../../apimachinery/balsa/local-path.ts';
+import { totalFor } from '../../apimachinery/balsa/local-path-image-size.ts';
+import { freeBytesOf, roomTolerance } from '../../apimachinery/balsa/local-path-room.ts';
 import {
   bytesOf,
   grownAnnotation,
@@ -11,7 +11,7 @@ import {
   mayGrow,
   sizeNotApplied,
   sizeOf,
-} from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path-size.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';

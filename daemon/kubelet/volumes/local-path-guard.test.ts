@@ -20,7 +20,7 @@ import {
   localPathObject,
   makeOrderAnnotation,
   makeOrderOf,
-} from '../../apimachinery/local-path.ts';
+} from '../../apimachinery/balsa/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';

@@ -13,11 +13,11 @@ import {
   missingMessage,
   parseDirectoryName,
   volumeMissing,
-} from '../../apimachinery/local-path.ts';
-import { enforcesSize } from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { enforcesSize } from '../../apimachinery/balsa/local-path-size.ts';
+import { describeOperation, holdOf } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { describeOperation, holdOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';

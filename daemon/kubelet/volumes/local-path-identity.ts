@@ -1,6 +1,6 @@
 // The identity of a local-path volume: a file beside its directory, so on the same disk and out of the pod's sight.
 import { basename, dirname, join } from 'node:path';
-import type { LocalPath } from '../../apimachinery/local-path.ts';
+import type { LocalPath } from '../../apimachinery/balsa/local-path.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { type FileStatus, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { mountImageOf } from './local-path-image.ts';

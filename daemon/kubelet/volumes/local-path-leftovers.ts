@@ -1,7 +1,7 @@
 // What operations have left beside the volumes: a node was away for the clean-up, or a failed move's copy may be the last one.
 import { basename, dirname, join } from 'node:path';
+import { operationOf, stagingName } from '../../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { operationOf, stagingName } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';

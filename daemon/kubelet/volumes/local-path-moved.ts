@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path';
-import type { LocalPath } from '../../apimachinery/local-path.ts';
+import type { LocalPath } from '../../apimachinery/balsa/local-path.ts';
 import { defaultVolumesDirectory } from './local-path-directories.ts';
 import { inspectVolume, type VolumeOnDisk, whyMissing } from './local-path-identity.ts';
 

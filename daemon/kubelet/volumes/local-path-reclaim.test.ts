@@ -9,7 +9,7 @@ import {
   makeOrderAnnotation,
   orderedVolumesAnnotation,
   orphansOf,
-} from '../../apimachinery/local-path.ts';
+} from '../../apimachinery/balsa/local-path.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';

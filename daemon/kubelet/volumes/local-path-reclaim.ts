@@ -14,10 +14,10 @@ import {
   orphansAnnotation,
   parseDirectoryName,
   volumeMissing,
-} from '../../apimachinery/local-path.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { leftoversAnnotation, operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { leftoversAnnotation, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';

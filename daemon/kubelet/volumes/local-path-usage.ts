@@ -1,6 +1,6 @@
 // What each local-path volume of this node uses. docs/internals/storage.md says when volumes are walked.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseDirectoryName } from '../../apimachinery/local-path.ts';
+import { parseDirectoryName } from '../../apimachinery/balsa/local-path.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -1,6 +1,6 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { namesIn } from '../files.ts';

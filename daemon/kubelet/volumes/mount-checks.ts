@@ -1,4 +1,4 @@
-import { localPathOf } from '../../apimachinery/local-path.ts';
+import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';

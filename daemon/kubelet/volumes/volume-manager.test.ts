@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { localPathObject } from '../../apimachinery/local-path.ts';
+import { localPathObject } from '../../apimachinery/balsa/local-path.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { volumesDirectory } from '../paths.ts';

@@ -2,7 +2,7 @@
 // and has no fixed number of inodes.
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../apimachinery/local-path-image-size.ts';
+import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../apimachinery/balsa/local-path-image-size.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { isMountPoint, unmountBelow } from '../mount-table.ts';

@@ -1,6 +1,6 @@
 import { parseRule, type SavedTable } from '../../netlink/iptables/saved-table.ts';
 import { masqueradeMark } from '../../netlink/nftables/packet-fields.ts';
-import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
+import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
 
 export const builtInChains = ['INPUT', 'FORWARD', 'OUTPUT'] as const;
 export type BuiltInChain = (typeof builtInChains)[number];

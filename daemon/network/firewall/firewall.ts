@@ -5,7 +5,7 @@ import { pollLegacyTables } from '../../netlink/iptables/legacy-tables.ts';
 import { parseSavedTable, type SavedTable } from '../../netlink/iptables/saved-table.ts';
 import { touchesTable, watchKernel } from '../../netlink/kernel-watch.ts';
 import type { Netlink } from '../../netlink/netlink.ts';
-import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
+import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
 import { acceptRules, installLines, removeLines } from './accept-rules.ts';
 import { findFilterTables } from './filter-tables.ts';
 import { type BlockingFirewall, findBlockingFirewalls } from './nftables-firewalls.ts';

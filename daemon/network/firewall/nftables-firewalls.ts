@@ -1,7 +1,7 @@
 import { cidrCovers } from '../../lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
+import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
 import { mayAcceptPods, type Rule } from './nftables-rules.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */

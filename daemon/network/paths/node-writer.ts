@@ -1,4 +1,4 @@
-import { brokenPathsCondition, brokenPathsOf, routingAnnotation } from '../../apimachinery/pod-network.ts';
+import { brokenPathsCondition, brokenPathsOf, routingAnnotation } from '../../apimachinery/balsa/pod-network.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';

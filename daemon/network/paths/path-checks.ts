@@ -1,5 +1,5 @@
 import { isNodeReady } from '../../apimachinery/conditions.ts';
-import { type Tunnel, tunnels } from '../../netlink/tunnels.ts';
+import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
 import { type Peer, probeAddress, tunnelAddress } from './peers.ts';
 import { probePort, type SendProbe } from './probe.ts';
 

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import t from 'tap';
-import { routingAnnotation } from '../../apimachinery/pod-network.ts';
+import { routingAnnotation } from '../../apimachinery/balsa/pod-network.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { parsePrefix } from '../../lib/ip.ts';

@@ -1,4 +1,4 @@
-import { routingAnnotation } from '../../apimachinery/pod-network.ts';
+import { routingAnnotation } from '../../apimachinery/balsa/pod-network.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { IpRange, parseCidr } from '../../lib/ip.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { proxyServiceKey, standsInForTraefik } from '../../apimachinery/ingress-service.ts';
+import { proxyServiceKey, standsInForTraefik } from '../../apimachinery/balsa/ingress-service.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Namespace, Node, Service } from '../../apimachinery/types/core-v1.ts';

@@ -1,8 +1,8 @@
+import { traefikKey } from '../../apimachinery/balsa/traefik.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { type Labels, labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import { servedPortsOf } from '../../apimachinery/served-ports.ts';
-import { traefikKey } from '../../apimachinery/traefik.ts';
 import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
 import { nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';

@@ -1,4 +1,4 @@
-import { encryptionSetting } from '../../apimachinery/network-encryption.ts';
+import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';

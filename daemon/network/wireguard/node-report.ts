@@ -3,7 +3,7 @@ import {
   relaysAnnotation,
   unavailableCondition,
   wireguardFailureOf,
-} from '../../apimachinery/network-encryption.ts';
+} from '../../apimachinery/balsa/network-encryption.ts';
 import { externalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';

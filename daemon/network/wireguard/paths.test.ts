@@ -1,6 +1,6 @@
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/network-encryption.ts';
+import { publicKeyAnnotation, relaysAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { Paths } from './paths.ts';
 import { wireguardPeers } from './peers.ts';

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
-import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
+import { publicKeyAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { ensureKeyPair, keyFileOf } from './key.ts';

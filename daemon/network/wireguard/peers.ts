@@ -1,9 +1,9 @@
-import { publicKeyAnnotation } from '../../apimachinery/network-encryption.ts';
+import { publicKeyAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { externalIpsOf, internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { formatIp, IpRange, parseCidr, parseIp } from '../../lib/ip.ts';
-import { tunnels } from '../../netlink/tunnels.ts';
+import { tunnels } from '../../netlink/pod-tunnels.ts';
 import { isKey } from './key.ts';
 import type { Device } from './wg.ts';
 

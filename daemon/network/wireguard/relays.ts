@@ -1,8 +1,8 @@
 // WireGuard takes a pod's packets only from the peer that it routes the pod to, so two nodes must choose the same relay.
 // Each lists on its Node the relays that it has a session with, and both compute their choice from the two lists.
 import { isIPv4 } from 'node:net';
+import { relaysAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
-import { relaysAnnotation } from '../../apimachinery/network-encryption.ts';
 import { externalIpsOf, internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { encryptionLockout, encryptionSetting } from '../../apimachinery/network-encryption.ts';
+import { encryptionLockout, encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, nodes } from '../../apimachinery/types/resources.ts';

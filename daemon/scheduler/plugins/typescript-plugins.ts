@@ -1,4 +1,4 @@
-import type { PluginHooks } from '../../apimachinery/plugin-hooks.ts';
+import type { PluginHooks } from '../../apimachinery/balsa/plugin-hooks.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { type PluginVerdicts, type Rejection, rejection, type SchedulerPlugin } from '../plugin.ts';

@@ -1,4 +1,5 @@
 import { claimNameOf, ownershipProblem } from '../../apimachinery/attached-volume.ts';
+import { describeOperation, holdOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -13,7 +14,6 @@ import {
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
-import { describeOperation, holdOf } from '../../apimachinery/volume-operation.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,

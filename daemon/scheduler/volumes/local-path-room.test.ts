@@ -1,7 +1,8 @@
 import t from 'tap';
-import { generationAnnotation, localPathObject, localPathRootAnnotation } from '../../apimachinery/local-path.ts';
-import { roomAnnotation } from '../../apimachinery/local-path-room.ts';
-import { enforceSizeAnnotation } from '../../apimachinery/local-path-size.ts';
+import { generationAnnotation, localPathObject, localPathRootAnnotation } from '../../apimachinery/balsa/local-path.ts';
+import { roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
+import { enforceSizeAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
+import { volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import {
   nodes,
@@ -11,7 +12,6 @@ import {
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { volumeJobsAnnotation } from '../../apimachinery/volume-operation.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';

@@ -6,14 +6,14 @@ import {
   isLocalPathClass,
   localPathOf,
   localPathRootOf,
-} from '../../apimachinery/local-path.ts';
-import { imageBytesFor } from '../../apimachinery/local-path-image-size.ts';
-import { type DiskRoom, diskOf, disksOf, roomTolerance } from '../../apimachinery/local-path-room.ts';
-import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../apimachinery/local-path-size.ts';
+} from '../../apimachinery/balsa/local-path.ts';
+import { imageBytesFor } from '../../apimachinery/balsa/local-path-image-size.ts';
+import { type DiskRoom, diskOf, disksOf, roomTolerance } from '../../apimachinery/balsa/local-path-room.ts';
+import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../apimachinery/balsa/local-path-size.ts';
+import { runsVolumeJobs } from '../../apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
-import { runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 import type { NodeInfo } from '../node-info.ts';
 import { type Cycle, type Rejection, rejection } from '../plugin.ts';
 

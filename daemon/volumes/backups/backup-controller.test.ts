@@ -1,6 +1,13 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { localPathObject, volumeMissing } from '../../apimachinery/local-path.ts';
+import { localPathObject, volumeMissing } from '../../apimachinery/balsa/local-path.ts';
+import {
+  backupSource,
+  operationOf,
+  outcomesAnnotation,
+  outcomesOf,
+  volumeJobsAnnotation,
+} from '../../apimachinery/balsa/volume-operation.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import {
   configmaps,
@@ -9,13 +16,6 @@ import {
   persistentvolumes,
   pods,
 } from '../../apimachinery/types/resources.ts';
-import {
-  backupSource,
-  operationOf,
-  outcomesAnnotation,
-  outcomesOf,
-  volumeJobsAnnotation,
-} from '../../apimachinery/volume-operation.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { changeVolume, finished, orderOperation } from '../../client/volume-operations.ts';

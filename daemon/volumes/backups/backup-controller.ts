@@ -1,8 +1,9 @@
 // All that --backup-config sets off. A round is: open the repository, back up each volume, save the cluster's snapshot, prune.
+
+import { outcomesOf, runsVolumeJobs } from '../../apimachinery/balsa/volume-operation.ts';
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
-import { outcomesOf, runsVolumeJobs } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Informer, SharedInformers } from '../../client/informer.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { backupSource } from '../../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
-import { backupSource } from '../../apimachinery/volume-operation.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';

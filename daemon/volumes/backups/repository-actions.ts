@@ -1,6 +1,7 @@
 // What the leader itself has restic do to the repository.
+
+import { backupNamedBy, operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { backupNamedBy, operationOf } from '../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Keep, Repository } from '../../config/backup-config.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -1,19 +1,19 @@
 // Orders each volume's backup in a round, and knows how each volume fares.
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { optsOutOfBackups } from '../../apimachinery/backup-opt-out.ts';
-import { isConditionTrue } from '../../apimachinery/conditions.ts';
-import type { Schedule } from '../../apimachinery/cron/schedule.ts';
-import { firstGeneration, isMissing, localPathOf, makeOrderOf } from '../../apimachinery/local-path.ts';
-import { keyOf } from '../../apimachinery/object-key.ts';
-import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
-import { claimsExcludedBy } from '../../apimachinery/velero-excludes.ts';
+import { optsOutOfBackups } from '../../apimachinery/balsa/backup-opt-out.ts';
+import { firstGeneration, isMissing, localPathOf, makeOrderOf } from '../../apimachinery/balsa/local-path.ts';
+import { claimsExcludedBy } from '../../apimachinery/balsa/velero-excludes.ts';
 import {
   describeOperation,
   fillsNewVolume,
   operationOf,
   outcomesOf,
   runsVolumeJobs,
-} from '../../apimachinery/volume-operation.ts';
+} from '../../apimachinery/balsa/volume-operation.ts';
+import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import type { Schedule } from '../../apimachinery/cron/schedule.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Lister } from '../../client/informer.ts';

@@ -1,6 +1,7 @@
 // How the backups of one volume went. A volume keeps only its last few outcomes, so they are summed up in an annotation.
+
+import { type Outcome, outcomesOf } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { type Outcome, outcomesOf } from '../../apimachinery/volume-operation.ts';
 import { newOperationId } from '../../client/volume-operations.ts';
 
 const recordAnnotation = 'balsa.io/backups';

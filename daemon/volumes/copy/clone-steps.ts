@@ -1,9 +1,9 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
+import { generationOf, isMissing, type LocalPath, localPathOf } from '../../apimachinery/balsa/local-path.ts';
+import type { PassResult } from '../../apimachinery/balsa/volume-copy.ts';
+import { describeOperation, holdOf, operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { generationOf, isMissing, type LocalPath, localPathOf } from '../../apimachinery/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
-import type { PassResult } from '../../apimachinery/volume-copy.ts';
-import { describeOperation, holdOf, operationOf } from '../../apimachinery/volume-operation.ts';
 import { changeVolume, withOperation } from '../../client/volume-operations.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';

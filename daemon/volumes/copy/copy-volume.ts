@@ -1,5 +1,5 @@
 // The leader's part in a copy between nodes: each pass joins a job on the source to one on the target.
-import type { CopyPass, CopySource, PassResult } from '../../apimachinery/volume-copy.ts';
+import type { CopyPass, CopySource, PassResult } from '../../apimachinery/balsa/volume-copy.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';
 import { type JobEnd, joinJobs } from './job-stream.ts';

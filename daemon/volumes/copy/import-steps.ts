@@ -1,6 +1,6 @@
 // The leader's part in an import. balsactl sends the files, and then takes the operation to `Install`.
 import { once } from 'node:events';
-import { operationOf } from '../../apimachinery/volume-operation.ts';
+import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { changeVolume, maxMessageLength, withOperation } from '../../client/volume-operations.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';

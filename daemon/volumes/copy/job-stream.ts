@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../apimachinery/volume-job.ts';
+import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../apimachinery/balsa/volume-job.ts';
 import { relay } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { openRequest, textChunks } from '../../transport/http/client.ts';

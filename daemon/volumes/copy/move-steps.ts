@@ -1,4 +1,4 @@
-import { whyNodeTakesNoVolume } from '../../apimachinery/move-target.ts';
+import { whyNodeTakesNoVolume } from '../../apimachinery/balsa/move-target.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { StepFailed } from '../node-jobs.ts';
 import type { StepContext } from '../step-context.ts';

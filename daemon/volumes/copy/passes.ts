@@ -1,7 +1,7 @@
 // The order of the passes of a copy, whoever runs its two ends.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CopyPass, CopySize, CopySource, PassResult } from '../../apimachinery/volume-copy.ts';
-import type { Progress } from '../../apimachinery/volume-operation.ts';
+import type { CopyPass, CopySize, CopySource, PassResult } from '../../apimachinery/balsa/volume-copy.ts';
+import type { Progress } from '../../apimachinery/balsa/volume-operation.ts';
 import { backoffMs } from '../../lib/backoff.ts';
 import { StepFailed } from '../node-jobs.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { unlessNotFound } from '../../../daemon/apimachinery/api-error.ts';
+import { type HelmChartSpec, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
-import { type HelmChartSpec, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
 import { configmaps, secrets, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import { HelmController } from '../../../daemon/helm/helm-controller.ts';
 import { helmOnHost } from '../../../daemon/helm/helm-process.ts';

@@ -7,7 +7,7 @@ import {
   helmchartconfigs,
   helmcharts,
   managedByAnnotation,
-} from '../../../daemon/apimachinery/helm-chart.ts';
+} from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import {
   configmaps,
   customresourcedefinitions,

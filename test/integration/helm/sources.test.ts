@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
-import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { requireRoot } from '../../harness/test-node.ts';

@@ -2,7 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { adoptRevisionAnnotation, helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import {
+  adoptRevisionAnnotation,
+  helmchartconfigs,
+  helmcharts,
+} from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import * as r from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { demoChart } from './charts.ts';

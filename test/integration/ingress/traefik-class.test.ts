@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import fc from 'fast-check';
 import t from 'tap';
-import { proxyServiceKey } from '../../../daemon/apimachinery/ingress-service.ts';
-import { traefikController } from '../../../daemon/apimachinery/traefik.ts';
-import { traefikPrefix } from '../../../daemon/apimachinery/traefik-annotations.ts';
+import { proxyServiceKey } from '../../../daemon/apimachinery/balsa/ingress-service.ts';
+import { traefikController } from '../../../daemon/apimachinery/balsa/traefik.ts';
+import { traefikPrefix } from '../../../daemon/apimachinery/balsa/traefik-annotations.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { startServer } from '../../bench/common/processes.ts';

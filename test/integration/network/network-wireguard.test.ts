@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { encryptionSetting, publicKeyAnnotation } from '../../../daemon/apimachinery/network-encryption.ts';
+import { encryptionSetting, publicKeyAnnotation } from '../../../daemon/apimachinery/balsa/network-encryption.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';

@@ -6,7 +6,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { CopyPass } from '../../../daemon/apimachinery/volume-copy.ts';
+import type { CopyPass } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
 import { Interrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
 import { receivePass } from '../../../daemon/kubelet/volume-jobs/copy/receiver.ts';
 import { sendPass, serverOptionsOf } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { makeOrderAnnotation } from '../../../daemon/apimachinery/local-path.ts';
-import { roomAnnotation } from '../../../daemon/apimachinery/local-path-room.ts';
-import { grownAnnotation, sizeOf } from '../../../daemon/apimachinery/local-path-size.ts';
+import { makeOrderAnnotation } from '../../../daemon/apimachinery/balsa/local-path.ts';
+import { roomAnnotation } from '../../../daemon/apimachinery/balsa/local-path-room.ts';
+import { grownAnnotation, sizeOf } from '../../../daemon/apimachinery/balsa/local-path-size.ts';
+import { operationAnnotation } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { operationAnnotation } from '../../../daemon/apimachinery/volume-operation.ts';
 import { openStaging } from '../../../daemon/kubelet/volume-jobs/staging.ts';
 import { checkHostPath } from '../../../daemon/kubelet/volumes/host-path.ts';
 import {

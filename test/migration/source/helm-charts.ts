@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type HelmChart, helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/helm-chart.ts';
+import { type HelmChart, helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { SourceCluster } from './cluster.ts';
 import { writeWithDirectory } from './control-plane.ts';
 import { staticDir } from './layout.ts';

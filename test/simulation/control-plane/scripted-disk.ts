@@ -7,7 +7,7 @@ import {
   hasDeleteOrder,
   identitiesAnnotation,
   localPathRootAnnotation,
-} from '../../../daemon/apimachinery/local-path.ts';
+} from '../../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';

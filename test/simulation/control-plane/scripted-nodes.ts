@@ -1,7 +1,7 @@
 import { isApiError } from '../../../daemon/apimachinery/api-error.ts';
 import { attachedVolumeName } from '../../../daemon/apimachinery/attached-volume.ts';
+import { directoryRemoved, hasDeleteOrder, localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { isConditionTrue, isPodReady, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
-import { directoryRemoved, hasDeleteOrder, localPathOf } from '../../../daemon/apimachinery/local-path.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { node as newNode } from '../../../daemon/apimachinery/testing/objects.ts';
 import { formatMicroTime, formatTime } from '../../../daemon/apimachinery/time.ts';

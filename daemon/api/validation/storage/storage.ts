@@ -1,5 +1,5 @@
+import { isLocalPathClass } from '../../../apimachinery/balsa/local-path.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
-import { isLocalPathClass } from '../../../apimachinery/local-path.ts';
 import { dns1123Subdomain, inclusiveRange, notNegative, qualifiedName } from '../../../apimachinery/name-syntax.ts';
 import type { TopologySelectorTerm } from '../../../apimachinery/types/core-v1.ts';
 import type {

@@ -7,11 +7,11 @@ import {
   VolumeBackup,
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import { optsOutOfBackups } from '../../../apimachinery/backup-opt-out.ts';
+import { optsOutOfBackups } from '../../../apimachinery/balsa/backup-opt-out.ts';
+import { localPathOf } from '../../../apimachinery/balsa/local-path.ts';
+import { claimsExcludedBy } from '../../../apimachinery/balsa/velero-excludes.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
-import { localPathOf } from '../../../apimachinery/local-path.ts';
 import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
-import { claimsExcludedBy } from '../../../apimachinery/velero-excludes.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { backupOriginOf } from '../../../client/volume-backups.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';

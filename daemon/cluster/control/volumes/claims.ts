@@ -1,8 +1,8 @@
 // A namespace's users may not read or write PersistentVolumes. The server does that for them, once they may use the claim.
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { type LocalPath, localPathOf } from '../../../apimachinery/balsa/local-path.ts';
+import { whyNodeTakesNoPart } from '../../../apimachinery/balsa/move-target.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
-import { type LocalPath, localPathOf } from '../../../apimachinery/local-path.ts';
-import { whyNodeTakesNoPart } from '../../../apimachinery/move-target.ts';
 import type { ResourceAttributes } from '../../../apimachinery/types/authorization-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import {

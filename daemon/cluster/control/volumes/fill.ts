@@ -3,9 +3,9 @@ import { Duplex } from 'node:stream';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { FillRequest, FillResponse } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../../apimachinery/api-error.ts';
+import type { JobRequest } from '../../../apimachinery/balsa/volume-job.ts';
+import { awaitedDirectoryOf, operationOf } from '../../../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
-import type { JobRequest } from '../../../apimachinery/volume-job.ts';
-import { awaitedDirectoryOf, operationOf } from '../../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { writeReply } from '../write-reply.ts';
 

@@ -1,6 +1,6 @@
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { whyPodCannotFollow } from '../../../apimachinery/balsa/move-target.ts';
 import { whyPodStays } from '../../../apimachinery/claim-users.ts';
-import { whyPodCannotFollow } from '../../../apimachinery/move-target.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { controllerOf } from '../../../apimachinery/owner-reference.ts';
 import type { Node, Pod } from '../../../apimachinery/types/core-v1.ts';

@@ -1,6 +1,7 @@
 import t from 'tap';
 import { startTestingServer } from '../../../api/testing/server.ts';
-import { localPathObject, localPathRootAnnotation } from '../../../apimachinery/local-path.ts';
+import { localPathObject, localPathRootAnnotation } from '../../../apimachinery/balsa/local-path.ts';
+import { operationOf, volumeJobsAnnotation } from '../../../apimachinery/balsa/volume-operation.ts';
 import { pod } from '../../../apimachinery/testing/objects.ts';
 import {
   nodes,
@@ -10,7 +11,6 @@ import {
   serviceaccounts,
   storageclasses,
 } from '../../../apimachinery/types/resources.ts';
-import { operationOf, volumeJobsAnnotation } from '../../../apimachinery/volume-operation.ts';
 import { orderMoves } from './move.ts';
 
 const server = await startTestingServer();

@@ -2,16 +2,22 @@
 import { basename, join } from 'node:path';
 import { VolumeOperation as OperationReply } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import { claimsOf } from '../../../apimachinery/claim-users.ts';
-import type { Identity } from '../../../apimachinery/identity.ts';
 import {
   classDirectoryOf,
   isMissing,
   type LocalPath,
   localPathOf,
   localPathRootOf,
-} from '../../../apimachinery/local-path.ts';
-import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../../../apimachinery/move-target.ts';
+} from '../../../apimachinery/balsa/local-path.ts';
+import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../../../apimachinery/balsa/move-target.ts';
+import {
+  describeOperation,
+  operationOf,
+  outcomesOf,
+  type VolumeOperation,
+} from '../../../apimachinery/balsa/volume-operation.ts';
+import { claimsOf } from '../../../apimachinery/claim-users.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
 import {
@@ -22,12 +28,6 @@ import {
   storageclasses,
 } from '../../../apimachinery/types/resources.ts';
 import { classOf, nodeMatchesVolume } from '../../../apimachinery/volume-match.ts';
-import {
-  describeOperation,
-  operationOf,
-  outcomesOf,
-  type VolumeOperation,
-} from '../../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
 import { type ClaimName, type LocalClaim, localClaim, requireAllowed } from './claims.ts';

@@ -3,15 +3,15 @@ import {
   type VolumeOperationRequest,
 } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../../apimachinery/api-error.ts';
-import type { Identity } from '../../../apimachinery/identity.ts';
-import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import {
   canBeCancelled,
   fillsNewVolume,
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../../apimachinery/volume-operation.ts';
+} from '../../../apimachinery/balsa/volume-operation.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { changeVolume, failed, withOperation } from '../../../client/volume-operations.ts';
 import { type ClaimName, localClaim, requireAllowed } from './claims.ts';

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { localPathObject } from '../../../apimachinery/local-path.ts';
-import { roomAnnotation } from '../../../apimachinery/local-path-room.ts';
+import { localPathObject } from '../../../apimachinery/balsa/local-path.ts';
+import { roomAnnotation } from '../../../apimachinery/balsa/local-path-room.ts';
+import { operationOf, volumeJobsAnnotation } from '../../../apimachinery/balsa/volume-operation.ts';
 import { pod } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
-import { operationOf, volumeJobsAnnotation } from '../../../apimachinery/volume-operation.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { changeVolume, withOperation } from '../../../client/volume-operations.ts';
 import { cancelOperation } from './operations.ts';

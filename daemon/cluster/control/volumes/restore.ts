@@ -9,16 +9,17 @@ import type {
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
-import type { Identity } from '../../../apimachinery/identity.ts';
 import {
   classDirectoryOf,
   isLocalPathClass,
   type LocalPath,
   localPathRootOf,
-} from '../../../apimachinery/local-path.ts';
-import { freeBytesOf } from '../../../apimachinery/local-path-room.ts';
-import { whyNodeTakesNoVolume } from '../../../apimachinery/move-target.ts';
+} from '../../../apimachinery/balsa/local-path.ts';
+import { freeBytesOf } from '../../../apimachinery/balsa/local-path-room.ts';
+import { whyNodeTakesNoVolume } from '../../../apimachinery/balsa/move-target.ts';
+import { backupSource, operationOf, outcomesOf } from '../../../apimachinery/balsa/volume-operation.ts';
+import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
+import type { Identity } from '../../../apimachinery/identity.ts';
 import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import {
   nodes,
@@ -28,7 +29,6 @@ import {
   storageclasses,
 } from '../../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../../apimachinery/volume-match.ts';
-import { backupSource, operationOf, outcomesOf } from '../../../apimachinery/volume-operation.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { grantBackup } from '../../../client/volume-backups.ts';
 import { type Order, operationFor, orderOperation } from '../../../client/volume-operations.ts';

@@ -1,5 +1,5 @@
 import type { NodeVolume } from '../../../../proto/generated/balsa/control/v1/nodes.ts';
-import { hasDeleteOrder, localPathOf } from '../../../apimachinery/local-path.ts';
+import { hasDeleteOrder, localPathOf } from '../../../apimachinery/balsa/local-path.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';

@@ -1,6 +1,6 @@
 // What two nodes check before a volume is copied between them.
 
-import type { CopySize, CopySource } from '../../../apimachinery/volume-copy.ts';
+import type { CopySize, CopySource } from '../../../apimachinery/balsa/volume-copy.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mountsBelow } from '../../mount-table.ts';
 import { measureLocalPath } from '../../volumes/local-path-measure.ts';

@@ -1,7 +1,7 @@
 // The jobs `send` and `receive`, which the leader joins by a stream.
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import type { CopyPass, PassResult } from '../../../apimachinery/volume-copy.ts';
+import type { CopyPass, PassResult } from '../../../apimachinery/balsa/volume-copy.ts';
 import { fenceOf } from '../../volumes/local-path-fence.ts';
 import type { JobContext } from '../job.ts';
 import { closeStaging, openStaging, stagingOf } from '../staging.ts';

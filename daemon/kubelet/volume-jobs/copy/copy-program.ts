@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { PassResult } from '../../../apimachinery/volume-copy.ts';
+import type { PassResult } from '../../../apimachinery/balsa/volume-copy.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { spawnTethered } from '../../../lib/supervisor/spawn-child.ts';
 import type { CommandLine } from '../view/view-mount.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import type { CopyPass, PassResult } from '../../../apimachinery/volume-copy.ts';
+import type { CopyPass, PassResult } from '../../../apimachinery/balsa/volume-copy.ts';
 import { relay } from '../../../lib/bulk-chunks.ts';
 import { checkRsync, Interrupted, printable, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';
 import { endOfListing, fields, printRecord } from './listing.ts';

@@ -1,8 +1,8 @@
 // A copy must neither fill the target's disk nor get the target's pods evicted.
 
 import { dirname } from 'node:path';
-import { enforcesSize, sizeOf } from '../../../apimachinery/local-path-size.ts';
-import type { CopySize } from '../../../apimachinery/volume-copy.ts';
+import { enforcesSize, sizeOf } from '../../../apimachinery/balsa/local-path-size.ts';
+import type { CopySize } from '../../../apimachinery/balsa/volume-copy.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';

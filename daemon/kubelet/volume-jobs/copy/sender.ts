@@ -1,6 +1,6 @@
 // The reading end of a pass: it sends a listing, reads a line with rsync's options, and then is rsync's server.
 import { type Duplex, finished } from 'node:stream';
-import type { CopyPass } from '../../../apimachinery/volume-copy.ts';
+import type { CopyPass } from '../../../apimachinery/balsa/volume-copy.ts';
 import { relay } from '../../../lib/bulk-chunks.ts';
 import type { CommandLine, Wrap } from '../view/view-mount.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';

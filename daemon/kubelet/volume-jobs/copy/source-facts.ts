@@ -1,6 +1,6 @@
 // The facts about a directory that decide how it is copied.
 import { createInterface } from 'node:readline';
-import type { CopySize } from '../../../apimachinery/volume-copy.ts';
+import type { CopySize } from '../../../apimachinery/balsa/volume-copy.ts';
 import type { Files } from '../../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../../lib/program-path.ts';
 import type { Wrap } from '../view/view-mount.ts';

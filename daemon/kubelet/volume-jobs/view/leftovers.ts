@@ -1,7 +1,7 @@
 // Undoes what a view has left behind, after a crash or an error.
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseDirectoryName } from '../../../apimachinery/local-path.ts';
+import { parseDirectoryName } from '../../../apimachinery/balsa/local-path.ts';
 import { backoffMs } from '../../../lib/backoff.ts';
 import { unlessAborted } from '../../../lib/bounded-wait.ts';
 import type { Logger } from '../../../lib/logger.ts';

@@ -1,6 +1,6 @@
 // Shows a directory to a program, in a mount namespace that ends with the program.
 import { basename, join } from 'node:path';
-import { type LocalPath, parseDirectoryName } from '../../../apimachinery/local-path.ts';
+import { type LocalPath, parseDirectoryName } from '../../../apimachinery/balsa/local-path.ts';
 import { ProgramError, type ProgramOptions, runProgram } from '../../../lib/run-program.ts';
 
 export type CommandLine = [program: string, ...args: string[]];

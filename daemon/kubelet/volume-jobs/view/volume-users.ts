@@ -1,6 +1,6 @@
 import { ContainerState } from '../../../../proto/generated/cri/runtime/v1/api.ts';
 import { claimNameOf } from '../../../apimachinery/attached-volume.ts';
-import { type LocalPath, parseDirectoryName } from '../../../apimachinery/local-path.ts';
+import { type LocalPath, parseDirectoryName } from '../../../apimachinery/balsa/local-path.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
 import { pods } from '../../../apimachinery/types/resources.ts';
 import { labels } from '../../container/labels.ts';

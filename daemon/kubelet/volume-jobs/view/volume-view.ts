@@ -1,6 +1,6 @@
 // What a backup or a copy reads of a volume, and how consistent that is. docs/internals/volume-operations.md has the design.
 import { randomBytes } from 'node:crypto';
-import { generationOf, missingMessage } from '../../../apimachinery/local-path.ts';
+import { generationOf, missingMessage } from '../../../apimachinery/balsa/local-path.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mountsBelow } from '../../mount-table.ts';
 import { inspectVolume, whyMissing } from '../../volumes/local-path-identity.ts';

@@ -1,4 +1,4 @@
-import { localPathOf } from '../../../../daemon/apimachinery/local-path.ts';
+import { localPathOf } from '../../../../daemon/apimachinery/balsa/local-path.ts';
 import { nodes, persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import { changeVolume, withOperation } from '../../../../daemon/client/volume-operations.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';

@@ -1,7 +1,7 @@
 // Containers that cannot start, each for one reason, with the diagnosis that every runtime must lead to.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { diagnosisOf } from '../../../../daemon/apimachinery/pod-diagnosis.ts';
+import { diagnosisOf } from '../../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { architecture } from '../../../../daemon/kubelet/node/host-facts.ts';
 import { imageArchive } from '../../../../scripts/image-archive.mjs';
 import { staticBusybox } from '../../../../scripts/prerequisites.mjs';

@@ -1,6 +1,7 @@
 // What the user does with HelmCharts. The chart `db1` is in the namespace `addons-db1`, and its release in `default`.
+
+import { type HelmChart, helmchartconfigs, helmcharts } from '../../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { findCondition } from '../../../../daemon/apimachinery/conditions.ts';
-import { type HelmChart, helmchartconfigs, helmcharts } from '../../../../daemon/apimachinery/helm-chart.ts';
 import type { Resource } from '../../../../daemon/apimachinery/resource.ts';
 import * as r from '../../../../daemon/apimachinery/types/resources.ts';
 import { objectKey } from '../../../../daemon/controllers/object-key.ts';

@@ -2,7 +2,7 @@
 // Its objects are in kube-system, which no other workload touches, so nothing ever orders one of its claims to go.
 import { rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { helmchartconfigs, helmcharts } from '../../../../daemon/apimachinery/helm-chart.ts';
+import { helmchartconfigs, helmcharts } from '../../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { Resource } from '../../../../daemon/apimachinery/resource.ts';
 import { persistentvolumeclaims } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';

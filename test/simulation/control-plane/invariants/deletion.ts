@@ -1,4 +1,4 @@
-import { hasDeleteOrder } from '../../../../daemon/apimachinery/local-path.ts';
+import { hasDeleteOrder } from '../../../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../daemon/apimachinery/types/resources.ts';
 import {

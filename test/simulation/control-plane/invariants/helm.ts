@@ -1,10 +1,10 @@
-import { findCondition } from '../../../../daemon/apimachinery/conditions.ts';
 import {
   deleteClaimsAnnotation,
   type HelmChart,
   helmchartconfigs,
   helmcharts,
-} from '../../../../daemon/apimachinery/helm-chart.ts';
+} from '../../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { findCondition } from '../../../../daemon/apimachinery/conditions.ts';
 import type { PersistentVolumeClaim } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../../daemon/apimachinery/types/resources.ts';
 import { historyOf, labelOf, recordOf } from '../add-ons/scripted-helm.ts';

@@ -1,6 +1,6 @@
+import { helmcharts } from '../../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { isMissing } from '../../../../daemon/apimachinery/balsa/local-path.ts';
 import { isPodActive, isPodReady } from '../../../../daemon/apimachinery/conditions.ts';
-import { helmcharts } from '../../../../daemon/apimachinery/helm-chart.ts';
-import { isMissing } from '../../../../daemon/apimachinery/local-path.ts';
 import { keyOf } from '../../../../daemon/apimachinery/object-key.ts';
 import { milliOf } from '../../../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { EndpointSlice } from './types/discovery-v1.ts';
+import type { EndpointSlice } from '../types/discovery-v1.ts';
 
 /** On the EndpointSlice `default/kubernetes`: the servers' `--node-external-ip`, as `<endpoint>=<external>,...`. */
 export const externalAddressesAnnotation = 'balsa.io/external-addresses';

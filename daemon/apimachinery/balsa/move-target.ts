@@ -1,13 +1,13 @@
 // Whether a node can take a volume and its pods. A pod has stopped by the time the scheduler is asked, so this answers ahead of it.
-import { isConditionTrue } from './conditions.ts';
-import { collide, hostPortsOf } from './host-ports.ts';
-import { labelSelectorMatcher } from './label-selector.ts';
-import { nodeMatchesPod } from './node-selector.ts';
-import { keyOf } from './object-key.ts';
-import { parseQuantity } from './quantity.ts';
-import { addUsage, specAmounts, type Usage } from './quota-usage.ts';
-import { repellingEffects, untoleratedTaint } from './taints.ts';
-import type { Namespace, Node, Pod, PodAffinityTerm } from './types/core-v1.ts';
+import { isConditionTrue } from '../conditions.ts';
+import { collide, hostPortsOf } from '../host-ports.ts';
+import { labelSelectorMatcher } from '../label-selector.ts';
+import { nodeMatchesPod } from '../node-selector.ts';
+import { keyOf } from '../object-key.ts';
+import { parseQuantity } from '../quantity.ts';
+import { addUsage, specAmounts, type Usage } from '../quota-usage.ts';
+import { repellingEffects, untoleratedTaint } from '../taints.ts';
+import type { Namespace, Node, Pod, PodAffinityTerm } from '../types/core-v1.ts';
 import { runsVolumeJobs } from './volume-operation.ts';
 
 export function whyNodeTakesNoPart(node: Node): string | undefined {

@@ -1,4 +1,4 @@
-import { isApiError } from './api-error.ts';
+import { isApiError } from '../api-error.ts';
 
 /** The cause that a 403 has when the stored objects have reached `--max-stored-bytes`. */
 export const storageLimitCause = 'StorageLimitReached';

@@ -1,6 +1,6 @@
 // The answer to `GET <object>?history=true`: see docs/guide/history.md.
 
-import type { KubernetesObject } from './resource.ts';
+import type { KubernetesObject } from '../resource.ts';
 
 /** An object at one revision. */
 export interface ObjectState {

@@ -1,5 +1,5 @@
 // The names that Traefik and its Helm charts have in k3s.
-import type { Ingress, IngressClass } from './types/networking-v1.ts';
+import type { Ingress, IngressClass } from '../types/networking-v1.ts';
 
 /** The `spec.controller` of the IngressClasses that Traefik serves. */
 export const traefikController = 'traefik.io/ingress-controller';

@@ -1,7 +1,7 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
 import { basename, dirname, isAbsolute, join } from 'node:path';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../types/core-v1.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './local-path.ts';
-import type { Node, PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
 
 /** Annotation of a volume: the `VolumeOperation` in flight, as JSON. */
 export const operationAnnotation = 'balsa.io/volume-operation';

@@ -1,5 +1,5 @@
 /** What the ACME controller, the nodes and `balsactl why` agree on. */
-import type { KubernetesObject } from './resource.ts';
+import type { KubernetesObject } from '../resource.ts';
 
 /** On an Ingress or a Gateway: its TLS Secrets are to be issued. Many charts have it in their values. */
 export const acmeAnnotation = 'kubernetes.io/tls-acme';

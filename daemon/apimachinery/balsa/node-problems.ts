@@ -1,10 +1,10 @@
 // All that is wrong with a node or keeps pods away from it, for `status`, `why`, the console and the metric.
-import { own } from '../lib/own-keys.ts';
+import { own } from '../../lib/own-keys.ts';
+import { findCondition, isPodTerminal } from '../conditions.ts';
+import type { Node, NodeCondition, Pod } from '../types/core-v1.ts';
 import { componentReportOf, componentsCondition, failuresIn } from './component-report.ts';
-import { findCondition, isPodTerminal } from './conditions.ts';
 import { duplicateConditionType } from './duplicate-node.ts';
 import { brokenPathsCondition } from './pod-network.ts';
-import type { Node, NodeCondition, Pod } from './types/core-v1.ts';
 
 export interface NodeProblem {
   /** `NotReady`, `Cordoned`, `TooManyPods`, `PodRangeFull`, the type of a condition, or the key of a taint. */

@@ -1,4 +1,4 @@
-import type { Node, NodeCondition } from './types/core-v1.ts';
+import type { Node, NodeCondition } from '../types/core-v1.ts';
 
 export const duplicateConditionType = 'DuplicateMachine';
 

@@ -1,5 +1,5 @@
 // The Service that leads to the built-in Ingress proxy.
-import type { Service } from './types/core-v1.ts';
+import type { Service } from '../types/core-v1.ts';
 
 export const proxyServiceKey = { namespace: 'kube-system', name: 'balsa-ingress' } as const;
 export const proxyServiceLabels = { 'app.kubernetes.io/name': 'balsa-ingress' } as const;

@@ -1,9 +1,9 @@
 // What the API server and the scheduler know of the TypeScript plug-ins of `--plugin-dir`.
-import type { Identity } from './identity.ts';
-import type { KubernetesObject } from './resource.ts';
-import type { NamedRuleWithOperations } from './types/admissionregistration-v1.ts';
-import type { Node, Pod } from './types/core-v1.ts';
-import type { LabelSelector } from './types/meta-v1.ts';
+import type { Identity } from '../identity.ts';
+import type { KubernetesObject } from '../resource.ts';
+import type { NamedRuleWithOperations } from '../types/admissionregistration-v1.ts';
+import type { Node, Pod } from '../types/core-v1.ts';
+import type { LabelSelector } from '../types/meta-v1.ts';
 
 export type AdmissionHookName = 'mutate' | 'validate';
 

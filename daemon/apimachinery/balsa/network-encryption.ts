@@ -1,5 +1,5 @@
-import { cidrsContain } from '../lib/ip.ts';
-import type { Node, NodeCondition } from './types/core-v1.ts';
+import { cidrsContain } from '../../lib/ip.ts';
+import type { Node, NodeCondition } from '../types/core-v1.ts';
 
 /** The ConfigMap whose key `encryption` tells every node whether to encrypt pod traffic: `wireguard` or `none`. */
 export const encryptionSetting = { namespace: 'kube-system', name: 'balsa-network-encryption' } as const;

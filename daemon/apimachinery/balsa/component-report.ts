@@ -1,7 +1,7 @@
 // What a node says on its Node about its components.
-import type { ComponentStatus } from '../lib/components/component.ts';
-import { findCondition } from './conditions.ts';
-import type { Node } from './types/core-v1.ts';
+import type { ComponentStatus } from '../../lib/components/component.ts';
+import { findCondition } from '../conditions.ts';
+import type { Node } from '../types/core-v1.ts';
 
 /** True while a component fails. It does not taint the node. */
 export const componentsCondition = 'ComponentsDegraded';

@@ -1,5 +1,5 @@
-import { claimNameOf } from './attached-volume.ts';
-import type { Pod } from './types/core-v1.ts';
+import { claimNameOf } from '../attached-volume.ts';
+import type { Pod } from '../types/core-v1.ts';
 
 /** Annotation of a pod: the names of its volumes that are not backed up, separated by commas. */
 export const excludesAnnotation = 'backup.velero.io/backup-volumes-excludes';

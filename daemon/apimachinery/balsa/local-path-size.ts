@@ -1,6 +1,6 @@
 // The size of a local-path volume, as the controllers and the kubelet agree on it; docs/internals/storage.md has the protocol.
-import { tryParseQuantity } from './quantity.ts';
-import type { PersistentVolume } from './types/core-v1.ts';
+import { tryParseQuantity } from '../quantity.ts';
+import type { PersistentVolume } from '../types/core-v1.ts';
 import { operationOf } from './volume-operation.ts';
 
 /** Parameter of a StorageClass: "true" or "false". */

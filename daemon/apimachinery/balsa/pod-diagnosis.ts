@@ -1,6 +1,6 @@
 // What a kubelet has found out about a failure of a pod. It is a condition of the pod, because events expire and are throttled.
-import { findCondition } from './conditions.ts';
-import type { Container, Pod, PodCondition } from './types/core-v1.ts';
+import { findCondition } from '../conditions.ts';
+import type { Container, Pod, PodCondition } from '../types/core-v1.ts';
 
 /** Scripts may rely on these; docs/reference/kubelet.md lists them. A reader must expect others from a newer kubelet. */
 export type DiagnosisReason =

@@ -1,5 +1,5 @@
-import { controllerOf } from './owner-reference.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
+import { controllerOf } from '../owner-reference.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../types/core-v1.ts';
 
 /** Label or annotation of a claim: `false` or `true`. */
 const backupKey = 'balsa.io/backup';

@@ -1,6 +1,6 @@
 // k3s's HelmChart and HelmChartConfig. daemon/helm/crds.ts describes their fields.
-import type { KubernetesObject, Resource } from './resource.ts';
-import type { Condition, ObjectMeta } from './types/meta-v1.ts';
+import type { KubernetesObject, Resource } from '../resource.ts';
+import type { Condition, ObjectMeta } from '../types/meta-v1.ts';
 
 export const helmGroup = 'helm.cattle.io';
 /** Names the controller that has claimed a HelmChart; every other one leaves it alone. Balsa's CRDs have it too. */

@@ -1,6 +1,6 @@
 // How much room nodes have for new local-path volumes. docs/internals/storage.md says how they report it.
 import { isAbsolute, resolve } from 'node:path';
-import type { Node } from './types/core-v1.ts';
+import type { Node } from '../types/core-v1.ts';
 
 /** Annotation of a Node: a JSON list of its `DiskRoom`s. */
 export const roomAnnotation = 'balsa.io/local-path-room';

@@ -1,5 +1,5 @@
-import { findCondition } from './conditions.ts';
-import type { Node, NodeCondition } from './types/core-v1.ts';
+import { findCondition } from '../conditions.ts';
+import type { Node, NodeCondition } from '../types/core-v1.ts';
 
 /** On a Node: what other nodes need to choose between a direct route and VXLAN. */
 export const routingAnnotation = 'balsa.io/pod-routing';

@@ -1,7 +1,7 @@
 import t from 'tap';
+import { node, pod } from '../testing/objects.ts';
 import { componentsAnnotation } from './component-report.ts';
 import { nodeProblems } from './node-problems.ts';
-import { node, pod } from './testing/objects.ts';
 
 /** The types of the problems; faults with an exclamation mark. */
 function problemsOf({ conditions = {}, pods, stale = false, ...fields }) {

@@ -1,6 +1,6 @@
 import { basename, dirname, isAbsolute } from 'node:path';
-import type { Node, PersistentVolume } from './types/core-v1.ts';
-import type { StorageClass } from './types/storage-v1.ts';
+import type { Node, PersistentVolume } from '../types/core-v1.ts';
+import type { StorageClass } from '../types/storage-v1.ts';
 
 // What the controller, the kubelet and balsactl agree on about local-path volumes; docs/internals/storage.md has the protocol.
 

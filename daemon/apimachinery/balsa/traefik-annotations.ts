@@ -1,6 +1,6 @@
 /** Which of Traefik's annotations the built-in proxy honours, on an Ingress and on a Service. */
-import { own } from '../lib/own-keys.ts';
-import type { KubernetesObject } from './resource.ts';
+import { own } from '../../lib/own-keys.ts';
+import type { KubernetesObject } from '../resource.ts';
 import { useTraefikCommand } from './traefik.ts';
 
 export const traefikPrefix = 'traefik.ingress.kubernetes.io/';
