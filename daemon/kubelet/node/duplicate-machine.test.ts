@@ -83,7 +83,7 @@ t.test('the annotation names the duplicate, whatever the message says', async (t
   clone.remember(await write(second));
   const named = await original.check(await read());
   t.same(named.metadata.annotations, { 'balsa.io/duplicate-machine': second });
-  t.match(duplicateConditionOf(named)?.message, /^the machine at 192\.0\.2\.11 /, 'as release 9687bbc reads it');
+  t.match(duplicateConditionOf(named)?.message, /^the machine at 192\.0\.2\.11 /, 'as 0.2.0 reads it');
   await announce('in other words');
   await t.resolves(original.check(await read()));
   await t.rejects(clone.check(await write(first)), DuplicateMachineError);
