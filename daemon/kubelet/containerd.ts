@@ -61,7 +61,7 @@ export interface Containerd {
   end(options?: { removePods: boolean }): Promise<void>;
 }
 
-const MAX_SOCKET_PATH = 107;
+const maxSocketPathBytes = 107;
 /** What image pulls depend on. */
 const pullVariables = [
   'HTTP_PROXY',
@@ -83,7 +83,7 @@ export function containerdStateDir(dataDir: string, runDir: string): string {
   const hash = createHash('sha256').update(dataDir).digest('hex').slice(0, 8);
   const directory = join(runDir, `containerd-${hash}`);
   // containerd appends `.ttrpc` to the socket's name.
-  return join(directory, 'containerd.sock.ttrpc').length <= MAX_SOCKET_PATH ? directory : `/run/balsa-${hash}`;
+  return join(directory, 'containerd.sock.ttrpc').length <= maxSocketPathBytes ? directory : `/run/balsa-${hash}`;
 }
 
 /** containerd rewrites each container's status file when it starts, and loses track of the containers for which it cannot. */

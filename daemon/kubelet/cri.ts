@@ -13,13 +13,13 @@ import { type ContainerRuntime, type ImageConfig, isRuntimeError, RuntimeError }
 import { featuresOf, hostHasSeLinux } from './runtime-features.ts';
 import { connectUnary, type Method } from './unary-client.ts';
 
-const DEFAULT_TIMEOUT_MS = 120_000;
+const defaultTimeoutMs = 120_000;
 /** A runtime that cannot say within this time how it is counts as down. */
-const STATUS_TIMEOUT_MS = 10_000;
+const statusTimeoutMs = 10_000;
 /** Sandboxes wait for CNI plugins, which may be slow. */
-const SANDBOX_TIMEOUT_MS = 240_000;
+const sandboxTimeoutMs = 240_000;
 /** Runtimes give up on a pull that makes no progress, some only if they are configured to. */
-const PULL_TIMEOUT_MS = 3_600_000;
+const pullTimeoutMs = 3_600_000;
 
 async function ignoreNotFound(action: Promise<unknown>): Promise<void> {
   try {
@@ -82,7 +82,7 @@ type Call = <Request, Response>(
 /** The CRI v1 runtime behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
 export function connectRuntime(endpoint: string, observe: CallObserver = () => {}): ContainerRuntime {
   const client = connectUnary(endpoint);
-  const call: Call = async (method, request, timeoutMs = DEFAULT_TIMEOUT_MS, signal) => {
+  const call: Call = async (method, request, timeoutMs = defaultTimeoutMs, signal) => {
     const began = performance.now();
     let failed = true;
     try {
@@ -107,10 +107,10 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
 function runtimeCalls(call: Call) {
   return {
     version: () => call(Runtime.version, { version: 'v1' }),
-    status: async () => (await call(Runtime.status, { verbose: false }, STATUS_TIMEOUT_MS)).status?.conditions ?? [],
+    status: async () => (await call(Runtime.status, { verbose: false }, statusTimeoutMs)).status?.conditions ?? [],
     async features() {
       const seLinux = hostHasSeLinux();
-      return featuresOf(await call(Runtime.status, { verbose: seLinux }, STATUS_TIMEOUT_MS), seLinux);
+      return featuresOf(await call(Runtime.status, { verbose: seLinux }, statusTimeoutMs), seLinux);
     },
     async cgroupDriver() {
       try {
@@ -122,7 +122,7 @@ function runtimeCalls(call: Call) {
       }
     },
     async handlerNames() {
-      const { runtimeHandlers, info } = await call(Runtime.status, { verbose: true }, STATUS_TIMEOUT_MS);
+      const { runtimeHandlers, info } = await call(Runtime.status, { verbose: true }, statusTimeoutMs);
       // containerd 1.x has them only in its configuration.
       const { containerd } = JSON.parse(info['config'] ?? '{}') as { containerd?: { runtimes?: object } };
       const names = new Set([...runtimeHandlers.map(({ name }) => name), ...Object.keys(containerd?.runtimes ?? {})]);
@@ -143,11 +143,11 @@ function sandboxCalls(call: Call) {
     unlessUnlisted(action, () => listPodSandboxes({ id }));
   return {
     async runPodSandbox(config, runtimeHandler) {
-      return (await call(Runtime.runPodSandbox, { config, runtimeHandler }, SANDBOX_TIMEOUT_MS)).podSandboxId;
+      return (await call(Runtime.runPodSandbox, { config, runtimeHandler }, sandboxTimeoutMs)).podSandboxId;
     },
     stopPodSandbox: (podSandboxId) =>
       despiteTornCniCache(podSandboxId, () =>
-        ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, SANDBOX_TIMEOUT_MS)),
+        ignoreNotFound(call(Runtime.stopPodSandbox, { podSandboxId }, sandboxTimeoutMs)),
       ),
     removePodSandbox: (podSandboxId) =>
       despiteTornCniCache(podSandboxId, () => ignoreNotFound(call(Runtime.removePodSandbox, { podSandboxId }))),
@@ -173,7 +173,7 @@ function containerCalls(call: Call) {
     },
     stopContainer(containerId, timeoutSeconds) {
       const request = { containerId, timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) };
-      const stop = call(Runtime.stopContainer, request, timeoutSeconds * 1000 + DEFAULT_TIMEOUT_MS);
+      const stop = call(Runtime.stopContainer, request, timeoutSeconds * 1000 + defaultTimeoutMs);
       return ignoreNotFound(onContainer(containerId, stop));
     },
     removeContainer: (containerId) =>
@@ -202,7 +202,7 @@ function streamingCalls(call: Call) {
       call(
         Runtime.execSync,
         { containerId, cmd: [...command], timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) },
-        timeoutSeconds === 0 ? 0 : timeoutSeconds * 1000 + DEFAULT_TIMEOUT_MS,
+        timeoutSeconds === 0 ? 0 : timeoutSeconds * 1000 + defaultTimeoutMs,
         signal,
       ),
     async exec({ command, ...options }) {
@@ -231,7 +231,7 @@ function imageCalls(call: Call) {
     },
     async pullImage(image, auth, sandboxConfig, signal) {
       const request = { image: imageSpec(image), auth: auth && AuthConfig.fromPartial(auth), sandboxConfig };
-      return (await call(Images.pullImage, request, PULL_TIMEOUT_MS, signal)).imageRef;
+      return (await call(Images.pullImage, request, pullTimeoutMs, signal)).imageRef;
     },
     removeImage: (image) => ignoreNotFound(call(Images.removeImage, { image: imageSpec(image) })),
     imageFsInfo: async () => (await call(Images.imageFsInfo, {})).imageFilesystems,

@@ -3,7 +3,7 @@ import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 import { processesWith } from '../lib/processes.ts';
 
-const LOOK_MS = 30_000;
+const pollMs = 30_000;
 
 const read = (path: string): string => {
   try {
@@ -61,7 +61,7 @@ export function endShim(pid: number): void {
  */
 export function removeStrayShims(socket: string, logger: Logger): () => void {
   let suspects: readonly number[] = [];
-  const timer = every(LOOK_MS, { logger }, () => {
+  const timer = every(pollMs, { logger }, () => {
     const found = findStrayShims(socket);
     for (const pid of found.filter((one) => suspects.includes(one))) {
       logger.info({ pid }, 'killing an orphaned containerd shim');

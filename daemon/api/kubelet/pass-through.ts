@@ -88,13 +88,13 @@ function open(upstream: Upstream, method: string, headers: Record<string, string
 }
 
 /** What is read of a refusal's text. */
-const MAX_REFUSAL = 10_000;
+const maxRefusalBytes = 10_000;
 
 async function refusalText(response: IncomingMessage): Promise<string> {
   let text = '';
   for await (const chunk of response) {
     text += String(chunk);
-    if (text.length > MAX_REFUSAL) break;
+    if (text.length > maxRefusalBytes) break;
   }
   return text.trimEnd();
 }

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { CGROUP_ROOT, type CgroupHost, podCgroupPaths } from './cgroups.ts';
+import { type CgroupHost, cgroupMount, podCgroupPaths } from './cgroups.ts';
 
 /** What a device has read and written for a cgroup. */
 export interface DeviceUsage {
@@ -62,7 +62,7 @@ export async function findContainerCgroup(
 }
 
 const directory = (controller: string, path: string, { cgroup2 }: CgroupHost): string =>
-  cgroup2 ? join(CGROUP_ROOT, path) : join(CGROUP_ROOT, controller, path);
+  cgroup2 ? join(cgroupMount, path) : join(cgroupMount, controller, path);
 
 const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
 

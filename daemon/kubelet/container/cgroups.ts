@@ -13,7 +13,7 @@ import { podLinuxResources } from './resources.ts';
 import { hasSwapController } from './swap.ts';
 
 /** Where the kernel shows cgroups; on v1 there is a directory for each controller. */
-export const CGROUP_ROOT = '/sys/fs/cgroup';
+export const cgroupMount = '/sys/fs/cgroup';
 
 export interface CgroupHost {
   /** systemd names and owns cgroups (as slices), else they are plain directories. */
@@ -39,7 +39,7 @@ export function linuxCgroups(host: CgroupHost): Cgroups {
     set: (name, resources, options) => setCgroup(name, resources, host, options?.strict ?? false),
     removePod: (uid) => removePodCgroup(uid, host),
     hasSwapController() {
-      hasSwap ??= hasSwapController(CGROUP_ROOT, host.cgroup2);
+      hasSwap ??= hasSwapController(cgroupMount, host.cgroup2);
       return hasSwap;
     },
   };
@@ -86,7 +86,7 @@ async function ignoring(codes: readonly string[], action: Promise<unknown>): Pro
 }
 
 async function hierarchies(cgroup2: boolean): Promise<string[]> {
-  return cgroup2 ? [CGROUP_ROOT] : (await readdir(CGROUP_ROOT)).map((controller) => join(CGROUP_ROOT, controller));
+  return cgroup2 ? [cgroupMount] : (await readdir(cgroupMount)).map((controller) => join(cgroupMount, controller));
 }
 
 /** Level by level: Node's recursive mkdir never ends on a file system that answers ENOENT to every try. */
@@ -108,9 +108,9 @@ async function makeCgroup(root: string, path: string, cgroup2: boolean): Promise
 async function writeCgroup(path: string, resources: CgroupResources, cgroup2: boolean, strict: boolean): Promise<void> {
   const settings = cgroup2 ? cgroup2Settings : cgroup1Settings;
   for (const controller of new Set(settings.map((setting) => setting.controller)))
-    await makeCgroup(join(CGROUP_ROOT, controller), path, cgroup2);
+    await makeCgroup(join(cgroupMount, controller), path, cgroup2);
   for (const { controller, file, value } of settings) {
-    const write = writeFile(join(CGROUP_ROOT, controller, path, file), value(resources));
+    const write = writeFile(join(cgroupMount, controller, path, file), value(resources));
     // EINVAL, EBUSY: less than what its containers have or use now.
     await ignoring(strict ? [] : ['ENOENT', 'EROFS', 'EACCES', 'EINVAL', 'EBUSY'], write);
   }
@@ -158,8 +158,8 @@ async function removeTree(directory: string): Promise<boolean> {
 }
 
 /** A process that was killed leaves its cgroup a moment later. */
-const REMOVE_TRIES = 40;
-const REMOVE_PAUSE_MS = 50;
+const removeTries = 40;
+const removePauseMs = 50;
 
 /**
  * Takes a pod's cgroup away in every hierarchy; there may be none left. Looks in the tiers of all QoS classes, because of a
@@ -170,8 +170,8 @@ export async function removePodCgroup(uid: string, host: CgroupHost): Promise<vo
   if (host.systemd) await removeSlices(paths.map((path) => basename(path)));
   const directories = (await hierarchies(host.cgroup2)).flatMap((root) => paths.map((path) => join(root, path)));
   let left = directories;
-  for (let tries = 0; left.length > 0 && tries < REMOVE_TRIES; tries++) {
-    if (tries > 0) await sleep(REMOVE_PAUSE_MS);
+  for (let tries = 0; left.length > 0 && tries < removeTries; tries++) {
+    if (tries > 0) await sleep(removePauseMs);
     const removed = await Promise.all(left.map(removeTree));
     left = left.filter((_, index) => removed[index] !== true);
   }

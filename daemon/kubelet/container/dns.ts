@@ -4,9 +4,9 @@ import { decodeText } from '../../apimachinery/text-file.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { ifMissing } from '../../lib/errors.ts';
 
-const MAX_NAMESERVERS = 3;
-const MAX_SEARCHES = 32;
-const MAX_SEARCH_CHARACTERS = 2048;
+const maxNameservers = 3;
+const maxSearches = 32;
+const maxSearchCharacters = 2048;
 
 export interface ClusterDns {
   readonly servers: readonly string[];
@@ -31,13 +31,13 @@ export function parseResolvConf(text: string): DNSConfig {
 
 const isLoopback = (server: string): boolean => server.startsWith('127.') || server === '::1';
 
-const RESOLVED_UPSTREAM = '/run/systemd/resolve/resolv.conf';
+const resolvedUpstream = '/run/systemd/resolve/resolv.conf';
 
 /**
  * The node's own resolv.conf, for pods that use it. Where that names only a resolver on the loopback interface
  * (systemd-resolved), which pods cannot reach, the resolvers behind it. A host may have no such file; one that cannot be read rejects.
  */
-export async function hostDns(file = '/etc/resolv.conf', upstreamFile = RESOLVED_UPSTREAM): Promise<DNSConfig> {
+export async function hostDns(file = '/etc/resolv.conf', upstreamFile = resolvedUpstream): Promise<DNSConfig> {
   const read = (path: string): Promise<string> =>
     readFile(path, 'utf8')
       .catch(ifMissing(''))
@@ -66,13 +66,13 @@ const unique = (items: readonly string[]): string[] => [...new Set(items)];
 
 function withinLimits(config: DNSConfig, warn: Warn): DNSConfig {
   const searches: string[] = [];
-  for (const search of config.searches.slice(0, MAX_SEARCHES)) {
-    if ([...searches, search].join(' ').length > MAX_SEARCH_CHARACTERS) break;
+  for (const search of config.searches.slice(0, maxSearches)) {
+    if ([...searches, search].join(' ').length > maxSearchCharacters) break;
     searches.push(search);
   }
-  const omitted = [...config.servers.slice(MAX_NAMESERVERS), ...config.searches.slice(searches.length)];
+  const omitted = [...config.servers.slice(maxNameservers), ...config.searches.slice(searches.length)];
   if (omitted.length > 0) warn(`Nameserver or search limits were exceeded; omitted: ${omitted.join(' ')}`);
-  return { ...config, servers: config.servers.slice(0, MAX_NAMESERVERS), searches };
+  return { ...config, servers: config.servers.slice(0, maxNameservers), searches };
 }
 
 /** A pod reaches resolvers on the node's loopback interface, such as Docker's, only through the cluster DNS, which forwards to them. */

@@ -2,9 +2,9 @@
 import type { ContainerConfig } from '../runtime.ts';
 
 /** With pages of 4 KiB and a stack limit of 8 MiB. Larger ones allow more, so exceeding these is only a warning. */
-const MAX_STRING_BYTES = 128 * 1024;
-const MAX_TOTAL_BYTES = 2 * 1024 * 1024;
-const POINTER_BYTES = 8;
+const maxStringBytes = 128 * 1024;
+const maxTotalBytes = 2 * 1024 * 1024;
+const pointerBytes = 8;
 
 const remedy = 'If the container fails with "argument list too long", mount the data as a volume';
 
@@ -16,13 +16,13 @@ export function execSizeWarning({ envs, command, args }: ContainerConfig): strin
     ...command.map((word, at) => sized(`command[${at}]`, word)),
     ...args.map((word, at) => sized(`args[${at}]`, word)),
   ];
-  const large = strings.find(({ bytes }) => bytes > MAX_STRING_BYTES);
+  const large = strings.find(({ bytes }) => bytes > maxStringBytes);
   if (large !== undefined)
-    return `${large.name} takes ${large.bytes} bytes, and Linux usually allows ${MAX_STRING_BYTES}. ${remedy}`;
-  const total = strings.reduce((sum, { bytes }) => sum + bytes + POINTER_BYTES, 0);
-  if (total <= MAX_TOTAL_BYTES) return undefined;
+    return `${large.name} takes ${large.bytes} bytes, and Linux usually allows ${maxStringBytes}. ${remedy}`;
+  const total = strings.reduce((sum, { bytes }) => sum + bytes + pointerBytes, 0);
+  if (total <= maxTotalBytes) return undefined;
   return (
-    `The arguments and ${envs.length} environment variables take ${total} bytes, and Linux usually allows ${MAX_TOTAL_BYTES}. ` +
+    `The arguments and ${envs.length} environment variables take ${total} bytes, and Linux usually allows ${maxTotalBytes}. ` +
     `${remedy}, or set enableServiceLinks: false`
   );
 }

@@ -1,11 +1,13 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 
-const MAX_HOSTNAME = 63;
+const maxHostnameLength = 63;
 
 /** The short host name and the domain of a pod; the latter is empty without a `subdomain`. */
 export function podHostname(pod: Pod, clusterDomain: string): { hostname: string; domain: string } {
   const { hostname = '', subdomain = '', setHostnameAsFQDN, hostnameOverride } = pod.spec ?? {};
-  const name = (hostname === '' ? (pod.metadata?.name ?? '') : hostname).slice(0, MAX_HOSTNAME).replace(/[-.]+$/, '');
+  const name = (hostname === '' ? (pod.metadata?.name ?? '') : hostname)
+    .slice(0, maxHostnameLength)
+    .replace(/[-.]+$/, '');
   const domain = subdomain === '' ? '' : `${subdomain}.${pod.metadata?.namespace}.svc.${clusterDomain}`;
   if (hostnameOverride !== undefined && hostnameOverride !== '') return { hostname: hostnameOverride, domain: '' };
   if (setHostnameAsFQDN === true && domain !== '') return { hostname: `${name}.${domain}`, domain };
@@ -14,8 +16,8 @@ export function podHostname(pod: Pod, clusterDomain: string): { hostname: string
 
 /** Throws for a name that the kernel would refuse. Only `setHostnameAsFQDN` makes one that long. */
 export function checkHostname(hostname: string): void {
-  if (hostname.length <= MAX_HOSTNAME + 1) return;
-  const problem = `FQDN ${hostname} is too long (${MAX_HOSTNAME + 1} characters is the max, ${hostname.length} requested)`;
+  if (hostname.length <= maxHostnameLength + 1) return;
+  const problem = `FQDN ${hostname} is too long (${maxHostnameLength + 1} characters is the max, ${hostname.length} requested)`;
   throw new Error(`${problem}: shorten hostname or subdomain, or unset setHostnameAsFQDN`);
 }
 

@@ -4,11 +4,11 @@ import { containerAmounts, specAmounts } from '../../apimachinery/quota-usage.ts
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from './qos.ts';
 
-const MIN_SHARES = 2;
-const MAX_SHARES = 262_144;
-const SHARES_PER_CPU = 1024;
-const QUOTA_PERIOD_US = 100_000;
-const MIN_QUOTA_US = 1000;
+const minShares = 2;
+const maxShares = 262_144;
+const sharesPerCpu = 1024;
+const quotaPeriodUs = 100_000;
+const minQuotaUs = 1000;
 
 /** The node facts that resources depend on. */
 export interface NodeResources {
@@ -18,13 +18,13 @@ export interface NodeResources {
 }
 
 export function milliCpuToShares(milli: number): number {
-  if (milli === 0) return MIN_SHARES;
-  return Math.min(MAX_SHARES, Math.max(MIN_SHARES, Math.floor((milli * SHARES_PER_CPU) / 1000)));
+  if (milli === 0) return minShares;
+  return Math.min(maxShares, Math.max(minShares, Math.floor((milli * sharesPerCpu) / 1000)));
 }
 
 /** CPU time in microseconds per period; 0 for no limit. */
 export function milliCpuToQuota(milli: number): number {
-  return milli === 0 ? 0 : Math.max(MIN_QUOTA_US, Math.floor((milli * QUOTA_PERIOD_US) / 1000));
+  return milli === 0 ? 0 : Math.max(minQuotaUs, Math.floor((milli * quotaPeriodUs) / 1000));
 }
 
 /** What the pod asks for as a whole and no container does, shared out evenly. */
@@ -61,7 +61,7 @@ function cpuAndMemory(resources: ResourceRequirements | undefined): Partial<Linu
   return {
     cpuShares: BigInt(milliCpuToShares(request)),
     cpuQuota: BigInt(milliCpuToQuota(limit)),
-    cpuPeriod: BigInt(QUOTA_PERIOD_US),
+    cpuPeriod: BigInt(quotaPeriodUs),
     memoryLimitInBytes: BigInt(unitsOf(resources?.limits?.['memory'])),
   };
 }
@@ -115,7 +115,7 @@ export const milliCpuRequest = (pod: Pod): number => milliOf(podRequirements(pod
 export const cpuShare = (milliCpus: number): LinuxContainerResources =>
   LinuxContainerResources.fromPartial({
     cpuShares: BigInt(milliCpuToShares(milliCpus)),
-    cpuPeriod: BigInt(QUOTA_PERIOD_US),
+    cpuPeriod: BigInt(quotaPeriodUs),
   });
 
 export function podLinuxResources(pod: Pod): LinuxContainerResources {

@@ -11,9 +11,9 @@ import { customaryRoot, fromCustomary, toCustomary } from '../customary-root.ts'
 import type { KubeletPaths } from '../paths.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
-const TIMEOUT_MS = 120_000;
+const timeoutMs = 120_000;
 /** Who asks for statistics is waiting for more than those of one volume. */
-const STATS_TIMEOUT_MS = 5000;
+const statsTimeoutMs = 5000;
 
 export { Capability };
 
@@ -35,46 +35,46 @@ export class CsiDriver {
 
   async can(capability: Capability): Promise<boolean> {
     if (this.#capabilities === undefined) {
-      const { capabilities } = await this.#client.call(Node.nodeGetCapabilities, {}, TIMEOUT_MS);
+      const { capabilities } = await this.#client.call(Node.nodeGetCapabilities, {}, timeoutMs);
       this.#capabilities = new Set(capabilities.flatMap(({ type }) => (type === undefined ? [] : [type.value.type])));
     }
     return this.#capabilities.has(capability);
   }
 
   info(): Promise<NodeGetInfoResponse> {
-    return this.#client.call(Node.nodeGetInfo, {}, TIMEOUT_MS);
+    return this.#client.call(Node.nodeGetInfo, {}, timeoutMs);
   }
 
   async stage(request: NodeStageVolumeRequest): Promise<void> {
     const stagingTargetPath = this.#named(request.stagingTargetPath);
-    await this.#client.call(Node.nodeStageVolume, { ...request, stagingTargetPath }, TIMEOUT_MS);
+    await this.#client.call(Node.nodeStageVolume, { ...request, stagingTargetPath }, timeoutMs);
   }
 
   async unstage(volumeId: string, path: string): Promise<void> {
     const stagingTargetPath = this.#named(path);
-    await this.#client.call(Node.nodeUnstageVolume, { volumeId, stagingTargetPath }, TIMEOUT_MS);
+    await this.#client.call(Node.nodeUnstageVolume, { volumeId, stagingTargetPath }, timeoutMs);
   }
 
   async publish(request: NodePublishVolumeRequest): Promise<void> {
     const targetPath = this.#named(request.targetPath);
     const stagingTargetPath = this.#named(request.stagingTargetPath);
-    await this.#client.call(Node.nodePublishVolume, { ...request, targetPath, stagingTargetPath }, TIMEOUT_MS);
+    await this.#client.call(Node.nodePublishVolume, { ...request, targetPath, stagingTargetPath }, timeoutMs);
   }
 
   async unpublish(volumeId: string, path: string): Promise<void> {
-    await this.#client.call(Node.nodeUnpublishVolume, { volumeId, targetPath: this.#named(path) }, TIMEOUT_MS);
+    await this.#client.call(Node.nodeUnpublishVolume, { volumeId, targetPath: this.#named(path) }, timeoutMs);
   }
 
   stats(volumeId: string, path: string): Promise<NodeGetVolumeStatsResponse> {
     const request = { volumeId, volumePath: this.#named(path), stagingTargetPath: '' };
-    return this.#client.call(Node.nodeGetVolumeStats, request, STATS_TIMEOUT_MS);
+    return this.#client.call(Node.nodeGetVolumeStats, request, statsTimeoutMs);
   }
 
   async expand(request: NodeExpandVolumeRequest): Promise<bigint> {
     const volumePath = this.#named(request.volumePath);
     const stagingTargetPath = this.#named(request.stagingTargetPath);
     const all = { ...request, volumePath, stagingTargetPath };
-    return (await this.#client.call(Node.nodeExpandVolume, all, TIMEOUT_MS)).capacityBytes;
+    return (await this.#client.call(Node.nodeExpandVolume, all, timeoutMs)).capacityBytes;
   }
 
   close(): void {

@@ -9,9 +9,9 @@ import { own } from '../../lib/own-keys.ts';
 import type { ObjectReader } from '../watched-objects.ts';
 
 const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
-const MAX_COUNT = 2_147_483_647n;
+const maxCount = 2_147_483_647n;
 /** Milliseconds before each further attempt when somebody else has changed the object meanwhile; after the last it is an error. */
-const RETRY_MS = [10, 50, 250];
+const retryMs = [10, 50, 250];
 
 const newObject: Partial<CSINode> = { apiVersion: 'storage.k8s.io/v1', kind: 'CSINode' };
 
@@ -39,7 +39,7 @@ export class CsiNodeObject {
   async add(driver: string, { nodeId, maxVolumes, topology }: DriverFacts): Promise<void> {
     if (nodeId === '') throw new Error('error adding CSI driver node info: nodeID must not be empty');
     const topologyKeys = Object.keys(topology).sort();
-    const count = Number(maxVolumes > MAX_COUNT ? MAX_COUNT : maxVolumes);
+    const count = Number(maxVolumes > maxCount ? maxCount : maxVolumes);
     await this.#labelNode(driver, nodeId, topology);
     await this.write((drivers) => [
       ...drivers.filter(({ name }) => name !== driver),
@@ -61,7 +61,7 @@ export class CsiNodeObject {
 
   /** Changes the list of drivers; makes the object when there is none. */
   async write(change: (drivers: readonly CSINodeDriver[]) => CSINodeDriver[]): Promise<void> {
-    for (const pause of [...RETRY_MS, undefined]) {
+    for (const pause of [...retryMs, undefined]) {
       try {
         const old = await this.#find();
         // The object of a Node that has been made again has a new owner.

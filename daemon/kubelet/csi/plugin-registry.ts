@@ -9,9 +9,9 @@ import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { connectUnary } from '../unary-client.ts';
 
-const LOOK_MS = 1000;
-const CALL_MS = 10_000;
-const RETRY_MS = { initial: 500, max: 122_000 };
+const pollMs = 1000;
+const callTimeoutMs = 10_000;
+const retryMs = { initial: 500, max: 122_000 };
 
 export interface PluginInfo {
   readonly name: string;
@@ -48,7 +48,7 @@ export class PluginRegistry {
   readonly #handlers: Readonly<Record<string, PluginHandler>>;
   readonly #logger: Logger;
   readonly #sockets = new Map<string, Socket>();
-  readonly #failures = new BackOff(RETRY_MS.initial, RETRY_MS.max);
+  readonly #failures = new BackOff(retryMs.initial, retryMs.max);
   #timer: NodeJS.Timeout | undefined;
   #checking: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -68,7 +68,7 @@ export class PluginRegistry {
         if (this.#stopped) return;
         this.#timer = setTimeout(
           guarded(this.#logger, () => this.start()),
-          alignedDelayMs(LOOK_MS),
+          alignedDelayMs(pollMs),
         );
         this.#timer.unref();
       });
@@ -115,11 +115,11 @@ export class PluginRegistry {
   async #register(path: string): Promise<Registered> {
     const client = connectUnary(`unix://${path}`);
     try {
-      const info = await client.call(Registration.getInfo, {}, CALL_MS);
+      const info = await client.call(Registration.getInfo, {}, callTimeoutMs);
       const { type, name, supportedVersions } = info;
       const endpoint = info.endpoint || path;
       const tell = (error: string): Promise<unknown> =>
-        client.call(Registration.notifyRegistrationStatus, { pluginRegistered: error === '', error }, CALL_MS);
+        client.call(Registration.notifyRegistrationStatus, { pluginRegistered: error === '', error }, callTimeoutMs);
       const handler = own(this.#handlers, type);
       try {
         if (handler === undefined) throw new Error(`no handler registered for plugin type: ${type} at socket ${path}`);

@@ -3,7 +3,7 @@ import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import { uidOf } from '../container/labels.ts';
 import type { BoundToken, VolumeRequest } from '../volumes/plugin.ts';
 
-const DEFAULT_TOKEN_SECONDS = 3600;
+const defaultTokenSeconds = 3600;
 
 /** Who a volume is published for, for drivers that ask with `podInfoOnMount`. */
 export function podAttributes(pod: Pod, ephemeral: boolean, driver: CSIDriver | undefined): Record<string, string> {
@@ -25,7 +25,7 @@ export async function tokenAttributes(
   const { tokenRequests = [] } = driver?.spec ?? {};
   if (tokenRequests.length === 0) return {};
   const tokens: Record<string, BoundToken> = {};
-  for (const { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS } of tokenRequests) {
+  for (const { audience, expirationSeconds = defaultTokenSeconds } of tokenRequests) {
     const { token, expirationTimestamp } = await sources.serviceAccountToken(pod, audience, expirationSeconds);
     tokens[audience] = { token, expirationTimestamp };
   }

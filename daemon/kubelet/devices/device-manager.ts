@@ -19,12 +19,12 @@ import { uidOf } from '../container/labels.ts';
 import type { PluginHandler } from '../csi/plugin-registry.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import { DeviceAssignments, readList } from './device-assignments.ts';
-import { DevicePlugin, GRACE_MS, optionsOf } from './device-plugin.ts';
+import { DevicePlugin, defaultGraceMs, optionsOf } from './device-plugin.ts';
 
-const VERSION = 'v1beta1';
-const SOCKET = 'kubelet.sock';
-const CHECKPOINT = 'assignments.json';
-const RESOURCES = 'resources.json';
+const pluginApiVersion = 'v1beta1';
+const socketName = 'kubelet.sock';
+const checkpointName = 'assignments.json';
+const resourcesName = 'resources.json';
 const listenBackoff = { initialMs: 250, maxMs: 60_000 };
 
 export interface DeviceManagerOptions {
@@ -55,7 +55,7 @@ export class DeviceManager {
 
   constructor(options: DeviceManagerOptions) {
     this.#options = options;
-    this.#assignments = new DeviceAssignments(join(options.directory, CHECKPOINT));
+    this.#assignments = new DeviceAssignments(join(options.directory, checkpointName));
   }
 
   /** Rejects when it cannot listen, as on a disk without free inodes, and keeps trying until it is stopped. */
@@ -88,7 +88,7 @@ export class DeviceManager {
     if (this.#resources === undefined) {
       this.#assignments.load();
       const assigned = this.#assignments.all.map(({ resource }) => resource);
-      this.#resources = new Set([...readList<string>(join(this.#options.directory, RESOURCES)), ...assigned]);
+      this.#resources = new Set([...readList<string>(join(this.#options.directory, resourcesName)), ...assigned]);
     }
     return this.#resources;
   }
@@ -99,7 +99,7 @@ export class DeviceManager {
     this.#load();
     // Plug-ins see their sockets go, and register again.
     for (const entry of await readdir(directory, { withFileTypes: true }))
-      if (![CHECKPOINT, RESOURCES].includes(entry.name) && !entry.isDirectory())
+      if (![checkpointName, resourcesName].includes(entry.name) && !entry.isDirectory())
         await rm(join(directory, entry.name), { force: true });
     if (this.#isStopped) return;
     const registration: RegistrationServer = {
@@ -115,7 +115,7 @@ export class DeviceManager {
     this.#server = server;
     server.addService(RegistrationService, registration);
     await new Promise<void>((resolve, reject) =>
-      server.bindAsync(`unix://${join(directory, SOCKET)}`, ServerCredentials.createInsecure(), (error) =>
+      server.bindAsync(`unix://${join(directory, socketName)}`, ServerCredentials.createInsecure(), (error) =>
         error === null ? resolve() : reject(error),
       ),
     );
@@ -138,10 +138,10 @@ export class DeviceManager {
   }
 
   async #register(resourceName: string, endpoint: string, versions: readonly string[]): Promise<void> {
-    const { directory, logger, onChange, graceMs = GRACE_MS } = this.#options;
-    if (!versions.includes(VERSION))
+    const { directory, logger, onChange, graceMs = defaultGraceMs } = this.#options;
+    if (!versions.includes(pluginApiVersion))
       throw new Error(
-        `requested API version "${versions.join()}" is not supported by kubelet. Supported version is ["${VERSION}"]`,
+        `requested API version "${versions.join()}" is not supported by kubelet. Supported version is ["${pluginApiVersion}"]`,
       );
     if (!/^[^/]+\/[^/]+$/.test(resourceName) || /(^|\.)kubernetes\.io\//.test(resourceName))
       throw new Error(`the ResourceName "${resourceName}" is invalid`);
@@ -150,7 +150,7 @@ export class DeviceManager {
     await mkdir(directory, { recursive: true, mode: 0o750 });
     if (this.#isStopped) throw new Error('the kubelet is stopping');
     const resources = new Set([...this.#load(), resourceName]);
-    replaceFile(join(directory, RESOURCES), JSON.stringify([...resources]));
+    replaceFile(join(directory, resourcesName), JSON.stringify([...resources]));
     this.#resources = resources;
     this.#plugins.get(resourceName)?.close();
     const handlers = {

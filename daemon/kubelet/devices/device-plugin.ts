@@ -11,14 +11,14 @@ import type { Logger } from '../../lib/logger.ts';
 import { guarded, guardListeners } from '../../lib/uncaught-errors.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
-const CALL_MS = 30_000;
+const callTimeoutMs = 30_000;
 /** For how long the devices of a plug-in that has gone count as the node's, though nobody gets them. */
-export const GRACE_MS = 5 * 60_000;
+export const defaultGraceMs = 5 * 60_000;
 
 /** Asks the plug-in which of the optional calls it wants. */
 export async function optionsOf(endpoint: string): Promise<DevicePluginOptions> {
   const client = connectUnary(endpoint);
-  return client.call(Plugin.getDevicePluginOptions, {}, CALL_MS).finally(() => client.close());
+  return client.call(Plugin.getDevicePluginOptions, {}, callTimeoutMs).finally(() => client.close());
 }
 
 /** One device plug-in: what it has, and how to get it into a container. */
@@ -92,7 +92,7 @@ export class DevicePlugin {
     const { containerResponses } = await this.#calls.call(
       Plugin.getPreferredAllocation,
       { containerRequests: [request] },
-      CALL_MS,
+      callTimeoutMs,
     );
     const chosen = (containerResponses[0]?.deviceIds ?? []).filter((id) => available.includes(id));
     return [...new Set([...preferred, ...chosen, ...available])].slice(0, count);
@@ -100,7 +100,7 @@ export class DevicePlugin {
 
   async allocate(ids: readonly string[]): Promise<ContainerAllocateResponse> {
     const request = { containerRequests: [{ devicesIds: [...ids] }] };
-    const { containerResponses } = await this.#calls.call(Plugin.allocate, request, CALL_MS);
+    const { containerResponses } = await this.#calls.call(Plugin.allocate, request, callTimeoutMs);
     if (containerResponses[0] === undefined)
       throw new Error(`the device plugin for ${this.resource} allocated nothing`);
     return containerResponses[0];
@@ -109,7 +109,7 @@ export class DevicePlugin {
   /** Lets the plug-in make devices ready, before each start of their container. */
   async prepare(ids: readonly string[]): Promise<void> {
     if (!this.#options.preStartRequired) return;
-    await this.#calls.call(Plugin.preStartContainer, { devicesIds: [...ids] }, CALL_MS);
+    await this.#calls.call(Plugin.preStartContainer, { devicesIds: [...ids] }, callTimeoutMs);
   }
 
   close(): void {

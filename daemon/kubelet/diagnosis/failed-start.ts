@@ -38,7 +38,7 @@ const maxAccountBytes = 64 * 1024;
 const maxArguments = 20;
 /** Those of runtimes whose last step, execve, has failed, and those of shells. */
 const execFailureCodes = [1, 126, 127, 128, 255];
-const SIGKILL_EXIT = 137;
+const sigkillExitCode = 137;
 
 /** The command line, with the origin of each word. Undefined if it depends on an image's config that is not known. */
 function commandLine({ container, config, imageConfig }: FailedStart): Program[] | undefined {
@@ -193,7 +193,7 @@ export async function diagnoseStart(
     () => isRefused && badWorkingDir(inspection),
     () => mayNotHaveRun && program && diagnoseProgram(program, inspection),
     () => mayNotHaveRun && !image.seesImage && foreignImage(start),
-    () => (isRefused || exitCode === SIGKILL_EXIT) && tinyMemoryLimit(pod, container),
+    () => (isRefused || exitCode === sigkillExitCode) && tinyMemoryLimit(pod, container),
     // Late, because crun makes such mount points.
     () => isRefused && diagnoseMountPoints(steps, inspection),
     () => isRefused && diagnoseSubPaths(steps, inspection),

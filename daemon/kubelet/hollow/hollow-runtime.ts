@@ -54,7 +54,7 @@ function matches(filter: Filter | undefined, id: string, labels: Record<string, 
   return Object.entries(filter.labelSelector ?? {}).every(([key, value]) => labels[key] === value);
 }
 
-const SIGKILLED = 137;
+const sigkillExitCode = 137;
 
 /**
  * A runtime that runs nothing: sandboxes, containers and images are entries in memory. For unit tests, and for clusters of
@@ -190,7 +190,8 @@ export class HollowRuntime implements ContainerRuntime {
   async stopPodSandbox(id: string): Promise<void> {
     const sandbox = this.sandboxes.get(id);
     if (sandbox === undefined || sandbox.status.state === PodSandboxState.SANDBOX_NOTREADY) return;
-    for (const [containerId, { sandboxId }] of this.containers) if (sandboxId === id) this.exit(containerId, SIGKILLED);
+    for (const [containerId, { sandboxId }] of this.containers)
+      if (sandboxId === id) this.exit(containerId, sigkillExitCode);
     sandbox.status = { ...sandbox.status, state: PodSandboxState.SANDBOX_NOTREADY };
     this.record(`stop ${sandbox.config.metadata?.name}`);
   }
@@ -274,7 +275,7 @@ export class HollowRuntime implements ContainerRuntime {
   async stopContainer(id: string): Promise<void> {
     if (!this.containers.has(id)) return;
     this.record(`kill ${this.#container(id).config.metadata?.name}`);
-    this.exit(id, SIGKILLED);
+    this.exit(id, sigkillExitCode);
   }
 
   async removeContainer(id: string): Promise<void> {

@@ -18,11 +18,11 @@ import { PullRecords } from './pull-records.ts';
 import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
 
 /** Images of this registry come with the node and are nowhere else: one that is there is used, even where the policy is to pull always. */
-const LOCAL_REGISTRY = 'balsa.local';
+const localRegistry = 'balsa.local';
 
-const BACK_OFF_MS = { initial: 10_000, max: 300_000 };
+const backOffMs = { initial: 10_000, max: 300_000 };
 /** Pulls share one disk and one link. The limit is for each registry, so one that stalls holds up only its own images. */
-const PULLS_PER_REGISTRY = 3;
+const pullsPerRegistry = 3;
 
 export type ImageErrorReason =
   | 'InvalidImageName'
@@ -93,11 +93,11 @@ type Pull<Result> = (pod: Pod, container: Container, image: string, options: Pul
 
 /** Wraps `pull` so that pulls take turns, back off after a failure, and are reported as events. */
 function pacedPulls(runtime: ContainerRuntime, events: KubeletEvents, pull: Pull<string>): Pull<EnsuredImage> {
-  const backOff = new BackOff(BACK_OFF_MS.initial, BACK_OFF_MS.max);
+  const backOff = new BackOff(backOffMs.initial, backOffMs.max);
   const lastErrors = new BoundedCache<{ message: string; diagnosis: Diagnosis | undefined }>(cacheBytes.small);
   // Pods that want the same image take turns, and all but the first find its layers there.
   const images = new KeyedSemaphore(1);
-  const registries = new KeyedSemaphore(PULLS_PER_REGISTRY);
+  const registries = new KeyedSemaphore(pullsPerRegistry);
   const inTurn = <T>(image: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> =>
     images.run(image, signal, () => registries.run(registryOf(image), signal, task));
 
@@ -202,7 +202,7 @@ export function createImageManager(
       const imported = importedId(image);
       // CRI-O may not take `app:1` for `docker.io/library/app:1`.
       const present = await inspectImage(runtime, events, pod, container, (imported && fullImageName(image)) || image);
-      const isLocal = registryOf(image) === LOCAL_REGISTRY || (present !== undefined && present.id === imported);
+      const isLocal = registryOf(image) === localRegistry || (present !== undefined && present.id === imported);
       if (present !== undefined && (isLocal || (policy !== 'Always' && (await mayUse(pod, image, present.id))))) {
         events.container(
           pod,

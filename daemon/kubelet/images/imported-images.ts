@@ -42,7 +42,7 @@ interface ImportRecord {
   readonly archives: Readonly<Record<string, { readonly stamp: string; readonly names: readonly string[] }>>;
 }
 
-const RUNNING = 1;
+const runningState = 1;
 const listedTimeoutMs = 30_000;
 
 function refuseShipped(names: readonly string[]): void {
@@ -158,7 +158,7 @@ export class ImportedImages {
     if (image !== undefined) {
       const refs = [image.id, ...image.repoDigests];
       const user = (await runtime.listContainers()).find(
-        ({ state, imageRef }) => state === RUNNING && refs.includes(imageRef),
+        ({ state, imageRef }) => state === runningState && refs.includes(imageRef),
       );
       if (image.repoTags.some((tag) => tag !== name)) await this.#store().untag(name);
       else if (user === undefined) await runtime.removeImage(image.id);

@@ -7,7 +7,7 @@ import type { KubeletContext } from '../context.ts';
 import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
 import { removeContainers } from '../pods/clean-up.ts';
 import { graceSecondsOf } from '../pods/grace-period.ts';
-import { MINIMUM_GRACE_SECONDS } from '../pods/kill.ts';
+import { minimumGraceSeconds } from '../pods/kill.ts';
 import { isRunning } from '../pods/pod-runtime.ts';
 import type { Verdict } from '../pods/pod-state.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
@@ -194,7 +194,7 @@ export class EvictionManager {
         isKilled = true;
         for (const { status } of worker.state.runtime.containers.filter(isRunning))
           context.runtime
-            .stopContainer(status.id, MINIMUM_GRACE_SECONDS)
+            .stopContainer(status.id, minimumGraceSeconds)
             .catch(this.#warn('cannot kill a container of an evicted pod'));
       } else if ((await this.#shortages()).some(isDiskFull))
         await storage.discard(worker.state).catch(this.#warn('cannot free the disk space of an evicted pod'));

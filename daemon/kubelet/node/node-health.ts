@@ -3,7 +3,7 @@ import { runtimeProblem } from '../runtime-check.ts';
 import type { PressureCauses, Pressures } from './node-status.ts';
 
 /** Without a list from the runtime for this long, what pods do is not known. */
-const LIST_TOO_OLD_MS = 180_000;
+const listTooOldMs = 180_000;
 
 /** Whether this node can run pods: the runtime, its network, and pressure on memory, disk and process ids. */
 export class NodeHealth {
@@ -61,7 +61,7 @@ export class NodeHealth {
       problems.push(this.runtimeProblem);
     }
     const age = this.#listAge();
-    if (age > LIST_TOO_OLD_MS)
+    if (age > listTooOldMs)
       problems.push(`PLEG is not healthy: pleg was last seen active ${Math.round(age / 1000)}s ago; threshold is 3m0s`);
     if (problems.length === 0) return undefined;
     return problems.length === 1 ? problems[0] : `[${problems.join(', ')}]`;

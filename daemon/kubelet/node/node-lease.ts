@@ -6,10 +6,10 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 
-const NAMESPACE = 'kube-node-lease';
-const DURATION_SECONDS = 40;
-const RENEW_MS = 10_000;
-const RETRY_MS = 1000;
+const leaseNamespace = 'kube-node-lease';
+const durationSeconds = 40;
+const renewMs = 10_000;
+const retryMs = 1000;
 /**
  * Nodes renew at multiples of this on their clocks. Renewals that arrive together share a server's wake-ups and its fsync, which halves
  * their cost. A longer step would make bursts that hold up other requests in a large cluster.
@@ -18,8 +18,8 @@ export const renewalStepMs = 1000;
 
 /** Returns the time until a node's next renewal. `share`, from 0 to 1, picks the node's step within the interval. */
 export function untilRenewalMs(share: number, nowMs: number): number {
-  const offsetMs = Math.floor((share * RENEW_MS) / renewalStepMs) * renewalStepMs;
-  return RENEW_MS - ((nowMs + offsetMs) % RENEW_MS);
+  const offsetMs = Math.floor((share * renewMs) / renewalStepMs) * renewalStepMs;
+  return renewMs - ((nowMs + offsetMs) % renewMs);
 }
 
 /** Renews the node's Lease every 10 s: the sign of life that the node lifecycle controller goes by. */
@@ -58,7 +58,7 @@ export class NodeLease {
       (err: unknown) => {
         this.#lease = undefined;
         if (!this.#stopped) this.#logger.warn({ err }, "cannot renew the node's lease");
-        this.#again(RETRY_MS);
+        this.#again(retryMs);
       },
     );
   }
@@ -73,12 +73,12 @@ export class NodeLease {
   }
 
   async renew(): Promise<void> {
-    const key = { namespace: NAMESPACE, name: this.#name };
+    const key = { namespace: leaseNamespace, name: this.#name };
     const current = this.#lease ?? (await this.#read(key));
     const spec = {
       ...current?.spec,
       holderIdentity: this.#name,
-      leaseDurationSeconds: DURATION_SECONDS,
+      leaseDurationSeconds: durationSeconds,
       renewTime: formatMicroTime(),
     };
     const uid = this.#nodeUid();

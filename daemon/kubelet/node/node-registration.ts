@@ -33,14 +33,14 @@ import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
 import type { PodRanges } from './pod-ranges.ts';
 import type { VolumeRoom } from './volume-room.ts';
 
-const CHECK_MS = 10_000;
+const checkMs = 10_000;
 /** Until the node is ready and whenever something changed about it, changes are reported this soon. */
-const QUICK_CHECK_MS = 100;
+const quickCheckMs = 100;
 /** While a change of a component waits to be confirmed. */
-const SETTLING_CHECK_MS = 3000;
-const RETRY_MS = 1000;
+const settlingCheckMs = 3000;
+const retryMs = 1000;
 /** Written at least this often, changed or not. */
-const REPORT_MS = 5 * 60_000;
+const reportMs = 5 * 60_000;
 
 export interface RegistrationOptions {
   readonly client: ApiClient;
@@ -105,7 +105,7 @@ export class NodeRegistration {
         signal?.throwIfAborted();
         // The API may be further away than this process: it will come.
         this.#options.logger.warn({ err, node: this.#options.nodeName }, 'cannot register the node; trying again');
-        await sleep(RETRY_MS, undefined, { signal });
+        await sleep(retryMs, undefined, { signal });
       }
     }
     this.#schedule();
@@ -133,8 +133,8 @@ export class NodeRegistration {
     clearTimeout(this.#timer);
     this.#notReadyChecks = this.#isReady() ? 0 : this.#notReadyChecks + 1;
     // A node may be NotReady for long, as when it has no CNI network yet.
-    const whileNotReady = this.#notReadyChecks > 100 ? RETRY_MS : QUICK_CHECK_MS;
-    const whileReady = this.#components.isSettling ? SETTLING_CHECK_MS : CHECK_MS;
+    const whileNotReady = this.#notReadyChecks > 100 ? retryMs : quickCheckMs;
+    const whileReady = this.#components.isSettling ? settlingCheckMs : checkMs;
     this.#timer = setTimeout(
       guarded(this.#options.logger, () => this.#run()),
       this.#isReady() ? whileReady : whileNotReady,
@@ -277,7 +277,7 @@ export class NodeRegistration {
       const annotations = await this.#annotationsPatch(node, components);
       const next = nodeStatus({ ...facts, addresses, components, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
-      if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < REPORT_MS) return;
+      if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < reportMs) return;
       this.#node = await client.patch(
         nodes,
         { name: nodeName },

@@ -12,9 +12,9 @@ import type {
 import type { Image } from '../runtime.ts';
 import type { HostResources } from './host-facts.ts';
 
-const MAX_IMAGES = 50;
-const MAX_MESSAGE_LENGTH = 2000;
-const MAX_NAMES_PER_IMAGE = 5;
+const maxImages = 50;
+const maxMessageLength = 2000;
+const maxNamesPerImage = 5;
 
 export interface Pressures {
   readonly memory: boolean;
@@ -75,7 +75,7 @@ function degradation(report: ComponentReport): ConditionText {
   );
   return failures.length === 0
     ? { status: 'False', reason: 'NoComponentFails', message: 'no component of balsad reports a problem' }
-    : { status: 'True', reason: 'ComponentFails', message: failures.join('; ').slice(0, MAX_MESSAGE_LENGTH) };
+    : { status: 'True', reason: 'ComponentFails', message: failures.join('; ').slice(0, maxMessageLength) };
 }
 
 function findings({ pressures, pressureCauses: causes, components, problem }: NodeFacts): [string, ConditionText][] {
@@ -109,11 +109,11 @@ export function nodeConditions(facts: NodeFacts, old: readonly NodeCondition[], 
 function nodeImages(images: readonly Image[]): ContainerImage[] {
   return images
     .map(({ repoDigests, repoTags, size }) => ({
-      names: [...repoDigests.toSorted(), ...repoTags.toSorted()].slice(0, MAX_NAMES_PER_IMAGE),
+      names: [...repoDigests.toSorted(), ...repoTags.toSorted()].slice(0, maxNamesPerImage),
       sizeBytes: Number(size),
     }))
     .sort((a, b) => b.sizeBytes - a.sizeBytes || (a.names.join() < b.names.join() ? -1 : 1))
-    .slice(0, MAX_IMAGES);
+    .slice(0, maxImages);
 }
 
 /** Resources that an administrator says the node has: no business of the kubelet's but that pods may have them. */

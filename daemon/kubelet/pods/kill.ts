@@ -10,7 +10,7 @@ import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from '.
 import { findContainer, isSidecar } from './restart-policy.ts';
 
 /** However long its hook took, a container has this long to end by itself. */
-export const MINIMUM_GRACE_SECONDS = 2;
+export const minimumGraceSeconds = 2;
 
 export interface KillContext {
   readonly runtime: ContainerRuntime;
@@ -81,7 +81,7 @@ export async function killContainer(
     .within(Promise.all([preStop(context, pod, running, podIp, hook.signal), options.turn]))
     .finally(() => hook.abort());
   const stop = (): Promise<void> =>
-    context.runtime.stopContainer(running.status.id, Math.max(MINIMUM_GRACE_SECONDS, Math.ceil(grace.leftMs / 1000)));
+    context.runtime.stopContainer(running.status.id, Math.max(minimumGraceSeconds, Math.ceil(grace.leftMs / 1000)));
   await grace.during(stop(), () => {
     stop().catch((err: unknown) =>
       context.logger.warn({ err, pod: pod.metadata?.name }, 'cannot shorten the grace period of a container'),

@@ -6,9 +6,9 @@ import type { KubeletContext } from '../context.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { Container, ContainerRuntime, PodSandbox } from '../runtime.ts';
 
-const RELIST_MS = 1000;
+const relistMs = 1000;
 /** On a node without pods there is no exit to notice. */
-const EMPTY_RELIST_MS = 10_000;
+const emptyRelistMs = 10_000;
 
 /** The pod that a sandbox or container belongs to, as its labels say; undefined for what no kubelet made. */
 export interface RuntimePod {
@@ -93,13 +93,13 @@ export class PodLifecycleEvents {
     this.#timer = setTimeout(
       guarded(this.#logger, () => {
         const isEmpty = this.#pods.size === 0 && !this.#hasWorkers() && !this.#failing;
-        if (!isEmpty || this.age() >= EMPTY_RELIST_MS) this.#current = this.relist();
+        if (!isEmpty || this.age() >= emptyRelistMs) this.#current = this.relist();
         inBackground(
           this.#logger,
           this.#current.then(() => this.#schedule()),
         );
       }),
-      alignedDelayMs(RELIST_MS),
+      alignedDelayMs(relistMs),
     );
     this.#timer.unref();
   }

@@ -5,7 +5,7 @@ import { httpGet } from '../probes/handlers.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 
 /** Hooks have no timeout of their own; this bounds an HTTP request that never gets an answer. */
-const HTTP_TIMEOUT_MS = 30_000;
+const httpTimeoutMs = 30_000;
 
 /** Records a Warning event about the container. */
 type Warn = (reason: string, message: string) => void;
@@ -14,7 +14,7 @@ const isPlainAnswer = ({ cause }: Error): boolean => messagePatterns.plainHttpAn
 
 /** Any answer is a success, whatever its status. As upstream, a server without TLS is asked again without it. */
 async function httpHook(action: HTTPGetAction, container: Container, podIp: string, warn: Warn): Promise<void> {
-  const get = (what: HTTPGetAction) => httpGet(what, container, podIp, HTTP_TIMEOUT_MS, 'kube-lifecycle/1.36');
+  const get = (what: HTTPGetAction) => httpGet(what, container, podIp, httpTimeoutMs, 'kube-lifecycle/1.36');
   await get(action).catch(async (error: Error) => {
     if (action.scheme !== 'HTTPS' || !isPlainAnswer(error)) throw error;
     const httpHeaders = (action.httpHeaders ?? []).filter(({ name }) => name.toLowerCase() !== 'authorization');

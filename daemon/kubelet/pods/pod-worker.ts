@@ -24,10 +24,10 @@ import { forbiddenSysctl } from './sysctls.ts';
 import { unsupportedGroupsPolicy } from './unsupported-fields.ts';
 
 /** A pod is looked at this often even when nothing seems to happen. */
-const RESYNC_MS = 60_000;
+const resyncMs = 60_000;
 /** A resize that has to wait is tried again this often. */
-const RESIZE_MS = 5000;
-const RETRY_MS = { initial: 500, max: 10_000 };
+const resizeRetryMs = 5000;
+const syncRetryMs = { initial: 500, max: 10_000 };
 
 /**
  * The life of one pod on this node, one step at a time: *syncing* until it has ended or shall end, *terminating* until no
@@ -41,7 +41,7 @@ export class PodWorker {
   readonly #others: () => readonly Pod[];
   readonly #preempt: (pods: readonly Pod[]) => Promise<void>;
   readonly #onGone: () => void;
-  readonly #backOff = new BackOff(RETRY_MS.initial, RETRY_MS.max);
+  readonly #backOff = new BackOff(syncRetryMs.initial, syncRetryMs.max);
   #phase: 'syncing' | 'terminating' | 'terminated' | 'gone' = 'syncing';
   /** No longer in the API: what is left is to be taken down. */
   #removed = false;
@@ -241,8 +241,8 @@ export class PodWorker {
     if (acted) return 0;
     // Room may come free at any time.
     const resizeMs =
-      state.pendingResize?.reason === 'Deferred' || state.resizeError !== undefined ? RESIZE_MS : RESYNC_MS;
-    return Math.min(retryMs ?? RESYNC_MS, resizeMs, this.#untilDeadline() ?? RESYNC_MS);
+      state.pendingResize?.reason === 'Deferred' || state.resizeError !== undefined ? resizeRetryMs : resyncMs;
+    return Math.min(retryMs ?? resyncMs, resizeMs, this.#untilDeadline() ?? resyncMs);
   }
 
   /** Gives the pod the resources it asks for, if the node has them. */
@@ -314,7 +314,7 @@ export class PodWorker {
     clearTimeout(this.#deadlineTimer);
     if (this.state.pod.spec?.activeDeadlineSeconds === undefined) return;
     // The first step sets the start time.
-    const waitMs = Math.min(this.#untilDeadline() ?? 1000, RESYNC_MS);
+    const waitMs = Math.min(this.#untilDeadline() ?? 1000, resyncMs);
     this.#deadlineTimer = setTimeout(
       guarded(this.#context.logger, () => {
         if (this.#stopped || this.#phase !== 'syncing' || this.#shallEnd() || isPodTerminal(this.state.pod)) return;
@@ -366,7 +366,7 @@ export class PodWorker {
     };
     killing.then(done, done);
     while (isKilling) {
-      if (!this.#dirty) await this.#sleep(RESYNC_MS);
+      if (!this.#dirty) await this.#sleep(resyncMs);
       this.#dirty = false;
       if (isKilling && !this.#removed) await reportStatus(this.#context, state, false);
     }
@@ -376,12 +376,12 @@ export class PodWorker {
   async #afterEnd(): Promise<number> {
     const { state } = this;
     const deleted = state.pod.metadata?.deletionTimestamp !== undefined;
-    if (!this.#removed && !deleted) return RESYNC_MS;
+    if (!this.#removed && !deleted) return resyncMs;
     state.runtime = await readPodRuntime(this.#context.runtime, this.uid, state.runtime);
     if (!this.#removed) {
       await reportStatus(this.#context, state, true);
       await this.#context.status.flush(this.uid);
-      if (this.#stopped) return RESYNC_MS;
+      if (this.#stopped) return resyncMs;
     }
     await removePod(this.#context, state.pod, state.runtime);
     if (!this.#removed) await this.#deleteFromApi();

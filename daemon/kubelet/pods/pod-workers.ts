@@ -6,9 +6,9 @@ import { dependsOn } from '../volumes/object-sources.ts';
 import type { RuntimePod } from './lifecycle-events.ts';
 import { PodWorker } from './pod-worker.ts';
 
-const TIMEOUT_MS = 2000;
+const settleTimeoutMs = 2000;
 /** How often it is asked whether preempted pods have ended. */
-const PREEMPTION_MS = 100;
+const preemptionMs = 100;
 
 /** One worker for each pod that is on this node, or shall be, or was until its remains are gone. */
 export class PodWorkers {
@@ -79,9 +79,9 @@ export class PodWorkers {
   async stop(): Promise<void> {
     this.#stopped = true;
     const all = Promise.all(this.all.map((worker) => worker.stop()));
-    const timeoutMs = new AbortController();
-    await Promise.race([all, sleep(TIMEOUT_MS, undefined, { signal: timeoutMs.signal }).catch(() => undefined)]);
-    timeoutMs.abort();
+    const timeout = new AbortController();
+    await Promise.race([all, sleep(settleTimeoutMs, undefined, { signal: timeout.signal }).catch(() => undefined)]);
+    timeout.abort();
   }
 
   async #preempt(pods: readonly Pod[]): Promise<void> {
@@ -91,7 +91,7 @@ export class PodWorkers {
       this.get(uidOf(pod))?.condemn({ reason: 'Preempting', message, isDisruption: true });
     }
     const isActive = (pod: Pod): boolean => ['syncing', 'terminating'].includes(this.get(uidOf(pod))?.phase ?? '');
-    while (!this.#stopped && pods.some(isActive)) await sleep(PREEMPTION_MS);
+    while (!this.#stopped && pods.some(isActive)) await sleep(preemptionMs);
   }
 
   #start(pod: Pod, removed: boolean): void {

@@ -44,11 +44,11 @@ import { reportIgnoredFields, requireUserNamespace } from './unsupported-fields.
 import { withUsedVolumes } from './used-volumes.ts';
 
 /** How long the content of volumes may be behind a source that is not watched, such as a token. */
-const VOLUME_REFRESH_MS = 60_000;
+const volumeRefreshMs = 60_000;
 /** How often a pod checks whether its volumes have been attached, and after how long an event says that they have not. */
-const PENDING_VOLUME = { retryMs: 500, timeoutMs: 123_000 };
+const pendingVolume = { retryMs: 500, timeoutMs: 123_000 };
 /** Containers that start within this time share one status write with their sandbox. */
-const SANDBOX_STATUS_DELAY_MS = 2000;
+const sandboxStatusDelayMs = 2000;
 
 /** A step failed in a way that was reported; try again after the pod's back-off, or at a certain time. */
 export class SyncError extends Error {
@@ -94,8 +94,7 @@ async function setUpVolumes(
   force = false,
 ): Promise<ReadonlyMap<string, MountedVolume>> {
   const { pod } = state;
-  const fresh =
-    !force && performance.now() - state.volumesAt < VOLUME_REFRESH_MS && state.volumesFor === podVersion(pod);
+  const fresh = !force && performance.now() - state.volumesAt < volumeRefreshMs && state.volumesFor === podVersion(pod);
   if (state.volumes !== undefined && fresh) return state.volumes;
   const facts = {
     podIps: podIpsOf(context, pod, state.runtime),
@@ -137,13 +136,13 @@ async function withoutImage(context: KubeletContext, state: PodState, { reason, 
 
 function stillPending(context: KubeletContext, state: PodState, { message, volumes }: VolumePending): SyncError {
   state.volumesPending ??= performance.now();
-  if (performance.now() - state.volumesPending >= PENDING_VOLUME.timeoutMs) {
+  if (performance.now() - state.volumesPending >= pendingVolume.timeoutMs) {
     const names = `unmounted volumes=[${volumes.join(' ')}], unattached volumes=[], failed to process volumes=[]`;
     const text = `Unable to attach or mount volumes: ${names}: context deadline exceeded`;
     context.events.pod(state.pod, 'Warning', 'FailedMount', text);
     state.volumesPending = undefined;
   }
-  return new SyncError(message, PENDING_VOLUME.retryMs);
+  return new SyncError(message, pendingVolume.retryMs);
 }
 
 async function prepareClaims(context: KubeletContext, { pod, ending }: PodState): Promise<void> {
@@ -384,7 +383,7 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
   await mkdir(volumesDirectory(context.paths, uid), { recursive: true, mode: 0o750 });
   if (!hasWork(actions)) {
     await setUpVolumes(context, state);
-    return { finished: false, acted: false, retryMs: hasUnprovenStart(state) ? startedAfterMs : VOLUME_REFRESH_MS };
+    return { finished: false, acted: false, retryMs: hasUnprovenStart(state) ? startedAfterMs : volumeRefreshMs };
   }
   if (actions.killPod) {
     if (!actions.createSandbox) return { finished: true, acted: false };
@@ -418,7 +417,7 @@ export async function syncPod(context: KubeletContext, state: PodState): Promise
     state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
     await refuseForeignAddress(context, state);
     // Other nodes' NetworkPolicies need the pod's address before its first connection.
-    await reportStatus(context, state, false, context.mayHaveNetworkPolicies() ? 0 : SANDBOX_STATUS_DELAY_MS);
+    await reportStatus(context, state, false, context.mayHaveNetworkPolicies() ? 0 : sandboxStatusDelayMs);
   } else if (actions.kills.length > 0) state.runtime = await readPodRuntime(context.runtime, uid, state.runtime);
   await limitBandwidth(context, state);
   const { started, failed, retryMs } = await startAll(context, state, order, config, volumes);

@@ -4,9 +4,9 @@ import { annotations } from '../container/labels.ts';
 import { readLogTail } from '../server/cri-log.ts';
 import type { RuntimeContainer } from './pod-runtime.ts';
 
-const MAX_MESSAGE_BYTES = 4096;
-const MAX_LOG_BYTES = 2048;
-const MAX_LOG_LINES = 80;
+const maxMessageBytes = 4096;
+const maxLogBytes = 2048;
+const maxLogLines = 80;
 
 async function readEnd(path: string, bytes: number): Promise<string> {
   const handle = await open(path, 'r');
@@ -30,7 +30,7 @@ export async function readTerminationMessage({ status }: RuntimeContainer): Prom
   let message = '';
   if (file !== undefined) {
     try {
-      message = await readEnd(file, MAX_MESSAGE_BYTES);
+      message = await readEnd(file, maxMessageBytes);
     } catch (error) {
       message = `Error on reading termination log ${file}: ${errorMessage(error)}`;
     }
@@ -41,7 +41,7 @@ export async function readTerminationMessage({ status }: RuntimeContainer): Prom
       () => true,
       () => false,
     );
-    if (exists) message = await readLogTail(status.logPath, MAX_LOG_LINES, MAX_LOG_BYTES);
+    if (exists) message = await readLogTail(status.logPath, maxLogLines, maxLogBytes);
   }
   return message === '' ? (status.message ?? '') : message;
 }

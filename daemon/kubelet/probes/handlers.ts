@@ -36,8 +36,8 @@ export function failureOf(error: unknown): ProbeFailure {
   return cause instanceof Error ? failureOf(cause) : { kind: 'connection' };
 }
 
-const MAX_OUTPUT = 10 * 1024;
-const MAX_REDIRECTS = 10;
+const maxOutputBytes = 10 * 1024;
+const maxRedirects = 10;
 const success = (output = ''): Finding => ({ outcome: 'success', output });
 const failure = (output: string, how: ProbeFailure): Finding => ({ outcome: 'failure', output, failure: how });
 
@@ -111,13 +111,13 @@ function get(url: URL, headers: OutgoingHttpHeaders, timeoutMs: number): Promise
         cancelTimeout();
         resolve({
           status: response.statusCode ?? 0,
-          body: body.slice(0, MAX_OUTPUT),
+          body: body.slice(0, maxOutputBytes),
           location: response.headers.location,
         });
       };
       response.on('data', (chunk: string) => {
         body += chunk;
-        if (body.length <= MAX_OUTPUT) return;
+        if (body.length <= maxOutputBytes) return;
         done();
         request.destroy();
       });
@@ -169,7 +169,7 @@ export async function httpGet(
     if (answer.status < 300 || answer.status >= 400 || answer.location === undefined) return answer;
     const next = new URL(answer.location, url);
     if (next.hostname !== url.hostname) return answer;
-    if (hops === MAX_REDIRECTS) throw new Error(`Get "${next.href}": stopped after ${MAX_REDIRECTS} redirects`);
+    if (hops === maxRedirects) throw new Error(`Get "${next.href}": stopped after ${maxRedirects} redirects`);
     url = next;
   }
 }
@@ -209,7 +209,7 @@ export async function probeExec(
 ): Promise<Finding> {
   try {
     const { exitCode, stdout, stderr } = await runtime.execSync(containerId, command, timeoutSeconds);
-    const output = Buffer.concat([stdout, stderr]).toString().slice(0, MAX_OUTPUT);
+    const output = Buffer.concat([stdout, stderr]).toString().slice(0, maxOutputBytes);
     return exitCode === 0 ? success(output) : failure(output, { kind: 'exit', code: exitCode });
   } catch (error) {
     if (isRuntimeError(error, 'DeadlineExceeded'))
@@ -221,15 +221,15 @@ export async function probeExec(
 }
 
 const servingStatus = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
-const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
+const healthCheck = '/grpc.health.v1.Health/Check';
 
 /** grpc.health.v1.Health/Check; its two messages have one field each. */
 export async function probeGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<Finding> {
   const address = hostPort(host, port);
   const request = service === '' ? Buffer.alloc(0) : new BinaryWriter().uint32(0x0a).string(service).finish();
-  const session = new GrpcSession({ url: `http://${address}`, isThirdParty: true, maxResponseBytes: MAX_OUTPUT });
+  const session = new GrpcSession({ url: `http://${address}`, isThirdParty: true, maxResponseBytes: maxOutputBytes });
   try {
-    const response = await session.call(HEALTH_CHECK, request, timeoutMs);
+    const response = await session.call(healthCheck, request, timeoutMs);
     const status = response[0] === 0x08 ? (response[1] ?? 0) : 0;
     if (status === 1) return success('service healthy');
     return failure(`service unhealthy (responded with "${servingStatus[status] ?? status}")`, { kind: 'not-serving' });

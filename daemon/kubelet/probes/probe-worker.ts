@@ -21,15 +21,15 @@ import {
 } from './handlers.ts';
 import type { ProbeKind, ProbeOutcome } from './results.ts';
 
-const ATTEMPTS = 3;
+const maxAttempts = 3;
 /** A failure is reported once it has come this often in a row, or has reached the probe's threshold. */
-const LASTING_FAILURES = 3;
+const lastingFailures = 3;
 /** With these, a runtime or a shell says that it could not run a command. */
-const NOT_RUN_CODES = [126, 127, 128, 255];
+const notRunCodes = [126, 127, 128, 255];
 /** Probes are due at multiples of this, so that one wake-up of the process serves many. */
-const GRID_MS = 250;
+const gridMs = 250;
 /** A network probe that outlasts its timeout by this much was held up by this process. */
-const STALL_MS = 500;
+const stallMs = 500;
 /** How long a verdict waits for its diagnosis. After a kill, the container cannot be looked at. */
 const diagnosisWaitMs: Readonly<Record<ProbeKind, number>> = { readiness: 100, liveness: 2000, startup: 2000 };
 
@@ -79,7 +79,7 @@ async function probeAgainAfterStall(options: ProbeWorkerOptions): Promise<Findin
   const { exec, timeoutSeconds = 1 } = options.probe;
   const began = performance.now();
   const finding = await probeOnce(options);
-  const wasStalled = exec === undefined && performance.now() - began > timeoutSeconds * 1000 + STALL_MS;
+  const wasStalled = exec === undefined && performance.now() - began > timeoutSeconds * 1000 + stallMs;
   return finding.outcome === 'failure' && wasStalled ? probeOnce(options) : finding;
 }
 
@@ -160,7 +160,7 @@ export class ProbeWorker {
     if (!this.#stopped) await this.#diagnose(finding);
     if (this.#stopped) return;
     if (this.#note(finding)) return;
-    const dueAt = period < 1000 ? began + period : Math.round((began + period) / GRID_MS) * GRID_MS;
+    const dueAt = period < 1000 ? began + period : Math.round((began + period) / gridMs) * gridMs;
     this.#schedule(Math.max(0, Math.ceil(dueAt - performance.now())));
   }
 
@@ -168,7 +168,7 @@ export class ProbeWorker {
     const { kind, target, events, freezes } = this.#options;
     const probe = (): Promise<Finding> => probeAgainAfterStall(this.#options);
     let finding: Finding = { outcome: 'unknown', output: '' };
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < maxAttempts; attempt++) {
       finding = await freezes
         .undisturbed(target.pod.metadata?.uid ?? '', probe)
         .catch(
@@ -202,13 +202,13 @@ export class ProbeWorker {
   }
 
   #hasLasted({ failureThreshold = 3 }: Probe): boolean {
-    return this.#failures >= Math.min(LASTING_FAILURES, failureThreshold);
+    return this.#failures >= Math.min(lastingFailures, failureThreshold);
   }
 
   async #causeOf(failure: ProbeFailure): Promise<Diagnosis | undefined> {
     const { logger } = this.#options;
     const failed = (err: unknown): undefined => logger.debug({ err }, 'cannot diagnose a probe') as undefined;
-    const wasNotRun = failure.kind === 'not-run' || (failure.kind === 'exit' && NOT_RUN_CODES.includes(failure.code));
+    const wasNotRun = failure.kind === 'not-run' || (failure.kind === 'exit' && notRunCodes.includes(failure.code));
     if (wasNotRun) this.#command ??= inspectProbeCommand(this.#options).catch(failed);
     const ofCommand = wasNotRun ? await this.#command : undefined;
     return ofCommand ?? diagnoseProbe(this.#options, failure).catch(failed);

@@ -10,8 +10,8 @@ import { own } from '../../lib/own-keys.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { HttpError } from './http-error.ts';
 
-const REMEMBER_MS = { yes: 300_000, no: 30_000 };
-const SUPERUSERS = 'system:masters';
+const rememberMs = { yes: 300_000, no: 30_000 };
+const superusersGroup = 'system:masters';
 
 const verbs: Readonly<Record<string, string>> = {
   GET: 'get',
@@ -57,7 +57,7 @@ export class AccessControl {
   async check(request: IncomingMessage): Promise<Identity> {
     const identity = await this.#authenticate(request);
     if (identity === undefined) throw new HttpError(401, 'Unauthorized');
-    if (identity.groups.includes(SUPERUSERS)) return identity;
+    if (identity.groups.includes(superusersGroup)) return identity;
     const verb = verbs[request.method ?? 'GET'] ?? 'get';
     const subresources = subresourcesOf(urlOf(request).pathname);
     for (const subresource of subresources) {
@@ -124,7 +124,7 @@ export class AccessControl {
     const value = await ask();
     this.#remembered.set(
       key,
-      { until: performance.now() + REMEMBER_MS[isYes(value) ? 'yes' : 'no'], value },
+      { until: performance.now() + rememberMs[isYes(value) ? 'yes' : 'no'], value },
       jsonBytes(value),
     );
     return value;

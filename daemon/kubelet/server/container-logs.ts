@@ -2,9 +2,9 @@ import { type FileHandle, open, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogLine, parseLogLine, tailOffset } from './cri-log.ts';
 
-const CHUNK = 64 * 1024;
-const POLL_MS = 100;
-const NEWLINE = 0x0a;
+const chunkBytes = 64 * 1024;
+const pollMs = 100;
+const newlineByte = 0x0a;
 
 export interface LogOptions {
   readonly follow: boolean;
@@ -67,7 +67,7 @@ class LineReader {
   *lines(chunk: Buffer): Generator<Buffer> {
     let data = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     for (;;) {
-      const end = data.indexOf(NEWLINE);
+      const end = data.indexOf(newlineByte);
       if (end === -1) break;
       yield data.subarray(0, end);
       data = data.subarray(end + 1);
@@ -101,10 +101,10 @@ export async function* readContainerLog(
     let left = options.limitBytes ?? Number.POSITIVE_INFINITY;
     const reader = new LineReader();
     const continues = { stdout: false, stderr: false };
-    const buffer = Buffer.alloc(CHUNK);
+    const buffer = Buffer.alloc(chunkBytes);
     let last = false;
     while (!signal.aborted && left > 0) {
-      const length = options.follow ? CHUNK : Math.min(CHUNK, size - position);
+      const length = options.follow ? chunkBytes : Math.min(chunkBytes, size - position);
       const { bytesRead } = await file.read(buffer, 0, length, position);
       if (bytesRead === 0) {
         if (!options.follow || last) return;
@@ -116,7 +116,7 @@ export async function* readContainerLog(
           continue;
         }
         // After the end of the container, once more: for what it wrote just before.
-        if (await isRunning()) await sleep(POLL_MS);
+        if (await isRunning()) await sleep(pollMs);
         else last = true;
         continue;
       }

@@ -9,9 +9,9 @@ export interface LogLine {
   readonly text: Buffer;
 }
 
-const SPACE = 0x20;
-const NEWLINE = 0x0a;
-const OPENING_BRACE = 0x7b;
+const spaceByte = 0x20;
+const newlineByte = 0x0a;
+const openingBraceByte = 0x7b;
 
 /** A line of Docker's `json-file` log driver, to whose files cri-dockerd links. */
 function parseDockerLine(line: Buffer): LogLine | undefined {
@@ -28,13 +28,13 @@ function parseDockerLine(line: Buffer): LogLine | undefined {
 
 /** Parses a line without its newline; undefined for one that is in neither format. */
 export function parseLogLine(line: Buffer): LogLine | undefined {
-  if (line[0] === OPENING_BRACE) return parseDockerLine(line);
-  const first = line.indexOf(SPACE);
-  const second = line.indexOf(SPACE, first + 1);
+  if (line[0] === openingBraceByte) return parseDockerLine(line);
+  const first = line.indexOf(spaceByte);
+  const second = line.indexOf(spaceByte, first + 1);
   if (first <= 0 || second === -1) return undefined;
   const stream = line.toString('latin1', first + 1, second);
   if (stream !== 'stdout' && stream !== 'stderr') return undefined;
-  const third = line.indexOf(SPACE, second + 1);
+  const third = line.indexOf(spaceByte, second + 1);
   const tags = line.toString('latin1', second + 1, third === -1 ? line.length : third);
   return {
     timestamp: line.toString('latin1', 0, first),
@@ -52,7 +52,7 @@ export async function tailOffset(file: FileHandle, count: number, size: number):
     const start = Math.max(0, end - block.length);
     const { bytesRead } = await file.read(block, 0, end - start, start);
     for (let at = bytesRead - 1; at >= 0; at--)
-      if (block[at] === NEWLINE && newlines++ === count) return start + at + 1;
+      if (block[at] === newlineByte && newlines++ === count) return start + at + 1;
   }
   return 0;
 }
@@ -68,7 +68,7 @@ export async function readLogTail(path: string, lines: number, bytes: number): P
     let out = Buffer.alloc(0);
     let at = 0;
     while (at < bytesRead) {
-      const newline = buffer.indexOf(NEWLINE, at);
+      const newline = buffer.indexOf(newlineByte, at);
       const end = newline === -1 ? bytesRead : newline;
       const line = parseLogLine(buffer.subarray(at, end));
       if (line !== undefined) out = Buffer.concat([out, line.text, line.partial ? Buffer.alloc(0) : Buffer.from('\n')]);

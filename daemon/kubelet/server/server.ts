@@ -32,9 +32,9 @@ import { serveStream } from './streaming.ts';
 import { sendSystemLog } from './system-logs.ts';
 import { directoryStats } from './volume-stats.ts';
 
-const RUNNING = 1;
-const SYSTEM_LOGS = '/var/log';
-const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+const runningState = 1;
+const systemLogs = '/var/log';
+const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface ServingOptions {
   readonly host: string;
@@ -94,7 +94,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   const { logPath } = await context.runtime.containerStatus(id);
   const isRunning = async (): Promise<boolean> => {
     const status = await context.runtime.containerStatus(id).catch(() => undefined);
-    return status?.state === RUNNING;
+    return status?.state === runningState;
   };
   const gone = new AbortController();
   response.on('close', () => gone.abort());
@@ -141,7 +141,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
     containerLogs: (url, _, response) => sendLogs(options, url, response),
     logs: async (url, _, response) => {
       if (context.simulation !== undefined) throw new HttpError(404, 'a simulated node has no system logs');
-      await sendSystemLog(SYSTEM_LOGS, url, response);
+      await sendSystemLog(systemLogs, url, response);
     },
     stats: async (url, _, response) => {
       if (url.pathname === '/stats/volumes') return sendJson(response, await directoryStats(context));
@@ -151,7 +151,7 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
     metrics: async (url, _, response) => {
       const write = metricsOf[url.pathname.replace(/\/$/, '')];
       if (write === undefined) throw new HttpError(404, '404 page not found');
-      send(response, METRICS_TYPE, await write());
+      send(response, metricsType, await write());
     },
     images: (url, request, response) => handleImages(context.importedImages, url, request, response),
     'pod-credentials': async (url, request, response) => {

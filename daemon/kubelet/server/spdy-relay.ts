@@ -1,12 +1,12 @@
 import { type Duplex, Transform } from 'node:stream';
 import { messagePatterns } from '../message-patterns.ts';
 
-const HEAD_BYTES = 8;
-const FLAG_FIN = 1;
+const headBytes = 8;
+const flagFin = 1;
 const control = { synStream: 1, rstStream: 3, ping: 6 } as const;
 /** After this long without output, none is left in the runtime's socket. */
-const QUIET_MS = 2000;
-const MAX_ERROR_BYTES = 1024;
+const quietMs = 2000;
+const maxErrorBytes = 1024;
 
 interface Frame {
   readonly bytes: Buffer;
@@ -18,17 +18,17 @@ interface Frame {
 }
 
 function parseFrame(bytes: Buffer): Frame {
-  const body = bytes.subarray(HEAD_BYTES);
+  const body = bytes.subarray(headBytes);
   const type = bytes[0]! & 0x80 ? bytes.readUInt16BE(2) : undefined;
   const id = type === undefined ? bytes : body;
-  return { bytes, body, type, stream: id.length < 4 ? 0 : id.readUInt32BE(0), isFinal: (bytes[4]! & FLAG_FIN) !== 0 };
+  return { bytes, body, type, stream: id.length < 4 ? 0 : id.readUInt32BE(0), isFinal: (bytes[4]! & flagFin) !== 0 };
 }
 
 /** Passes on the frames that `keep` accepts, each as one chunk. */
 function frameFilter(keep: (frame: Frame) => boolean): Transform {
   let chunks: Buffer[] = [];
-  let missing = HEAD_BYTES;
-  const lengthOf = (bytes: Buffer): number => HEAD_BYTES + (bytes.length < HEAD_BYTES ? 0 : bytes.readUIntBE(5, 3));
+  let missing = headBytes;
+  const lengthOf = (bytes: Buffer): number => headBytes + (bytes.length < headBytes ? 0 : bytes.readUIntBE(5, 3));
   return new Transform({
     transform(chunk: Buffer, _, done) {
       chunks.push(chunk);
@@ -67,8 +67,8 @@ export function relaySpdy(client: Duplex, runtime: Duplex, isPortForward: boolea
   const pingWhenQuiet = (ping: Buffer): void => {
     clearTimeout(heldPing);
     if (!runtime.writable) return;
-    if (client.writableNeedDrain || runtime.writableNeedDrain || performance.now() - lastOutput < QUIET_MS)
-      heldPing = setTimeout(pingWhenQuiet, QUIET_MS, ping).unref();
+    if (client.writableNeedDrain || runtime.writableNeedDrain || performance.now() - lastOutput < quietMs)
+      heldPing = setTimeout(pingWhenQuiet, quietMs, ping).unref();
     else runtime.write(ping);
   };
 
@@ -80,7 +80,7 @@ export function relaySpdy(client: Duplex, runtime: Duplex, isPortForward: boolea
   });
   const output = frameFilter((frame) => {
     const { type, stream, body, isFinal } = frame;
-    const mayBeError = type === undefined && !isFinal && unused.has(stream) && body.length <= MAX_ERROR_BYTES;
+    const mayBeError = type === undefined && !isFinal && unused.has(stream) && body.length <= maxErrorBytes;
     track(frame);
     if (isFinal) unused.delete(stream);
     if (type === undefined) lastOutput = performance.now();

@@ -10,8 +10,8 @@ import { HttpError } from './http-error.ts';
 import { findPod, runningContainer, sandboxOf } from './pod-lookup.ts';
 import { relaySpdy } from './spdy-relay.ts';
 
-const CONNECT_TIMEOUT_MS = 10_000;
-const STDIN_CHECK_INTERVAL_MS = 1000;
+const connectTimeoutMs = 10_000;
+const stdinCheckIntervalMs = 1000;
 
 interface StreamOptions {
   readonly tty: boolean;
@@ -68,7 +68,7 @@ export async function serveStream(
   const session = relayTo(await runtime.exec({ containerId, command: url.searchParams.getAll('command'), ...options }));
   if (!options.stdin) return session;
   const discard = unreadStdinDiscarder(runtimeSocket, containerId);
-  const checks = every(STDIN_CHECK_INTERVAL_MS, { logger }, async () => {
+  const checks = every(stdinCheckIntervalMs, { logger }, async () => {
     if (socket.bytesRead < fifoBytes) return;
     await discard().catch((err: unknown) =>
       logger.warn({ err, containerId }, 'cannot discard the unread input of an exec'),
@@ -113,7 +113,7 @@ export function passThrough(request: IncomingMessage, client: Duplex, head: Buff
     const upstream = new RuntimeSocket().connect({ host: unbracketHost(target.hostname), port: Number(target.port) });
     const timer = setTimeout(
       () => upstream.destroy(new Error("the runtime's streaming server does not answer")),
-      CONNECT_TIMEOUT_MS,
+      connectTimeoutMs,
     );
     upstream.setNoDelay(true);
     upstream.on('connect', () => {

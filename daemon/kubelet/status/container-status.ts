@@ -41,11 +41,11 @@ const waiting = (reason: string, message?: string): ContainerState => ({
 });
 
 /** The termination messages of a pod share this many bytes, which bounds the size of its status. */
-const MAX_POD_MESSAGE_BYTES = 12 * 1024;
+const maxPodMessageBytes = 12 * 1024;
 
 function withinShare(message: string, { spec }: Pod): string {
   const count = spec.containers.length + (spec.initContainers?.length ?? 0) + (spec.ephemeralContainers?.length ?? 0);
-  return Buffer.from(message).toString('utf8', 0, Math.floor(MAX_POD_MESSAGE_BYTES / count));
+  return Buffer.from(message).toString('utf8', 0, Math.floor(maxPodMessageBytes / count));
 }
 
 function stateOf(current: RuntimeContainer, input: StatusInput): ContainerState {

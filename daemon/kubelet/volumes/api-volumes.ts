@@ -4,7 +4,7 @@ import { removeFromMemory } from './in-memory.ts';
 import { commonUser } from './ownership.ts';
 import {
   configMapPayload,
-  DEFAULT_MODE,
+  defaultFileMode,
   downwardPayload,
   secretPayload,
   writeVolume,
@@ -12,13 +12,13 @@ import {
 } from './payload.ts';
 import type { VolumePlugin, VolumeRequest } from './plugin.ts';
 
-const DEFAULT_TOKEN_SECONDS = 3600;
+const defaultTokenSeconds = 3600;
 
 export const configMap: VolumePlugin = {
   name: 'kubernetes.io/configmap',
   handles: (volume) => volume.configMap !== undefined,
   async setUp(request) {
-    const { name = '', items, optional, defaultMode = DEFAULT_MODE } = request.volume.configMap ?? {};
+    const { name = '', items, optional, defaultMode = defaultFileMode } = request.volume.configMap ?? {};
     const payload = await configMapPayload(request, { name, items, optional }, defaultMode);
     return writeVolume(request, { payload, secret: false });
   },
@@ -30,7 +30,7 @@ export const secret: VolumePlugin = {
   name: 'kubernetes.io/secret',
   handles: (volume) => volume.secret !== undefined,
   async setUp(request) {
-    const { secretName = '', items, optional, defaultMode = DEFAULT_MODE } = request.volume.secret ?? {};
+    const { secretName = '', items, optional, defaultMode = defaultFileMode } = request.volume.secret ?? {};
     const payload = await secretPayload(request, { name: secretName, items, optional }, defaultMode);
     return writeVolume(request, { payload, secret: true });
   },
@@ -42,7 +42,7 @@ export const downwardApi: VolumePlugin = {
   name: 'kubernetes.io/downward-api',
   handles: (volume) => volume.downwardAPI !== undefined,
   setUp(request) {
-    const { items, defaultMode = DEFAULT_MODE } = request.volume.downwardAPI ?? {};
+    const { items, defaultMode = defaultFileMode } = request.volume.downwardAPI ?? {};
     return writeVolume(request, { payload: downwardPayload(request, items, defaultMode), secret: true });
   },
   existing: writtenVolume,
@@ -56,7 +56,7 @@ function tokenMode(request: VolumeRequest, defaultMode: number): number {
 }
 
 async function projectedPayload(request: VolumeRequest): Promise<Payload> {
-  const { sources, defaultMode = DEFAULT_MODE } = request.volume.projected ?? {};
+  const { sources, defaultMode = defaultFileMode } = request.volume.projected ?? {};
   const result = new Map<string, PayloadFile>();
   const add = (payload: Payload): void => {
     for (const [path, file] of payload) result.set(path, file);
@@ -71,7 +71,7 @@ async function projectedPayload(request: VolumeRequest): Promise<Payload> {
     } else if (downwardAPI !== undefined) {
       add(downwardPayload(request, downwardAPI.items, defaultMode));
     } else if (serviceAccountToken !== undefined) {
-      const { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS, path } = serviceAccountToken;
+      const { audience, expirationSeconds = defaultTokenSeconds, path } = serviceAccountToken;
       const { token } = await request.sources.serviceAccountToken(request.pod, audience, expirationSeconds);
       add(new Map([[path, { data: Buffer.from(token), mode: tokenMode(request, defaultMode) }]]));
     }

@@ -9,12 +9,12 @@ export interface PayloadFile {
 /** Relative path -> content. */
 export type Payload = ReadonlyMap<string, PayloadFile>;
 
-const DATA = '..data';
+const dataLinkName = '..data';
 
 /** Undefined until a payload has been written whole. */
 export async function currentVersion(directory: string): Promise<string | undefined> {
   try {
-    return await readlink(join(directory, DATA));
+    return await readlink(join(directory, dataLinkName));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -75,7 +75,7 @@ export async function writePayload(
   const next = join(directory, '..data_tmp');
   await rm(next, { force: true });
   await symlink(version.slice(directory.length + 1), next);
-  await rename(next, join(directory, DATA));
+  await rename(next, join(directory, dataLinkName));
   await updateNames(directory, version.slice(directory.length + 1), payload);
   return true;
 }
@@ -88,12 +88,12 @@ async function updateNames(directory: string, version: string, payload: Payload)
   const keep = firstElements(payload);
   const entries = await readdir(directory, { withFileTypes: true });
   const present = new Set(['.', ...entries.map(({ name }) => name)]);
-  for (const name of keep) if (!present.has(name)) await symlink(join(DATA, name), join(directory, name));
+  for (const name of keep) if (!present.has(name)) await symlink(join(dataLinkName, name), join(directory, name));
   for (const entry of entries) {
     const { name } = entry;
     // A mount point: removing it would unmount another volume in the containers.
     if (!entry.isSymbolicLink() && !name.startsWith('..')) continue;
-    if (name === DATA || name === version || keep.has(name)) continue;
+    if (name === dataLinkName || name === version || keep.has(name)) continue;
     await rm(join(directory, name), { recursive: true, force: true });
   }
 }

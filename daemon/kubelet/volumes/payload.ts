@@ -11,7 +11,7 @@ import { makeNestedMountPoints } from './nested-mounts.ts';
 import { applyFsGroup } from './ownership.ts';
 import type { MountedVolume, VolumeRequest } from './plugin.ts';
 
-export const DEFAULT_MODE = 0o644;
+export const defaultFileMode = 0o644;
 
 interface KeyedSource {
   readonly name: string;

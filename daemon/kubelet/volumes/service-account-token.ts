@@ -6,8 +6,8 @@ import { errorMessage } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { BoundToken } from './plugin.ts';
 
-const MAX_AGE_MS = 24 * 3600 * 1000;
-const MAX_JITTER_MS = 10_000;
+const maxAgeMs = 24 * 3600 * 1000;
+const maxJitterMs = 10_000;
 
 interface CachedToken extends BoundToken {
   readonly askedAt: number;
@@ -34,7 +34,7 @@ export class TokenManager {
     const cached = this.#tokens.get(key);
     const now = Date.now();
     // Of a token from before the clock was set back the API says that it is not valid yet.
-    const isOfLater = cached !== undefined && now < cached.askedAt - MAX_JITTER_MS;
+    const isOfLater = cached !== undefined && now < cached.askedAt - maxJitterMs;
     if (cached !== undefined && now < cached.refreshAt && !isOfLater) return cached;
     try {
       const response = await this.#client.createSubresource<TokenRequest, TokenRequest>(
@@ -56,7 +56,7 @@ export class TokenManager {
       const expirationTimestamp = response.status?.expirationTimestamp ?? '';
       const expiresAt = Date.parse(expirationTimestamp);
       const life = expiresAt - now;
-      const refreshAt = now + Math.min(life * 0.8, MAX_AGE_MS) - Math.random() * MAX_JITTER_MS;
+      const refreshAt = now + Math.min(life * 0.8, maxAgeMs) - Math.random() * maxJitterMs;
       const fresh = { token, expirationTimestamp, askedAt: now, refreshAt, expiresAt };
       this.#tokens.set(key, fresh);
       return fresh;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
-import { CGROUP_ROOT } from '../../../daemon/kubelet/container/cgroups.ts';
+import { cgroupMount } from '../../../daemon/kubelet/container/cgroups.ts';
 import {
   hasCgroup2,
   lacksCapSysResource,
@@ -44,7 +44,7 @@ function removeCgroup(path: string): void {
 
 /** Makes the cgroup that the kubelet keeps its pods in. Call it before the host is made, so that it is removed after it. */
 export function createCgroupRoot(scope: Scope): void {
-  for (const hierarchy of hasCgroup2() ? [CGROUP_ROOT] : subdirectories(CGROUP_ROOT)) {
+  for (const hierarchy of hasCgroup2() ? [cgroupMount] : subdirectories(cgroupMount)) {
     const path = join(hierarchy, cgroupRoot);
     mkdirSync(path);
     // A killed process leaves its cgroup a moment later.

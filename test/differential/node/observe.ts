@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 import type { ContainerStatus, Event, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { CGROUP_ROOT, slicePath } from '../../../daemon/kubelet/container/cgroups.ts';
+import { cgroupMount, slicePath } from '../../../daemon/kubelet/container/cgroups.ts';
 import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
 import type { CreateContainerRequest } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { containerView, environment, logLines } from './container-view.ts';
@@ -108,7 +108,7 @@ const cgroupFiles = hasCgroup2()
 
 function cgroup(path: string): object {
   const values = cgroupFiles.flatMap((name) => {
-    const file = join(CGROUP_ROOT, hasCgroup2() ? '' : name.split('.')[0]!, path, name);
+    const file = join(cgroupMount, hasCgroup2() ? '' : name.split('.')[0]!, path, name);
     return existsSync(file)
       ? [
           [
@@ -126,7 +126,7 @@ function cgroup(path: string): object {
 /** Each runtime and cgroup driver makes another name of the id. */
 function containerCgroup(parent: string, id: string): string {
   const names = [`crio-${id}`, `crio-${id}.scope`, `docker-${id}.scope`];
-  const exists = (name: string) => existsSync(join(CGROUP_ROOT, hasCgroup2() ? '' : 'memory', parent, name));
+  const exists = (name: string) => existsSync(join(cgroupMount, hasCgroup2() ? '' : 'memory', parent, name));
   return join(parent, names.find(exists) ?? id);
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { unlessAborted } from '../../../lib/bounded-wait.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { ProgramError, runProgram } from '../../../lib/run-program.ts';
-import { CGROUP_ROOT, type CgroupHost, podCgroupPaths } from '../../container/cgroups.ts';
+import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../container/cgroups.ts';
 import { within } from './locks.ts';
 import { startWatchdog } from './watchdog.ts';
 
@@ -25,7 +25,7 @@ const pollIntervalMs = 5;
 const lastTryTimeoutMs = 30_000;
 
 /** The directory of a pod's cgroup in the hierarchy that has the freezer; undefined if there is none. */
-export function podCgroupOf(uid: string, host: CgroupHost, root: string = CGROUP_ROOT): string | undefined {
+export function podCgroupOf(uid: string, host: CgroupHost, root: string = cgroupMount): string | undefined {
   return podCgroupPaths(uid, host)
     .map((path) => join(root, host.cgroup2 ? '' : 'freezer', path))
     .find((path) => existsSync(path));
