@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { optionRows } from '../../daemon/config/options.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
 import { inheritedDns } from '../../daemon/kubelet/container/dns.ts';
+import { isIpv6 } from '../../daemon/lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../daemon/lib/run-program.ts';
 import { IptablesCommands } from '../../daemon/netlink/iptables/commands.ts';
 import { hasJump, parseSavedTable, type SavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
@@ -74,7 +75,7 @@ export function judgeOtherNetwork(name: string, table: SavedTable, podCidr: stri
 async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): Promise<Judgement[]> {
   const judgements: Judgement[] = [];
   for (const { family, variant, name, commands } of await findFilterTables(loadNetlink())) {
-    const cidr = podCidrs.find((one) => one.includes(':') === (family === 'ip6'));
+    const cidr = podCidrs.find((one) => isIpv6(one) === (family === 'ip6'));
     if (cidr === undefined) continue;
     if (commands === undefined && variant === 'legacy') {
       const found = `${name} has a filter table, but its program is missing`;
@@ -138,7 +139,7 @@ async function checkKernelState({ running }: Subject): Promise<Judgement[]> {
   const netlink = loadNetlink();
   const missing = differingSysctls(forwardingSysctls(running.podCidrs)).map((name) => name.replaceAll('/', '.'));
   for (const cidr of running.podCidrs) {
-    const family = cidr.includes(':') ? 'ip6' : 'ip';
+    const family = isIpv6(cidr) ? 'ip6' : 'ip';
     if (!isDisabled(running, 'network') && !(await hasRules(family, 'balsa-network', 'nat-postrouting')))
       missing.push(`masquerading of ${cidr}`);
     if (running.proxyMode !== undefined && !(await hasServiceRules[running.proxyMode](family)))

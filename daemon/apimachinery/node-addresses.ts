@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { canonicalIp } from '../lib/ip.ts';
+import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import type { Node } from './types/core-v1.ts';
 
 /** On a Node that was deleted and has registered again: the ranges that its pods have addresses from, separated by commas. */
@@ -42,7 +42,7 @@ export const externalIpsOf = (node: Node): string[] => addressesOf(node, 'Extern
 /** Where clients outside the cluster reach the node: in each IP family its external addresses, or else its internal ones. */
 export function publicIpsOf(node: Node): string[] {
   const external = externalIpsOf(node);
-  const hasExternal = (ip: string): boolean => external.some((other) => other.includes(':') === ip.includes(':'));
+  const hasExternal = (ip: string): boolean => external.some((other) => isIpv6(other) === isIpv6(ip));
   return [...external, ...internalIpsOf(node).filter((ip) => !hasExternal(ip))]
     .filter((ip) => isIP(ip) !== 0)
     .map(canonicalIp);

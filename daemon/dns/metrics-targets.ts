@@ -8,13 +8,13 @@ import { endpoints, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import type { Stoppable } from '../lib/components/component.ts';
-import { nthAddress, parseCidr } from '../lib/ip.ts';
+import { isIpv6, nthAddress, parseCidr } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { dnsServiceName, isOwnDnsService, metricsPort } from './dns-service.ts';
 
 export function metricsAddressOf(podCidrs: readonly string[]): string | undefined {
-  const cidr = podCidrs.find((one) => !one.includes(':') && (parseCidr(one)?.prefixLength ?? 32) < 31);
+  const cidr = podCidrs.find((one) => !isIpv6(one) && (parseCidr(one)?.prefixLength ?? 32) < 31);
   return cidr === undefined ? undefined : nthAddress(cidr, 1);
 }
 

@@ -1,5 +1,5 @@
 import type { Service } from '../apimachinery/types/core-v1.ts';
-import { addressBytes } from '../lib/ip.ts';
+import { addressBytes, isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { ipFamilies } from '../netlink/ip-families.ts';
 import { touchesTable, watchKernel } from '../netlink/kernel-watch.ts';
@@ -86,7 +86,7 @@ export class PortSharing {
     const isTakenOver = this.#options.isTakenOver();
     if (this.#written === isTakenOver) return;
     this.#written = isTakenOver;
-    const fields = new PacketFields(listen.host.includes(':') ? 'ip6' : 'ip');
+    const fields = new PacketFields(isIpv6(listen.host) ? 'ip6' : 'ip');
     const kept = isTakenOver ? [] : keepDestination(fields, listen);
     this.#changesPorts = await this.#write(
       creation(fields, [...kept, ...changePorts(fields, listen)]),

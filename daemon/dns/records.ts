@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
+import { isIpv6 } from '../lib/ip.ts';
 import { type Answer, isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
 
 /** Seconds. Short, because endpoints come and go. */
@@ -38,7 +39,7 @@ const nameOf = ({ metadata }: Service, domain: string): string =>
   `${metadata?.name}.${metadata?.namespace}.svc.${domain}`;
 
 const addressRecords = (name: string, ips: readonly string[]): Answer[] =>
-  [...new Set(ips)].map((ip) => ({ name, type: ip.includes(':') ? 'AAAA' : 'A', ttl, data: ip }));
+  [...new Set(ips)].map((ip) => ({ name, type: isIpv6(ip) ? 'AAAA' : 'A', ttl, data: ip }));
 
 /** The ready endpoints of a slice, one for each address. */
 export function endpointsOf(slice: EndpointSlice, domain: string): Target[] {

@@ -16,6 +16,7 @@ import { LazyWatches } from '../haproxy/lazy-watches.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
 import { type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
 import { groupBy } from '../lib/group-by.ts';
+import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 
 const { namespace, name } = proxyServiceKey;
@@ -48,7 +49,7 @@ function proxySlices(service: Service, nodes: readonly Node[]): EndpointSlice[] 
   const endpoints = nodes.flatMap((node) => {
     const ports = servedPorts(servingNodes([node])[0]?.report);
     return (ports.length === 0 ? [] : (service.spec.ipFamilies ?? [])).flatMap((family) => {
-      const ip = internalIpsOf(node).find((one) => one.includes(':') === (family === 'IPv6'));
+      const ip = internalIpsOf(node).find((one) => isIpv6(one) === (family === 'IPv6'));
       const slice = [name, family.toLowerCase(), ...ports.map((one) => `${one.name}-${one.port}`)].join('-');
       return ip === undefined ? [] : { slice, family, ports, ip, nodeName: node.metadata.name ?? '' };
     });

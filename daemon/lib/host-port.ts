@@ -1,5 +1,7 @@
+import { isIpv6 } from './ip.ts';
+
 /** A host as it is written before a port or in a URL: an IPv6 address gets brackets. */
-export const bracketHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+export const bracketHost = (host: string): string => (isIpv6(host) ? `[${host}]` : host);
 
 /** `10.0.0.1:443`, `example.com:443` or `[fd00::1]:443`. */
 export const hostPort = (host: string, port: number | string): string => `${bracketHost(host)}:${port}`;

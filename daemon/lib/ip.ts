@@ -11,8 +11,11 @@ export interface IpNumber {
   readonly value: bigint;
 }
 
+/** Tells the family of a valid address or CIDR, without parsing it. */
+export const isIpv6 = (address: string | undefined): boolean => address?.includes(':') === true;
+
 /** The prefix length that names one host alone. */
-export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32);
+export const fullPrefix = (address: string): number => (isIpv6(address) ? 128 : 32);
 
 /** Allocates only the result: it runs for each endpoint of each Service. */
 function ipv4Bytes(address: string): Buffer {
@@ -173,7 +176,7 @@ export function cidrCovers(outer: string, inner: string): boolean {
   return prefix !== undefined && prefix.length <= Number(length) && prefixContains(prefix, address);
 }
 
-export const cidrOfAddress = (address: string): string => `${address}/${address.includes(':') ? 128 : 32}`;
+export const cidrOfAddress = (address: string): string => `${address}/${fullPrefix(address)}`;
 
 export const cidrsOverlap = (a: string, b: string): boolean => cidrCovers(a, b) || cidrCovers(b, a);
 

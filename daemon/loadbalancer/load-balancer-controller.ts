@@ -6,7 +6,7 @@ import { createEventRecorder, type EventRecorder } from '../client/event-recorde
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../client/work-queue.ts';
 import { AddressPool } from '../lib/address-pool.ts';
-import { canonicalIp } from '../lib/ip.ts';
+import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { awsControllerName, isForAwsController } from './aws-services.ts';
 import { addressesOf, poolClass, wantsAddress } from './load-balancer-class.ts';
@@ -173,7 +173,7 @@ class LoadBalancerController {
       ofNodes.has(canonicalIp(address)) && !current.includes(address) && !this.#pool.listsAlone(address);
     return (service.spec.ipFamilies ?? ['IPv4']).flatMap((name) => {
       const family = name === 'IPv6' ? 6 : 4;
-      const isFamily = (address: string): boolean => address.includes(':') === (family === 6);
+      const isFamily = (address: string): boolean => isIpv6(address) === (family === 6);
       if (wish !== undefined && wish !== '' && isFamily(wish)) {
         if (!this.#pool.includes(wish)) throw new AllocationError(`requested address ${wish} is not in the pool`);
         if (taken.has(wish)) throw new AllocationError(`requested address ${wish} is in use`);

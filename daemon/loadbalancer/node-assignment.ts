@@ -4,7 +4,7 @@ import { externalIpsOf, internalIpsOf, publicIpsOf } from '../apimachinery/node-
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { canonicalIp } from '../lib/ip.ts';
+import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
 import { candidatesFor, eligibleNodes } from './announcing-node.ts';
 import { asksForAwsController } from './aws-services.ts';
@@ -99,7 +99,7 @@ function candidateNodes(nodes: readonly Node[]): Map<string, Candidate> {
 function onNodes(service: Service, nodes: ReadonlyMap<string, Candidate>, view: ClusterView): Assignment {
   const { ipFamilies = ['IPv4'], loadBalancerIP: wish, externalTrafficPolicy } = service.spec;
   const fits = (ip: string): boolean =>
-    ipFamilies.includes(ip.includes(':') ? 'IPv6' : 'IPv4') && (!wish || ip === canonicalIp(wish));
+    ipFamilies.includes(isIpv6(ip) ? 'IPv6' : 'IPv4') && (!wish || ip === canonicalIp(wish));
   const fitting = [...nodes].filter(([, node]) => node.addresses.some(fits)).map(([name]) => name);
   if (wish && fitting.length === 0)
     return refused(

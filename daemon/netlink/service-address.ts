@@ -1,4 +1,4 @@
-import { parsePrefix, prefixContains } from '../lib/ip.ts';
+import { fullPrefix, isIpv6, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { watchKernel } from './kernel-watch.ts';
@@ -13,8 +13,8 @@ export async function addServiceAddress(address: string, netlink: Netlink = load
   await netlink.addressReplace({
     index,
     address,
-    prefixLength: address.includes(':') ? 128 : 32,
-    deprecated: address.includes(':'),
+    prefixLength: fullPrefix(address),
+    deprecated: isIpv6(address),
   });
 }
 

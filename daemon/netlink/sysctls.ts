@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { isIpv6 } from '../lib/ip.ts';
 
 /** Values by their path below `/proc/sys`. */
 export type Sysctls = Readonly<Record<string, string>>;
@@ -7,7 +8,7 @@ export type Sysctls = Readonly<Record<string, string>>;
 export function forwardingSysctls(podCidrs: readonly string[]): Sysctls {
   // IPv6 only where pods have it: forwarding changes how the host treats router advertisements.
   return Object.fromEntries(
-    podCidrs.map((cidr) => [cidr.includes(':') ? 'net/ipv6/conf/all/forwarding' : 'net/ipv4/ip_forward', '1']),
+    podCidrs.map((cidr) => [isIpv6(cidr) ? 'net/ipv6/conf/all/forwarding' : 'net/ipv4/ip_forward', '1']),
   );
 }
 

@@ -1,4 +1,4 @@
-import { fullPrefix } from '../lib/ip.ts';
+import { fullPrefix, isIpv6 } from '../lib/ip.ts';
 import type { AddressChange } from './netlink.ts';
 
 /**
@@ -6,6 +6,6 @@ import type { AddressChange } from './netlink.ts';
  * IPv4 one apart from its link, and the kernel does not choose an IPv6 one as a source.
  */
 export function virtualAddress(index: number, address: string): AddressChange {
-  const marks = address.includes(':') ? { deprecated: true } : { label: 'balsa-vip' };
+  const marks = isIpv6(address) ? { deprecated: true } : { label: 'balsa-vip' };
   return { index, address, prefixLength: fullPrefix(address), ...marks };
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { isIpv6 } from '../lib/ip.ts';
 import { replaceFile } from '../lib/replace-file.ts';
 
 export interface CniConfigOptions {
@@ -45,7 +46,7 @@ export function cniConfig({ ipamDir, podCidrs, mtu, portmapBackend }: CniConfigO
           type: 'host-local',
           dataDir: ipamDir,
           ranges: podCidrs.map((subnet) => [{ subnet }]),
-          routes: podCidrs.map((subnet) => ({ dst: subnet.includes(':') ? '::/0' : '0.0.0.0/0' })),
+          routes: podCidrs.map((subnet) => ({ dst: isIpv6(subnet) ? '::/0' : '0.0.0.0/0' })),
         },
       },
       { ...portmapPlugin, ...(portmapBackend && { backend: portmapBackend }) },

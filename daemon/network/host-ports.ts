@@ -1,3 +1,4 @@
+import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { isMissingProgram, runProgram } from '../lib/run-program.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
@@ -102,7 +103,7 @@ export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Prom
 }
 
 function mappingCount({ portMappings, result }: PodAttachment, family: IpFamily): number {
-  const inFamily = (address: string): boolean => address.includes(':') === (family === 'ip6');
+  const inFamily = (address: string): boolean => isIpv6(address) === (family === 'ip6');
   if (!result.ips?.some(({ address }) => inFamily(address))) return 0;
   const served = portMappings.filter(({ hostIP }) => hostIP === '' || inFamily(hostIP));
   return new Set(served.map((mapping) => JSON.stringify(mapping))).size;

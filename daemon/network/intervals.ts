@@ -1,4 +1,4 @@
-import { addressBytes } from '../lib/ip.ts';
+import { addressBytes, isIpv6 } from '../lib/ip.ts';
 import { elementFlags } from '../netlink/nftables/expressions.ts';
 
 /** Addresses from first to last, both included, in network order. */
@@ -24,7 +24,7 @@ export function mergeRanges(ranges: readonly AddressRange[]): AddressRange[] {
 
 /** Addresses of one family as ranges. IPv4 addresses are merged as numbers, which takes a tenth of the time. */
 export function rangesOfAddresses(ips: readonly string[]): AddressRange[] {
-  if (ips[0]?.includes(':')) return ips.map(addressBytes).map((bytes) => ({ first: bytes, last: bytes }));
+  if (isIpv6(ips[0])) return ips.map(addressBytes).map((bytes) => ({ first: bytes, last: bytes }));
   const numbers = new Uint32Array(ips.map(ipv4Number)).sort();
   const bytesOf = (number: number): Buffer => Buffer.from([number >>> 24, number >>> 16, number >>> 8, number]);
   const ranges: AddressRange[] = [];

@@ -6,7 +6,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { cidrCovers, type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
+import { cidrCovers, isIpv6, type Prefix, parsePrefix, prefixContains } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
@@ -225,7 +225,7 @@ class PodNetwork implements Network {
     const isEncrypted = await this.#encryption.applySetting(own);
     this.#sysctls = forwardingSysctls(podCidrs);
     const uplink = await uplinkOf(netlink, internalIpsOf(own));
-    const hasIpv6 = podCidrs.some((cidr) => cidr.includes(':'));
+    const hasIpv6 = podCidrs.some((cidr) => isIpv6(cidr));
     const changed = applySysctls({ ...(hasIpv6 && (await advertisementSysctls(netlink, uplink))), ...this.#sysctls });
     if (changed.length > 0) {
       logger.info({ changed }, 'kernel settings changed');
@@ -306,11 +306,9 @@ export async function removePodNetwork(netlink: Netlink): Promise<void> {
 
 /** The nodes' addresses that pods reach under their own. On the way to any other, a pod's address may be dropped. */
 function directlyReached(all: readonly Node[], tunnelled: readonly Peer[], uplink: Uplink): string[] {
-  const behindTunnel = new Set(tunnelled.map(({ node, cidr }) => `${node.metadata.name} ${cidr.includes(':')}`));
+  const behindTunnel = new Set(tunnelled.map(({ node, cidr }) => `${node.metadata.name} ${isIpv6(cidr)}`));
   return all
-    .flatMap((node) =>
-      internalIpsOf(node).filter((ip) => !behindTunnel.has(`${node.metadata.name} ${ip.includes(':')}`)),
-    )
+    .flatMap((node) => internalIpsOf(node).filter((ip) => !behindTunnel.has(`${node.metadata.name} ${isIpv6(ip)}`)))
     .filter((ip) => isOnLink(uplink, ip))
     .sort();
 }

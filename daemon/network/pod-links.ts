@@ -1,3 +1,4 @@
+import { fullPrefix } from '../lib/ip.ts';
 import { isNetlinkError, type Netlink } from '../netlink/netlink.ts';
 import { mainTable } from '../netlink/route-changes.ts';
 import type { PodAttachment } from './pod-attachments.ts';
@@ -26,7 +27,7 @@ export async function restorePodLinks(netlink: Netlink, attachments: readonly Po
     if ((link.flags & 1) === 0) steps.push(() => netlink.linkSet({ index, up: true }));
     for (const { address, gateway } of result.ips ?? []) {
       const destination = address.split('/')[0]!;
-      const prefixLength = destination.includes(':') ? 128 : 32;
+      const prefixLength = fullPrefix(destination);
       const hasGateway = gateway === undefined || held.has(`${index} ${gateway}`);
       if (!hasGateway) steps.push(() => netlink.addressReplace({ index, address: gateway, prefixLength }));
       if (!routed.has(`${index} ${destination}`))

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { podCidrsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import { isIpv6 } from '../lib/ip.ts';
 import { isNetlinkError, type Link, type NeighbourChange, type Netlink } from '../netlink/netlink.ts';
 import type { Uplink } from '../netlink/uplink.ts';
 import { vxlanOverhead, vxlanPort } from '../netlink/vxlan.ts';
@@ -57,7 +58,7 @@ async function syncNeighbours(netlink: Netlink, index: number, peers: readonly P
   const permanent = 0x80;
   const keyOf = ({ family, address, linkAddress }: NeighbourChange): string => `${family} ${address} ${linkAddress}`;
   const wanted = peers.flatMap(({ cidr, ip }): NeighbourChange[] => [
-    { family: cidr.includes(':') ? 'ip6' : 'ip', index, address: tunnelAddress(cidr), linkAddress: macOf(ip) },
+    { family: isIpv6(cidr) ? 'ip6' : 'ip', index, address: tunnelAddress(cidr), linkAddress: macOf(ip) },
     { family: 'bridge', index, address: ip, linkAddress: macOf(ip) },
   ]);
   const missing = new Map(wanted.map((neighbour) => [keyOf(neighbour), neighbour]));

@@ -27,6 +27,7 @@ import { withdrawFromGateways } from '../gateway/gateway-status.ts';
 import { hostRecord } from '../haproxy/host-record.ts';
 import { withdrawFromHelmCharts } from '../helm/chart-claim.ts';
 import { withdrawFromIngresses } from '../ingress/ingress-status.ts';
+import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/announcer.ts';
 import { withdrawNodeAddresses } from '../loadbalancer/node-balancer-controller.ts';
@@ -69,7 +70,7 @@ const onNode: Partial<Record<Part, (config: Config, logger: Logger) => Promise<u
     removeWireguardFiles(dataDir);
     await withdrawFromCniAddOns(config);
     await rm(ownCniConfigPath(dataDir), { force: true });
-    if (podCidr.includes(':'))
+    if (isIpv6(podCidr))
       applySysctls(await advertisementSysctls(loadNetlink(), await uplinkOf(loadNetlink(), [nodeIp])));
     applySysctls(forwardingSysctls(podCidr.split(',')));
     await provideCniPlugins(cniBinDir, externalCniBinDir).catch((err: unknown) =>

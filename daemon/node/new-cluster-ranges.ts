@@ -4,7 +4,7 @@ import { encryptionLockout } from '../apimachinery/balsa/network-encryption.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
-import { nthAddress } from '../lib/ip.ts';
+import { isIpv6, nthAddress } from '../lib/ip.ts';
 import { loadNetlink, type Route } from '../netlink/netlink.ts';
 import { describeLockout } from '../network/overlap.ts';
 
@@ -14,7 +14,7 @@ export function firstNodeLockout(config: Config, routes: readonly Route[]): stri
   const own = config.podCidr
     .split(',')
     .filter((cidr) => !routes.some(({ gateway }) => gateway === nthAddress(cidr, 1)))
-    .map((cidr) => `${nthAddress(cidr, 0)}/${cidr.includes(':') ? 64 : config.nodeCidrMaskSize}`);
+    .map((cidr) => `${nthAddress(cidr, 0)}/${isIpv6(cidr) ? 64 : config.nodeCidrMaskSize}`);
   return encryptionLockout(config.nodeIp, own, config.podCidr);
 }
 

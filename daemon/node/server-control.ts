@@ -14,6 +14,7 @@ import type { LivePki } from '../cluster/pki/live-pki.ts';
 import type { Config } from '../config/config.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { isWildcard } from '../lib/host-port.ts';
+import { isIpv6 } from '../lib/ip.ts';
 import { version } from '../lib/version.ts';
 import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
@@ -44,7 +45,7 @@ export function startEarlyControl(
   { config, node, log }: NodeContext,
 ): EarlyControl {
   const { pki, removedNodes } = needs.certificates;
-  const externalIp = config.nodeExternalIp.find((ip) => !ip.includes(':') && ip !== config.nodeIp);
+  const externalIp = config.nodeExternalIp.find((ip) => !isIpv6(ip) && ip !== config.nodeIp);
   return openControlEarly({
     config,
     snapshots: needs.snapshots,

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { Service, ServicePort } from '../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { canonicalIp } from '../lib/ip.ts';
+import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 import type { Protocol } from '../netlink/protocols.ts';
 import type { HealthCheck, RuleEndpoint, ServicePortRule } from './service-rules.ts';
@@ -104,7 +104,7 @@ export function familyOf(ip: string): IpFamily | undefined {
 }
 
 /** IPv6 addresses have many spellings, and rules are compared with what the kernel lists. */
-const canonical = (ip: string): string => (ip.includes(':') ? canonicalIp(ip) : ip);
+const canonical = (ip: string): string => (isIpv6(ip) ? canonicalIp(ip) : ip);
 
 function portRule(
   service: Service,

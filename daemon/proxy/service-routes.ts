@@ -1,3 +1,4 @@
+import { isIpv6 } from '../lib/ip.ts';
 import type { KernelEvent, Netlink, RouteChange } from '../netlink/netlink.ts';
 import { applyRouteChanges, routeProtocol } from '../netlink/route-changes.ts';
 import { ensureServiceLink, serviceLinkName } from '../netlink/service-address.ts';
@@ -41,8 +42,8 @@ export class ServiceRoutes {
     const index = await ensureServiceLink(netlink);
     const held = new Set((await netlink.addresses()).map(({ address }) => address));
     const wanted = [...clusterIps].map((destination): RouteChange => {
-      const six = destination.includes(':');
-      const source = this.#nodeIps.find((ip) => held.has(ip) && ip.includes(':') === six);
+      const six = isIpv6(destination);
+      const source = this.#nodeIps.find((ip) => held.has(ip) && isIpv6(ip) === six);
       return { destination, prefixLength: six ? 128 : 32, index, protocol: routeProtocol, ...(source && { source }) };
     });
     const present =

@@ -1,7 +1,7 @@
 // What a cluster's objects tell about its distribution and its address ranges.
 import type { Node, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, nodes, pods, servicecidrs, services } from '../../../daemon/apimachinery/types/resources.ts';
-import { cidrCovers, cidrsContain, formatIp, parseIp } from '../../../daemon/lib/ip.ts';
+import { cidrCovers, cidrsContain, formatIp, isIpv6, parseIp } from '../../../daemon/lib/ip.ts';
 import { type ClusterExport, type ClusterSettings, type Distribution, objectsOf } from '../export-file.ts';
 
 type Objects = Pick<ClusterExport, 'resources'>;
@@ -70,7 +70,7 @@ function serviceCidrOf(objects: Objects, distribution: Distribution): string {
   const known = stored?.spec?.cidrs?.join(',') ?? flagValue(objects, 'service-cidr', 'service-cluster-ip-range');
   if (known !== undefined) return known;
   const addresses = objectsOf(objects, services).flatMap(clusterIpsOf);
-  const [v4, v6] = [addresses.filter((one) => !one.includes(':')), addresses.filter((one) => one.includes(':'))];
+  const [v4, v6] = [addresses.filter((one) => !isIpv6(one)), addresses.filter((one) => isIpv6(one))];
   const usual = defaultRanges[distribution]?.serviceCidr ?? '10.96.0.0/12';
   const ranges = [v4.every((address) => cidrsContain([usual], address)) ? usual : coveringRange(v4), coveringRange(v6)];
   return ranges.filter((range) => range !== undefined).join(',');

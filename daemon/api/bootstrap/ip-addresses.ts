@@ -1,6 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { every } from '../../lib/periodic.ts';
@@ -120,7 +121,7 @@ export function repairsOf(services: readonly Service[], addresses: readonly IPAd
 }
 
 function familyOf(address: string): string {
-  return address.includes(':') ? 'IPv6' : 'IPv4';
+  return isIpv6(address) ? 'IPv6' : 'IPv4';
 }
 
 function isTrue({ metadata, spec }: IPAddress, { metadata: service }: Service): boolean {

@@ -5,7 +5,7 @@ import { fallbackNodeIp } from '../../apimachinery/node-addresses.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
-import { nthAddress } from '../../lib/ip.ts';
+import { isIpv6, nthAddress } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every } from '../../lib/periodic.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -125,7 +125,7 @@ async function setEndpoints(registry: Registry, servers: readonly string[], own:
   };
   const slice: EndpointSlice = {
     metadata: { name: 'kubernetes', namespace: 'default', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
-    addressType: addresses[0]?.includes(':') ? 'IPv6' : 'IPv4',
+    addressType: isIpv6(addresses[0]) ? 'IPv6' : 'IPv4',
     ports,
     endpoints: addresses.map((address) => ({ addresses: [address], conditions: { ready: true } })),
   };

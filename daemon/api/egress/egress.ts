@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import { type DialTcp, dialTcp } from '../../transport/dial.ts';
 import type { Dialer } from '../../transport/http/dialer.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
@@ -63,7 +64,7 @@ export class Egress {
     if (chosen === undefined) return this.toNode(undefined, { host, port });
     const dial = async (signal?: AbortSignal): Promise<Duplex> => {
       const endpoints = readyEndpoints(this.#registry, service, chosen)
-        .filter((endpoint) => endpoint.host.includes(':') === host.includes(':'))
+        .filter((endpoint) => isIpv6(endpoint.host) === isIpv6(host))
         .slice(0, maxEndpoints);
       // No service proxy is there to refuse the connection.
       if (endpoints.length === 0 && !this.#hasPodNetwork)

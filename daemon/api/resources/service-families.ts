@@ -1,4 +1,5 @@
 import type { Service } from '../../apimachinery/types/core-v1.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
 
 export type IpFamily = 'IPv4' | 'IPv6';
@@ -38,7 +39,7 @@ export function chooseFamilies(
   const chosen = [...((spec.ipFamilies ?? []) as IpFamily[])];
   for (const [index, ip] of (spec.clusterIPs ?? []).entries()) {
     if (ip === 'None' || index < chosen.length) continue;
-    const family = ip.includes(':') ? 'IPv6' : 'IPv4';
+    const family = isIpv6(ip) ? 'IPv6' : 'IPv4';
     if (configured.includes(family)) chosen.push(family);
     else invalid(errors, `spec.clusterIPs[${index}]`, spec.clusterIPs, `${family} is not configured on this cluster`);
   }

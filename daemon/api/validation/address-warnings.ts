@@ -1,11 +1,11 @@
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { PodStatus, ServiceStatus } from '../../apimachinery/types/core-v1.ts';
-import { formatIp, parseIp } from '../../lib/ip.ts';
+import { formatIp, isIpv6, parseIp } from '../../lib/ip.ts';
 import { canonicalCidr, cidrErrors } from './addresses.ts';
 
 /** Of an IPv6 range that has a shorter text. */
 export function warnOfRange(range: string, at: string): string[] {
-  if (!range.includes(':') || cidrErrors(range).length > 0) return [];
+  if (!isIpv6(range) || cidrErrors(range).length > 0) return [];
   const canonical = canonicalCidr(range);
   if (canonical === range) return [];
   return [`${at}: IPv6 CIDR value "${range}" should be in RFC 5952 canonical format ("${canonical}")`];

@@ -1,5 +1,5 @@
 import { cidrMessage, ipMessage } from '../../apimachinery/name-syntax.ts';
-import { formatIp, IpRange, isIpv4Mapped, parseCidr, parseIp } from '../../lib/ip.ts';
+import { formatIp, IpRange, isIpv4Mapped, isIpv6, parseCidr, parseIp } from '../../lib/ip.ts';
 
 /**
  * Addresses and ranges that programs read differently are refused: `010.0.0.1` is octal to some, `::ffff:1.2.3.4` of either
@@ -7,7 +7,7 @@ import { formatIp, IpRange, isIpv4Mapped, parseCidr, parseIp } from '../../lib/i
  */
 
 /** Decimal numbers that begin with zeros, as upstream reads them before it refuses them. */
-const withoutZeros = (address: string) => (address.includes(':') ? address : address.replace(/\b0+(?=\d)/g, ''));
+const withoutZeros = (address: string) => (isIpv6(address) ? address : address.replace(/\b0+(?=\d)/g, ''));
 
 /** What is wrong with an address. */
 export function ipErrors(value = ''): readonly string[] {
@@ -37,5 +37,5 @@ export function canonicalCidr(value: string): string {
 
 /** Whether two of these addresses or ranges are of one IP family. */
 export function repeatsFamily(addresses: readonly string[]): boolean {
-  return new Set(addresses.map((address) => address.includes(':'))).size < addresses.length;
+  return new Set(addresses.map((address) => isIpv6(address))).size < addresses.length;
 }

@@ -1,4 +1,6 @@
 // All that is wrong with a node or keeps pods away from it, for `status`, `why`, the console and the metric.
+
+import { isIpv6 } from '../../lib/ip.ts';
 import { own } from '../../lib/own-keys.ts';
 import { findCondition, isPodTerminal } from '../conditions.ts';
 import type { Node, NodeCondition, Pod } from '../types/core-v1.ts';
@@ -75,7 +77,7 @@ export function roomProblems(node: Node, pods: readonly Pod[]): NodeProblem[] {
   const limit = Number(node.status?.allocatable?.['pods']);
   if (live.length >= limit)
     problems.push({ type: 'TooManyPods', isFault: false, message: `it has room for no more than ${limit} pods` });
-  const range = node.spec?.podCIDRs?.find((cidr) => !cidr.includes(':'));
+  const range = node.spec?.podCIDRs?.find((cidr) => !isIpv6(cidr));
   const addresses = 2 ** (32 - Number(range?.split('/')[1])) - reservedAddresses;
   const wanting = live.filter(({ spec }) => !spec.hostNetwork);
   // Another CNI network may have ranges of its own: the pods' addresses show that.

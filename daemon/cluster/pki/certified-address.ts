@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isIpv6 } from '../../lib/ip.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 
 /** The IPv4 address that the node had at its last start, by its kubelet's certificate; undefined when there is none. */
@@ -8,5 +9,5 @@ export function certifiedAddress(dataDir: string): string | undefined {
   if (!existsSync(file)) return undefined;
   const [certificate] = certificatesOf(readFileSync(file, 'utf8'));
   const first = /IP Address:([^,]+)/.exec(certificate?.subjectAltName ?? '')?.[1];
-  return first?.includes(':') ? undefined : first;
+  return isIpv6(first) ? undefined : first;
 }

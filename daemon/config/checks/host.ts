@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { readTextFile } from '../../apimachinery/text-file.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { isWildcard } from '../../lib/host-port.ts';
-import { canonicalIp } from '../../lib/ip.ts';
+import { canonicalIp, isIpv6 } from '../../lib/ip.ts';
 import { isLocalAddress } from '../host-facts.ts';
 import { amountOf, kubeletSettings } from '../kubelet-settings.ts';
 import type { Config } from '../options.ts';
@@ -82,7 +82,7 @@ function pathProblem(path: string, rule: PathRule, storedText?: string): string 
 
 function hasAddress(address: string): boolean {
   if (isWildcard(address) || address.startsWith('127.')) return true;
-  if (!address.includes(':')) return isLocalAddress(address);
+  if (!isIpv6(address)) return isLocalAddress(address);
   const own = Object.values(networkInterfaces()).flatMap((link) => link ?? []);
   return own.some((each) => canonicalIp(each.address) === canonicalIp(address));
 }

@@ -2,6 +2,7 @@ import { isTooLate } from '../../apimachinery/api-error.ts';
 import { hostNetworksAnnotation, previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { CidrSet } from './cidr-set.ts';
@@ -32,7 +33,7 @@ class NodeIpam {
     const { clusterPodCidrs, nodeCidrMaskSizeIpv4, nodeCidrMaskSizeIpv6 } = context.settings;
     this.#context = context;
     this.#sets = clusterPodCidrs.map(
-      (cidr) => new CidrSet(cidr, cidr.includes(':') ? nodeCidrMaskSizeIpv6 : nodeCidrMaskSizeIpv4),
+      (cidr) => new CidrSet(cidr, isIpv6(cidr) ? nodeCidrMaskSizeIpv6 : nodeCidrMaskSizeIpv4),
     );
     this.#queue = context.reconciler('node_ipam_controller', 1, (name) => this.#reconcile(name));
     const changed = (node: Node, old?: Node): void => {
@@ -60,9 +61,7 @@ class NodeIpam {
 
   /** A node's first range cannot change, so only what comes after it can be missing. */
   #missing(cidrs: readonly string[]): readonly CidrSet[] {
-    return cidrs.length === 0 || this.#sets[0]?.isIPv6 === cidrs[0]?.includes(':')
-      ? this.#sets.slice(cidrs.length)
-      : [];
+    return cidrs.length === 0 || this.#sets[0]?.isIPv6 === isIpv6(cidrs[0]) ? this.#sets.slice(cidrs.length) : [];
   }
 
   #heldBy(node: Node): readonly string[] {

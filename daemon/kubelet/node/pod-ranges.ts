@@ -1,11 +1,11 @@
 import { podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { isIpv6, parsePrefix, prefixContains } from '../../lib/ip.ts';
 
 const isOutside = (cidrs: readonly string[], ips: readonly string[]): boolean =>
   cidrs.some((cidr) => {
     const prefix = parsePrefix(cidr);
-    const ip = ips.find((one) => one.includes(':') === cidr.includes(':'));
+    const ip = ips.find((one) => isIpv6(one) === isIpv6(cidr));
     return prefix !== undefined && ip !== undefined && !prefixContains(prefix, ip);
   });
 

@@ -6,7 +6,7 @@ import { dependsOn } from '../volumes/object-sources.ts';
 import type { RuntimePod } from './lifecycle-events.ts';
 import { PodWorker } from './pod-worker.ts';
 
-const settleTimeoutMs = 2000;
+const stopTimeoutMs = 2000;
 /** How often it is asked whether preempted pods have ended. */
 const preemptionMs = 100;
 
@@ -80,7 +80,7 @@ export class PodWorkers {
     this.#stopped = true;
     const all = Promise.all(this.all.map((worker) => worker.stop()));
     const timeout = new AbortController();
-    await Promise.race([all, sleep(settleTimeoutMs, undefined, { signal: timeout.signal }).catch(() => undefined)]);
+    await Promise.race([all, sleep(stopTimeoutMs, undefined, { signal: timeout.signal }).catch(() => undefined)]);
     timeout.abort();
   }
 

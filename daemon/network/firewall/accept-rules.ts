@@ -1,3 +1,4 @@
+import { isIpv6 } from '../../lib/ip.ts';
 import { parseRule, type SavedTable } from '../../netlink/iptables/saved-table.ts';
 import { masqueradeMark } from '../../netlink/nftables/packet-fields.ts';
 import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
@@ -25,7 +26,7 @@ export function acceptRules(
   tunnelPeers: readonly string[],
   { name, port }: Tunnel = tunnels.vxlan,
 ): AcceptRules {
-  const loopback = podCidrs[0]?.includes(':') ? '::1/128' : '127.0.0.0/8';
+  const loopback = isIpv6(podCidrs[0]) ? '::1/128' : '127.0.0.0/8';
   const established = '-m conntrack --ctstate RELATED,ESTABLISHED';
   const pods = (words: string, matches: (cidr: string) => string): AcceptRule[] =>
     podCidrs.map((cidr) => ({ comment: `${words} pods ${cidr}`, matches: matches(cidr) }));

@@ -1,3 +1,4 @@
+import { isIpv6 } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
 import type { IptablesCommands } from '../../netlink/iptables/commands.ts';
@@ -41,7 +42,7 @@ export function startFirewall({ netlink, clusterPodCidrs, onProblem, logger }: F
     if (tunnelPeers === undefined) return;
     const failures: unknown[] = [];
     for (const { family, variant, name, commands } of await findFilterTables(netlink)) {
-      const inFamily = (address: string): boolean => address.includes(':') === (family === 'ip6');
+      const inFamily = (address: string): boolean => isIpv6(address) === (family === 'ip6');
       const cidrs = podCidrs.filter(inFamily);
       if (cidrs.length === 0) continue;
       if (commands === undefined) {

@@ -1,4 +1,4 @@
-import { cidrCovers } from '../../lib/ip.ts';
+import { cidrCovers, isIpv6 } from '../../lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
@@ -107,7 +107,7 @@ function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
   return prefixes;
 }
 
-const familyOf = (cidr: string): string => (cidr.includes(':') ? 'ip6' : 'ip');
+const familyOf = (cidr: string): string => (isIpv6(cidr) ? 'ip6' : 'ip');
 const shellWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : shellQuote(word));
 
 /** The text of nft, which exits with 1 for every error. */

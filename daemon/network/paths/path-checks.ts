@@ -1,4 +1,5 @@
 import { isNodeReady } from '../../apimachinery/conditions.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
 import { type Peer, probeAddress, tunnelAddress } from './peers.ts';
 import { probePort, type SendProbe } from './probe.ts';
@@ -30,7 +31,7 @@ export function pathsToCheck(ownName: string, peers: readonly Peer[], isEncrypte
       .map((peer): Path => {
         const route = isEncrypted ? 'wireguard' : peer.route;
         const addressIn = route === 'direct' ? probeAddress : tunnelAddress;
-        const family = peer.cidr.includes(':') ? 'IPv6' : 'IPv4';
+        const family = isIpv6(peer.cidr) ? 'IPv6' : 'IPv4';
         return { peer: name, family, route, from: addressIn(peer.ownCidr!), to: addressIn(peer.cidr) };
       }),
   );

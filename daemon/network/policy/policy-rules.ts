@@ -5,7 +5,7 @@ import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts'
 import { servedPortsOf } from '../../apimachinery/served-ports.ts';
 import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
-import { nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { fullPrefix, isIpv6, nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';
 
 export type Direction = 'ingress' | 'egress';
 
@@ -100,9 +100,7 @@ export function namesTraefik(peer: NetworkPolicyPeer, policy: NetworkPolicy, all
 /** Adds the addresses that the nodes' proxies connect from to the rules that admit Traefik. */
 function withProxy(policy: NetworkPolicy, { namespaces, nodes = [] }: PolicyInput): NetworkPolicy {
   const proxies = (): NetworkPolicyPeer[] =>
-    nodes
-      .flatMap(podCidrsOf)
-      .map((cidr) => ({ ipBlock: { cidr: `${nthAddress(cidr, 0)}/${cidr.includes(':') ? 128 : 32}` } }));
+    nodes.flatMap(podCidrsOf).map((cidr) => ({ ipBlock: { cidr: `${nthAddress(cidr, 0)}/${fullPrefix(cidr)}` } }));
   const ingress = (policy.spec.ingress ?? []).map((rule) =>
     rule.from?.some((peer) => namesTraefik(peer, policy, namespaces))
       ? { ...rule, from: [...rule.from, ...proxies()] }
@@ -151,7 +149,7 @@ function withNodes(rule: PolicyRule, nodes: readonly Node[]): PolicyRule {
     peers.blocks.some(({ cidr, except }) => holds(cidr, ip) && !except.some((hole) => holds(hole, ip)));
   const admitted = nodes.flatMap((node) =>
     podCidrsOf(node)
-      .filter((cidr) => internalIpsOf(node).some((ip) => ip.includes(':') === cidr.includes(':') && isAdmitted(ip)))
+      .filter((cidr) => internalIpsOf(node).some((ip) => isIpv6(ip) === isIpv6(cidr) && isAdmitted(ip)))
       .map((cidr) => nthAddress(cidr, 0)),
   );
   return { ...rule, peers: { ...peers, ips: [...peers.ips, ...admitted] } };

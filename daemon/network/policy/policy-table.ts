@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { addressBytes, parsePrefix } from '../../lib/ip.ts';
+import { addressBytes, isIpv6, parsePrefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
 import {
@@ -144,7 +144,7 @@ export class PolicyTable {
   }
 
   #isOurs(ip: string): boolean {
-    return ip.includes(':') === (this.#family === 'ip6');
+    return isIpv6(ip) === (this.#family === 'ip6');
   }
 
   #remove(): NftablesOperation[] {

@@ -1,4 +1,4 @@
-import { type Prefix, parsePrefix } from '../../lib/ip.ts';
+import { isIpv6, type Prefix, parsePrefix } from '../../lib/ip.ts';
 import { type IpFamily, ipFamilies } from '../../netlink/ip-families.ts';
 import type { Netlink, NftablesExpression, NftablesOperation } from '../../netlink/netlink.ts';
 import {
@@ -73,7 +73,7 @@ export function writeGuardTable(
   return netlink.nftablesCommit(
     ipFamilies().flatMap((family) => {
       const [cluster, own] = [clusterPodCidrs, ownPodCidrs].map((cidrs) =>
-        parsePrefix(cidrs.find((cidr) => cidr.includes(':') === (family === 'ip6')) ?? ''),
+        parsePrefix(cidrs.find((cidr) => isIpv6(cidr) === (family === 'ip6')) ?? ''),
       );
       return [...remove(family), ...(cluster === undefined ? [] : create(family, cluster, own))];
     }),

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { systemClock } from '../../lib/clock.ts';
+import { fullPrefix, isIpv6 } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 import { touchesTable } from '../../netlink/kernel-watch.ts';
@@ -139,7 +140,7 @@ export class Wireguard {
 
   /** While a cluster becomes dual-stack, Nodes have IPv6 ranges that this node has not been restarted for. */
   #hasFamilyOf(cidr: string): boolean {
-    return this.#options.clusterPodCidrs.some((each) => each.includes(':') === cidr.includes(':'));
+    return this.#options.clusterPodCidrs.some((each) => isIpv6(each) === isIpv6(cidr));
   }
 
   /** The host sends into the tunnel from the first address of its pod CIDR, which no pod gets. */
@@ -150,7 +151,7 @@ export class Wireguard {
       .map((cidr) => cidr.split('/')[0]!);
     const held = (await netlink.addresses()).filter((each) => each.index === index && each.scope === 0);
     for (const address of wanted.filter((each) => !held.some((one) => one.address === each)))
-      await netlink.addressReplace({ index, address, prefixLength: address.includes(':') ? 128 : 32 });
+      await netlink.addressReplace({ index, address, prefixLength: fullPrefix(address) });
     for (const stale of held.filter(({ address }) => !wanted.includes(address))) await netlink.addressDelete(stale);
   }
 

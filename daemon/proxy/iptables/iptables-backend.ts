@@ -1,3 +1,4 @@
+import { isIpv6 } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
@@ -43,7 +44,7 @@ export class IptablesBackend implements RuleBackend {
     this.#families = (options.families ?? ipFamilies()).map((family) => ({
       family,
       commands: new IptablesCommands(family, options.variant ?? ''),
-      clusterCidr: options.clusterPodCidrs.find((cidr) => cidr.includes(':') === (family === 'ip6')),
+      clusterCidr: options.clusterPodCidrs.find((cidr) => isIpv6(cidr) === (family === 'ip6')),
       written: undefined,
     }));
   }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { release } from 'node:os';
-import { fullPrefix, parsePrefix } from '../../lib/ip.ts';
+import { fullPrefix, isIpv6, parsePrefix } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { ipFamilies } from '../../netlink/ip-families.ts';
@@ -206,7 +206,7 @@ export class IpvsBackend implements RuleBackend {
         index,
         address,
         prefixLength: fullPrefix(address),
-        deprecated: address.includes(':'),
+        deprecated: isIpv6(address),
       });
     }
   }

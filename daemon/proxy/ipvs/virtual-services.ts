@@ -1,3 +1,4 @@
+import { isIpv6 } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
 import { protocolNumbers } from '../../netlink/protocols.ts';
 import { internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
@@ -74,8 +75,7 @@ export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: reado
     addresses.add(rule.clusterIp);
     if (rule.nodePort !== 0 && !rule.externalLocal) {
       for (const address of nodeAddresses) {
-        if (address.includes(':') === (rule.family === 'ip6'))
-          add(address, rule.nodePort, rule.clusterEndpoints, 'always');
+        if (isIpv6(address) === (rule.family === 'ip6')) add(address, rule.nodePort, rule.clusterEndpoints, 'always');
       }
     }
     for (const endpoint of [...rule.clusterEndpoints, ...rule.localEndpoints]) {

@@ -9,6 +9,7 @@ import {
 } from '../../../apimachinery/name-syntax.ts';
 import type { Endpoints } from '../../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../../apimachinery/types/discovery-v1.ts';
+import { isIpv6 } from '../../../lib/ip.ts';
 import { ipErrors } from '../addresses.ts';
 import {
   duplicate,
@@ -105,7 +106,7 @@ export function validateEndpointSlice(slice: EndpointSlice, errors: Errors): voi
       const field = `${at}.addresses[${place}]`;
       if (addressType === 'FQDN') invalidAll(errors, field, address, dns1123Subdomain(address));
       else if (ipErrors(address).length > 0) invalidAll(errors, field, address, ipErrors(address));
-      else if (address.includes(':') !== (addressType === 'IPv6')) {
+      else if (isIpv6(address) !== (addressType === 'IPv6')) {
         invalid(errors, `${at}.addresses`, address, `must be an ${addressType} address`);
       } else validateEndpointIp(address, field, errors);
     }

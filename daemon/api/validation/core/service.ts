@@ -8,6 +8,7 @@ import {
   validPort,
 } from '../../../apimachinery/name-syntax.ts';
 import type { Service, ServicePort } from '../../../apimachinery/types/core-v1.ts';
+import { isIpv6 } from '../../../lib/ip.ts';
 import { isExternallyReachable } from '../../resources/defaults/service.ts';
 import { cidrErrors, ipErrors } from '../addresses.ts';
 import {
@@ -113,7 +114,7 @@ export function validateServiceFamilies({ spec }: Service, errors: Errors, old?:
   const isMalformed = errors.length > before;
   if (clusterIPs.length > bothFamilies) invalid(errors, field, clusterIPs, 'may only hold up to 2 values');
   if (isMalformed) return;
-  const found = clusterIPs.map((ip) => (ip.includes(':') ? 'IPv6' : 'IPv4'));
+  const found = clusterIPs.map((ip) => (isIpv6(ip) ? 'IPv6' : 'IPv4'));
   if (found.length > 1 && new Set(found).size < bothFamilies) {
     invalid(errors, field, clusterIPs, 'may specify no more than one IP for each IP family');
   }

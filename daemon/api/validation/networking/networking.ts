@@ -13,7 +13,7 @@ import type {
   NetworkPolicyPort,
   ServiceCIDR,
 } from '../../../apimachinery/types/networking-v1.ts';
-import { IpRange } from '../../../lib/ip.ts';
+import { IpRange, isIpv6 } from '../../../lib/ip.ts';
 import { canonicalCidr, cidrErrors } from '../addresses.ts';
 import { validateImmutable } from '../apps/workloads.ts';
 import {
@@ -145,7 +145,7 @@ export function validateServiceCidr({ spec }: ServiceCIDR, errors: Errors): void
     invalidAll(errors, `spec.cidrs[${index}]`, cidr, problems);
     if (canonical !== cidr) invalid(errors, `spec.cidrs[${index}]`, cidr, `must be in canonical form ("${canonical}")`);
   }
-  const [first, second] = cidrs.filter(isCidr).map((cidr) => cidr.includes(':'));
+  const [first, second] = cidrs.filter(isCidr).map((cidr) => isIpv6(cidr));
   if (second !== undefined && first === second) {
     const example = '192.168.0.0/24 and 2001:db8::/64';
     invalid(errors, 'spec.cidrs', cidrs, `may specify no more than one IP for each IP family, i.e ${example}`);
