@@ -122,7 +122,7 @@ function listenProblem(port: number): Promise<string | undefined> {
 }
 
 /** Milliseconds of each of `count` appends of 4 KiB with fdatasync, as the store's log makes them; ascending. */
-function measureSync(directory: string, count: number): readonly number[] | undefined {
+export function measureSync(directory: string, count: number): readonly number[] | undefined {
   const file = join(directory, `.balsa-doctor-${process.pid}`);
   const block = Buffer.alloc(4096, 1);
   try {
@@ -141,7 +141,8 @@ function measureSync(directory: string, count: number): readonly number[] | unde
   } catch {
     return undefined; // Judged as a directory that cannot be written to.
   } finally {
-    rmSync(file, { force: true });
+    // rmSync throws in a directory that this user cannot search, even with `force`.
+    if (existsSync(file)) rmSync(file);
   }
 }
 
