@@ -55,11 +55,17 @@ export const exitCodeOf = (error: unknown): number => rows[(error as GrpcFailure
 /** A server's message that names a command has its own way out. It decides only whether a general hint is printed too. */
 const volumeCommandText = / balsactl volume /;
 
+function needsRoot(error: unknown): boolean {
+  const { code, path } = error as NodeJS.ErrnoException;
+  return code === 'EACCES' && path !== undefined && process.getuid?.() !== 0;
+}
+
 /** Prints why a command failed and what to do next; returns the exit code. */
 export function explainFailure(error: unknown): number {
   const failure = error as Partial<GrpcFailure>;
   if (typeof failure.code !== 'number' || failure.details === undefined) {
     process.stderr.write(`balsactl: ${errorMessage(error)}\n`);
+    if (needsRoot(error)) process.stderr.write('hint: this user may not use that file: run the command with sudo\n');
     return error instanceof UsageError ? exitCodes.usage : exitCodes.refused;
   }
   const row = rows[failure.code] ?? { exit: exitCodes.refused };
