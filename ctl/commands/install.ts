@@ -174,7 +174,10 @@ export function addInstall(program: Command): void {
       // It has served.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });
       if (isInArchive(ownPath)) removeOldReleases();
-      tell(flags, 'balsad runs, and starts with this host: see balsactl status', { options, running: true });
+      tell(flags, 'balsad runs, and starts with this host: see balsactl status on a server', {
+        options,
+        running: true,
+      });
     });
   program
     .command('uninstall')

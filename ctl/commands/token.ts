@@ -9,6 +9,16 @@ import { flagSeconds } from '../command-line/durations.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
 
+/** Returns the commands that join a node with a new token. A new machine has no `balsad` yet, so its command comes first. */
+export function joinHints({ token, address, externalAddress }: CreateTokenResponse, role: string): string[] {
+  const options = `${externalAddress ?? address}${role === 'server' ? ' --role server,agent' : ''} --token ${token}`;
+  return [
+    `on a new machine: sudo sh install.sh <archive> --join ${options}`,
+    `or, in the foreground: balsad join ${options}`,
+    ...(externalAddress ? [`in the server's own network, join at ${address}`] : []),
+  ];
+}
+
 /** `balsactl token create | list | delete`. */
 export function addToken(program: Command): void {
   const token = program.command('token').description('tokens that let nodes join the cluster');
@@ -32,10 +42,7 @@ export function addToken(program: Command): void {
       client.close();
       tell(flags, reply.token, { ...reply, role });
       if (flags.output === 'json') return;
-      const asServer = role === 'server' ? ' --role server,agent' : '';
-      const { address, externalAddress } = reply;
-      process.stderr.write(`hint: balsad join ${externalAddress ?? address}${asServer} --token ${reply.token}\n`);
-      if (externalAddress) process.stderr.write(`hint: in the server's own network, join at ${address}\n`);
+      for (const hint of joinHints(reply, role)) process.stderr.write(`hint: ${hint}\n`);
     });
   token
     .command('list')
