@@ -1,4 +1,4 @@
-# The store's native tests and fuzzers, without Node: make -f native/store/tests.mk VARIANT=plain|asan|tsan (from the project's root).
+# The store's native tests, its fuzzers and an addon for tests: make -f native/store/tests.mk VARIANT=plain|asan|tsan (from the project's root).
 VARIANT ?= plain
 OUT := native/build/tests/$(VARIANT)
 CXX := clang++
@@ -6,9 +6,10 @@ FLAGS_plain :=
 # The fuzzers are made of the same objects.
 FLAGS_asan := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all -fno-omit-frame-pointer
 FLAGS_tsan := -fsanitize=thread
-CXXFLAGS := -std=c++20 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -Inative -MMD -MP $(FLAGS_$(VARIANT))
+CXXFLAGS := -std=c++20 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -fPIC -Inative -MMD -MP $(FLAGS_$(VARIANT))
 
-SOURCES := $(filter-out %_test.cc %_fuzz.cc native/store/binding_% native/store/addon.cc,$(wildcard native/store/*.cc native/watch/*.cc))
+BINDINGS := native/store/addon.cc $(filter-out %_test.cc,$(wildcard native/store/binding_*.cc))
+SOURCES := $(filter-out %_test.cc %_fuzz.cc $(BINDINGS),$(wildcard native/store/*.cc native/watch/*.cc))
 TESTS := $(wildcard native/store/*_test.cc native/watch/*_test.cc)
 FUZZERS := $(wildcard native/store/*_fuzz.cc)
 object = $(patsubst native/%.cc,$(OUT)/%.o,$(1))
@@ -19,15 +20,27 @@ ifeq ($(VARIANT),asan)
 all: $(patsubst native/store/%.cc,$(OUT)/%,$(FUZZERS))
 endif
 
-$(OUT)/store_test: $(call object,$(SOURCES) $(TESTS))
+$(OUT)/store_test: $(OUT)/sources.o $(OUT)/tests.o
 	$(CXX) $(FLAGS_$(VARIANT)) -o $@ $^ -lrocksdb -labsl_raw_logging_internal -lpthread
 
-$(OUT)/%_fuzz: $(OUT)/store/%_fuzz.o $(call object,$(SOURCES))
+$(OUT)/%_fuzz: $(OUT)/store/%_fuzz.o $(OUT)/sources.o
 	$(CXX) -fsanitize=fuzzer,address,undefined -o $@ $^ -lrocksdb -labsl_raw_logging_internal -lpthread
+
+# NODE_HEADERS is the directory of node_api.h. Node needs the sanitizer's shared library in LD_PRELOAD.
+$(call object,$(BINDINGS)): CXXFLAGS += -isystem$(NODE_HEADERS) -isystemnode_modules/node-addon-api -DNAPI_VERSION=9 -DNAPI_DISABLE_CPP_EXCEPTIONS
+$(OUT)/store.node: $(OUT)/sources.o $(call object,$(BINDINGS))
+	$(CXX) -shared -o $@ $^ -lrocksdb -labsl_raw_logging_internal -lcrypt -lpthread
+
+# Each is one translation unit, which takes a quarter of the time: the standard headers are parsed and instantiated once.
+$(OUT)/sources.o: UNIT := $(SOURCES)
+$(OUT)/tests.o: UNIT := $(TESTS)
+$(OUT)/sources.o $(OUT)/tests.o: $(SOURCES) $(TESTS)
+	@mkdir -p $(dir $@)
+	$(CXX) $(CXXFLAGS) $(addprefix -include ,$(UNIT)) -x c++ -c -o $@ /dev/null
 
 $(OUT)/%.o: native/%.cc
 	@mkdir -p $(dir $@)
 	$(CXX) $(CXXFLAGS) -c -o $@ $<
 
 .SECONDARY:
--include $(patsubst %.o,%.d,$(call object,$(SOURCES) $(TESTS) $(FUZZERS)))
+-include $(patsubst %.o,%.d,$(OUT)/sources.o $(OUT)/tests.o $(call object,$(BINDINGS) $(FUZZERS)))

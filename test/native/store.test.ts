@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { machine, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -14,8 +14,8 @@ const run = promisify(execFile);
 // Beside other tests, on two cores, sanitizer builds take their time.
 t.setTimeout(3_600_000);
 
-async function build(variant: string): Promise<string> {
-  await run('make', ['-s', '-j2', '-f', 'native/store/tests.mk', `VARIANT=${variant}`], {
+async function build(variant: string, ...more: string[]): Promise<string> {
+  await run('make', ['-s', '-j2', '-f', 'native/store/tests.mk', `VARIANT=${variant}`, ...more], {
     cwd: root,
     maxBuffer: 1 << 26,
   });
@@ -61,14 +61,15 @@ t.test('fuzzers of every decoder, each for a bounded number of inputs', async (t
 });
 
 t.test('the addon in Node under the address sanitizer', async (test) => {
-  await run(process.execPath, ['scripts/build-native.mjs', 'store', '--asan'], { cwd: root, maxBuffer: 1 << 26 });
-  const { stdout } = await run('g++', ['-print-file-name=libasan.so'], { cwd: root });
+  const headers = join(process.execPath, '../../include/node');
+  const directory = await build('asan', `NODE_HEADERS=${headers}`, 'native/build/tests/asan/store.node');
+  const { stdout } = await run('clang++', [`-print-file-name=libclang_rt.asan-${machine()}.so`]);
   const env = {
     LD_PRELOAD: stdout.trim(),
     // Node itself is not built for leak checking.
     ASAN_OPTIONS: 'detect_leaks=0',
     TAP_TIMEOUT: '1200',
-    BALSA_NATIVE_DIR: join(root, 'native/build/asan/Release'),
+    BALSA_NATIVE_DIR: directory,
   };
   await passes(process.execPath, seededTest('daemon/store/embedded/native.test.ts'), env, test);
 });
