@@ -39,7 +39,8 @@ const variants = {
     directory: 'native/build/asan',
     configuration: 'Release',
     // Warnings fail this build, which the tests make, and not a user's, whose compiler may be newer than ours.
-    flags: ['-g', '-O1', '-Werror', '-fno-omit-frame-pointer', '-fsanitize=address,undefined', '-fno-sanitize=vptr'],
+    // A sanitizer's report needs only line numbers, and all of -g doubles the compiler's time.
+    flags: ['-g1', '-O1', '-Werror', '-fno-omit-frame-pointer', '-fsanitize=address,undefined', '-fno-sanitize=vptr'],
   },
   tsan: { directory: 'native/build/tsan', configuration: 'Release', flags: ['-g', '-O1', '-fsanitize=thread'] },
 };

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { condaEnvironment } from '../lib/conda.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
@@ -13,9 +14,10 @@ type Check = (root: string) => string[];
 const biome = join(projectRoot, 'node_modules/.bin/biome');
 
 /** Returns what a program printed if it failed, and nothing otherwise. */
-function run(root: string, program: string, args: readonly string[]): string[] {
+function run(root: string, program: string, args: readonly string[], input?: string): string[] {
   const { status, error, stdout, stderr } = spawnSync(program, args, {
     cwd: root,
+    input,
     encoding: 'utf8',
     maxBuffer: 1 << 28,
   });
@@ -57,9 +59,12 @@ function checkCpp(root: string): string[] {
   if (files.length === 0) return [];
   installDebianPackages(['build', 'lint-c++']);
   // Each header is checked by itself, so that nothing is reported about the old ones that a new file includes.
-  const tidy = (file: string): string[] =>
-    run(root, 'clang-tidy', ['--quiet', file, '--', ...(file.endsWith('.c') ? ['-xc'] : cppFlags)]);
-  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...files.flatMap(tidy)];
+  const tidy = (isC: boolean): string[] => {
+    const forEach = ['-0', '-r', `-P${availableParallelism()}`, '-I{}'];
+    const input = files.filter((file) => file.endsWith('.c') === isC).join('\0');
+    return run(root, 'xargs', [...forEach, 'clang-tidy', '--quiet', '{}', '--', ...(isC ? ['-xc'] : cppFlags)], input);
+  };
+  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...tidy(true), ...tidy(false)];
 }
 
 function checkWorkflows(root: string): string[] {

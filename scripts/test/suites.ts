@@ -62,7 +62,7 @@ const suites: readonly Suite[] = [
     jobs: 2,
     precompiled: true,
   },
-  { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 2, precompiled: true },
+  { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 3, precompiled: true },
   { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'], jobs: 2 },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   {
