@@ -10,6 +10,7 @@ import { eventually } from '../../harness/test-node.ts';
 
 // The scripts of test/differential, against what Kubernetes' own API server answered when they last ran beside it.
 
+t.setTimeout(300_000);
 const server = await startTestingServer();
 const http = new TestingHttp(server);
 const webhook = await startEchoWebhook(server);

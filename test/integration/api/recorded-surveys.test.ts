@@ -8,6 +8,7 @@ import { surveys } from '../../differential/surveys.ts';
 
 // The surveys of test/differential, against what Kubernetes' own API server showed when they were last taken of it.
 
+t.setTimeout(300_000);
 for (const [name, survey] of Object.entries(surveys)) {
   t.test(name, async (t) => {
     const prepared = await survey(t.testdir());

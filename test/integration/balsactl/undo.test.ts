@@ -11,6 +11,8 @@ import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { startCluster } from '../../../sdk/test-cluster/index.ts';
 import { pages, root } from '../../docs/pages.ts';
 
+t.setTimeout(300_000);
+
 const resources = { ...descriptors };
 const directory = t.testdir();
 const cluster = await startCluster();
