@@ -44,10 +44,10 @@ function admit(caller: Identity, node: string, isServer: boolean): void {
 }
 
 async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void> {
+  // Of the other servers, only this one is known to run.
+  if (isExternal(store)) return store.election.takeOverFrom(member.name);
   const { leader } = await store.store.status();
   if (leader !== member.id) return;
-  // Of the other servers, only this one is known to run.
-  if (isExternal(store)) return store.moveLeader(store.memberId);
   const voters = (await store.store.members()).filter(({ id, isLearner, name }) => id !== leader && !isLearner && name);
   const heir = voters.find(({ id }) => id === store.memberId) ?? voters[0];
   if (heir === undefined) return;

@@ -21,9 +21,12 @@ function setUp() {
   };
   const start = async (name: string) => {
     const election = new LeaseElection(name, createLogger('test', 'silent'), clock);
-    const candidate = { name, election, hangs: false, running: undefined };
+    const candidate = { name, election, hangs: false, fails: false, running: undefined };
     const client = new Proxy(api, {
-      get: (target, method) => (candidate.hangs ? () => new Promise(() => {}) : target[method].bind?.(target)),
+      get(target, method) {
+        if (candidate.fails) return () => Promise.reject(new Error('etcd is unreachable'));
+        return candidate.hangs ? () => new Promise(() => {}) : target[method].bind?.(target);
+      },
     });
     candidate.running = election.run(client);
     all.push(candidate);
@@ -71,6 +74,20 @@ t.test('the Lease goes to the chosen successor, or to anyone if that is down', a
   await choose('gone');
   await pass(10);
   t.equal(leaders().length, 1);
+});
+
+t.test('a server takes over from the holder of the Lease, even if it has not seen that one lead yet', async (t) => {
+  const { leaders, pass, start } = setUp();
+  const [a, b] = [await start('a'), await start('b')];
+  a.fails = true;
+  await pass(20);
+  a.fails = false;
+  t.same([leaders(), a.election.leaderName], [['b'], 'a']);
+  await Promise.all([a.election.takeOverFrom('b'), pass(4)]);
+  t.same(leaders(), ['a']);
+
+  await Promise.all([b.election.takeOverFrom('c'), pass(4)]);
+  t.same(leaders(), ['a'], 'not from a server that does not lead');
 });
 
 t.test('deleting the Lease makes no second leader, and one that is given to another is lost', async (t) => {

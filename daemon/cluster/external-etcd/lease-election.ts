@@ -119,28 +119,44 @@ export class LeaseElection {
 
   /** Resolves when that server leads. */
   async transfer(nodeName: string): Promise<void> {
-    const client = this.#client;
-    if (client === undefined) throw apiError('ServiceUnavailable', 'this server is starting: see balsactl status');
-    const leads = async (): Promise<boolean> => {
-      this.#observe(await client.get(leases, key));
-      return this.leaderName === nodeName;
-    };
-    if (await leads()) return;
+    if (await this.#leads(nodeName)) return;
     const metadata = { annotations: { [successorAnnotation]: nodeName } };
-    await client.patch(leases, key, { metadata }, { type: 'merge' });
-    for (const end = performance.now() + transferTimeoutMs; !(await leads()); await delay(200))
+    await this.#startedClient().patch(leases, key, { metadata }, { type: 'merge' });
+    for (const end = performance.now() + transferTimeoutMs; !(await this.#leads(nodeName)); await delay(200))
       if (successorOf(this.#observed) !== nodeName || performance.now() > end)
         throw apiError('BadRequest', `${nodeName} has not taken over: check that it runs and reaches etcd`);
   }
 
-  async #tryOnce(client: ApiClient): Promise<void> {
-    const startedAt = this.#clock.elapsed();
+  /** Resolves when this server leads, if that server does now. */
+  async takeOverFrom(nodeName: string): Promise<void> {
+    if (await this.#leads(nodeName)) await this.transfer(this.#nodeName);
+  }
+
+  #startedClient(): ApiClient {
+    if (this.#client === undefined)
+      throw apiError('ServiceUnavailable', 'this server is starting: see balsactl status');
+    return this.#client;
+  }
+
+  /** Reads the Lease: just after an outage of etcd, `leaderName` is still from before the outage. */
+  async #leads(nodeName: string): Promise<boolean> {
+    await this.#read(this.#startedClient());
+    return this.leaderName === nodeName;
+  }
+
+  async #read(client: ApiClient): Promise<Lease | undefined> {
     const lease = await client.get(leases, key).catch((error: unknown) => {
       if (isApiError(error, 'NotFound')) return undefined;
       throw error;
     });
     // Deleting the Lease does not stop its holder, so the last one that was seen counts.
     if (lease !== undefined) this.#observe(lease);
+    return lease;
+  }
+
+  async #tryOnce(client: ApiClient): Promise<void> {
+    const startedAt = this.#clock.elapsed();
+    const lease = await this.#read(client);
     const isMine = holderOf(this.#observed) === this.identity;
     if (!isMine) this.#stepDown();
     if (isMine && (successorOf(lease) ?? this.#nodeName) !== this.#nodeName) return this.#release(client);
