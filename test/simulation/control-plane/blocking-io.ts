@@ -13,8 +13,10 @@ const fileCalls = [
   'realpath',
   'rename',
   'rm',
+  'rmdir',
   'stat',
   'statfs',
+  'symlink',
   'unlink',
 ] as const;
 

@@ -13,11 +13,13 @@ function simulate(...args: string[]): Promise<string> {
   );
 }
 
-t.test('twenty seeds hold, and the last repeats its run alone', async (t) => {
+t.test('twenty seeds hold, and the first and the last repeat their runs alone', async (t) => {
   const output = await simulate('--seeds', '20');
   t.match(output, /^20 runs, \d{5,} writes, 0 violations$/m);
   t.equal(new Set(output.match(/digest \w+/g)).size, 20, 'each seed has a run of its own');
-  t.equal((await simulate('--seed', '20')).split('\n')[0], output.split('\n')[19]);
+  // The first deletes volumes, for which the kubelet starts a program.
+  for (const seed of [1, 20])
+    t.equal((await simulate('--seed', `${seed}`)).split('\n')[0], output.split('\n')[seed - 1]);
 });
 
 for (const { name, breaks } of variants) {

@@ -8,9 +8,9 @@ const root = join(import.meta.dirname, '../../..');
 /** Modules that wait for a process, a thread or the network. The file of the same name in `stand-ins/` takes the place of each. */
 const replacedModules = [
   'daemon/acme/acme-session.ts',
-  'daemon/kubelet/files.ts',
   'daemon/lib/isolated-files/isolated-files.ts',
   'daemon/lib/replace-file.ts',
+  'daemon/lib/run-program.ts',
 ];
 
 const standIns: Plugin = {
