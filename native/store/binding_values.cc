@@ -10,7 +10,8 @@ namespace {
 
 /// Below this a copy costs less than the bookkeeping of memory outside V8's heap.
 constexpr size_t kCopyBelow = 8 << 10;
-/// V8 frees an external buffer only in a full collection, and starts one for every 64 MiB of them. A copy dies young.
+/// A copy needs no finalizer. 60,000 watched puts of 4 KiB take 9.5 s of CPU with copies and 10.2 s without, as medians
+/// of five on Node 24. Node 20 shows no gain.
 constexpr size_t kCopyArrayBufferBelow = 4 << 20;
 
 const char* CodeOf(const rocksdb::Status& status) {

@@ -31,7 +31,7 @@ $(call object,$(BINDINGS)): CXXFLAGS += -isystem$(NODE_HEADERS) -isystemnode_mod
 $(OUT)/store.node: $(OUT)/sources.o $(call object,$(BINDINGS))
 	$(CXX) -shared -o $@ $^ -lrocksdb -labsl_raw_logging_internal -lcrypt -lpthread
 
-# Each is one translation unit, which takes a quarter of the time: the standard headers are parsed and instantiated once.
+# Each is one translation unit, so that the standard headers are parsed and instantiated once.
 $(OUT)/sources.o: UNIT := $(SOURCES)
 $(OUT)/tests.o: UNIT := $(TESTS)
 $(OUT)/sources.o $(OUT)/tests.o: $(SOURCES) $(TESTS)

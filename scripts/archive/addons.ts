@@ -25,7 +25,7 @@ const sourcesIn = (folder: string): readonly string[] =>
     .map((name) => join(folder, name))
     .sort();
 
-/** Groups an addon's sources into translation units. The store's engine is one, which compiles in a quarter of the time. */
+/** Groups an addon's sources into translation units. The store's engine is one, so that its headers are parsed once. */
 function unitsOf(folders: readonly string[]): (readonly string[])[] {
   const sources = folders.flatMap(sourcesIn);
   const engine = sources.filter((source) => /^native\/(store|watch)\/(?!addon\.|binding_)/.test(source));
