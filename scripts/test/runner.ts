@@ -49,6 +49,12 @@ async function shippedVariables(): Promise<NodeJS.ProcessEnv> {
 
 const seedModule = '--import=./scripts/property-seed.mjs';
 
+/** The archive's Node.js reads TypeScript itself, for a second less of CPU time in each process than tsx takes. */
+const typeScriptFlags: Record<Stack, readonly string[]> = {
+  host: ['--import=tsx'],
+  shipped: ['--experimental-transform-types', '--disable-warning=ExperimentalWarning'],
+};
+
 /** Compiles `files` into `outdir`, and returns Node's arguments for each. */
 export async function precompiledArguments(files: readonly string[], outdir: string): Promise<NodeArguments> {
   const compiled = await precompile(projectRoot, files, outdir);
@@ -67,11 +73,13 @@ async function nodeArguments(run: Run): Promise<NodeArguments> {
       console.log(`${run.name} runs through tsx, as it does not compile: ${String(error)}`);
     }
   }
-  return (file) => ['--import=tsx', seedModule, file];
+  return (file) => [...typeScriptFlags[stackOf(run, file)], seedModule, file];
 }
 
 function programsOf(run: Run, stack: Stack, shipped: NodeJS.ProcessEnv): { node: string; env: NodeJS.ProcessEnv } {
   const env: NodeJS.ProcessEnv = { ...process.env, ...(stack === 'shipped' && shipped), BALSA_TEST_STACK: stack };
+  // Unit tests reach only loopback, and Node.js 20 takes 80 ms of each start to read a system's CAs.
+  if (run.precompiled) env['NODE_EXTRA_CA_CERTS'] = undefined;
   // Debian's kubectl stands in where there is no newer one.
   const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
   env['PATH'] = [...(run.path?.() ?? []), env['PATH'], oldKubectl].join(delimiter);

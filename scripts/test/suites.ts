@@ -46,9 +46,15 @@ const integrationTests = (beginnings: readonly string[]): RegExp =>
 const suites: readonly Suite[] = [
   { name: 'api-fuzz', match: /^daemon\/api\/fuzz\./, groups: ['slow'], precompiled: true, background: true },
   {
+    name: 'growth',
+    match: /^daemon\/(lib\/cache-growth|api\/registry\/store-quota)\./,
+    groups: ['slow'],
+    precompiled: true,
+    background: true,
+  },
+  {
     name: 'limits',
-    match:
-      /^daemon\/(lib\/cache-growth|api\/costly-requests|controllers\/brakes\/brakes|api\/registry\/(store-quota|storage-reserve|storage-limit))\./,
+    match: /^daemon\/(api\/costly-requests|controllers\/brakes\/brakes|api\/registry\/storage-(reserve|limit))\./,
     groups: ['slow'],
     jobs: 2,
     precompiled: true,
@@ -72,10 +78,16 @@ const suites: readonly Suite[] = [
     beside: 'short-simulation',
   },
   { name: 'lint', match: /^test\/lint\//, groups: ['slow'], background: true },
+  { name: 'releases', match: /^test\/stacks\/releases\./, groups: ['ci-stacks'], background: true },
+  {
+    name: 'inherited-names',
+    match: integrationTests(['inherited-names']),
+    groups: ['slow', 'integration'],
+    background: true,
+  },
   { name: 'scenarios', match: /^test\/differential\/scenarios\//, groups: ['slow'], background: true },
   { name: 'long-simulation', match: /^test\/simulation\//, groups: ['slow', 'simulation'], background: true },
   { name: 'native', match: /^test\/native\//, groups: ['slow'], background: true },
-  { name: 'releases', match: /^test\/stacks\/releases\./, groups: ['ci-stacks'], background: true },
   {
     name: 'node-24',
     match: /^test\/integration\/(daemon\/stack|api\/large-writes)\./,
@@ -84,7 +96,7 @@ const suites: readonly Suite[] = [
   },
   // These spend most of their time waiting for elections, leases and certificates to expire.
   { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 3 },
-  // One at a time, since they keep both cores busy or drive a browser. The background suites end about when these do.
+  // One at a time, since they keep both cores busy or drive a browser.
   {
     name: 'busy',
     match: integrationTests(['ageing', 'chaos', 'console', 'why-mistakes']),
@@ -99,8 +111,9 @@ const suites: readonly Suite[] = [
     beside: 'heavy-nodes',
   },
   { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
-  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 4 },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
+  // Last, because only this suite leaves the background suites no idle time.
+  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 4 },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
 ];
@@ -141,10 +154,10 @@ export function planRuns(args: readonly string[], files: readonly string[]): Run
   const wanted = args.filter((word) => stack === undefined || word !== `--stack=${stack}`);
   if (wanted.some((word) => word.startsWith('--stack'))) throw new Error('give either --stack=host or --stack=shipped');
   const tests = files.filter(isTest);
-  const known = [
-    ...suites.map((suite) => ({ ...suite, files: tests.filter((f) => suiteOf(f) === suite) })),
-    hostSelection,
-  ];
+  const known = suites.flatMap((suite) => [
+    { ...suite, files: tests.filter((file) => suiteOf(file) === suite) },
+    ...(suite.name === hostSelection.beside ? [hostSelection] : []),
+  ]);
   const names = new Set(known.flatMap(({ name, groups }) => [name, ...groups]));
   const selected = wanted.length === 0 ? ['quick'] : wanted.filter((word) => names.has(word));
   const named = [...new Set(wanted.filter((word) => !names.has(word)))];

@@ -1,12 +1,12 @@
 // balsactl acts on the namespace and the cluster that kubectl would.
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { parse } from 'yaml';
 import { NamespaceOption } from '../../../ctl/commands/namespace-flag.ts';
 import { program } from '../../../ctl/program.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
-import { startCluster } from '../../../sdk/test-cluster/index.ts';
 import { root } from '../../docs/pages.ts';
 
 const cluster = await startCluster();

@@ -2,13 +2,13 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { rawText } from '../../../ctl/client/raw.ts';
 import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
-import { startCluster } from '../../../sdk/test-cluster/index.ts';
 import { pages, root } from '../../docs/pages.ts';
 
 t.setTimeout(300_000);

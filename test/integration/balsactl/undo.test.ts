@@ -2,13 +2,13 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { parseReference } from '../../../ctl/objects/objects.ts';
 import { applyUndo, planUndo, undoApi } from '../../../ctl/undo/index.ts';
 import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
-import { startCluster } from '../../../sdk/test-cluster/index.ts';
 import { pages, root } from '../../docs/pages.ts';
 
 t.setTimeout(300_000);

@@ -30,7 +30,7 @@ const disks = hosts.map(({ name }) => {
 });
 
 function start(host: Namespace, name: string, args: readonly string[], channel: 'ignore' | 'ipc'): ChildProcess {
-  const [command, rest] = host.enter([process.execPath, '--import=tsx', program(name), ...args]);
+  const [command, rest] = host.enter([process.execPath, ...process.execArgv, program(name), ...args]);
   return spawn(command, rest, { stdio: ['ignore', 'ignore', 'pipe', channel] });
 }
 /** What each member has said before it ended. */

@@ -16,7 +16,7 @@ async function writeUntilKilled(
   round: number,
   acknowledgements: number,
 ): Promise<Map<string, number>> {
-  const child = spawn(process.execPath, ['--import=tsx', writer, dataDir, String(round)], {
+  const child = spawn(process.execPath, [...process.execArgv, writer, dataDir, String(round)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   let said = '';
