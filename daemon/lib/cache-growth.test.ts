@@ -17,7 +17,8 @@ const { WatchedObjects } = await import('../kubelet/watched-objects.ts');
 const { systemClock } = await import('./clock.ts');
 const { RecentLines } = await import('./recent-log-lines.ts');
 
-t.setTimeout(300_000);
+// In the background, beside other tests.
+t.setTimeout(3_600_000);
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc');
 

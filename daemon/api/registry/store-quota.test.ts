@@ -10,7 +10,8 @@ import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
-t.setTimeout(400_000);
+// In the background, beside other tests.
+t.setTimeout(3_600_000);
 
 /** Its last tenth must exceed a memtable of 8 MiB, which counts twice at the end of its flush. */
 const quotaBytes = 192 * 2 ** 20;

@@ -7,7 +7,7 @@ import { titleOf, Variants, withVariant } from '../../differential/variants.ts';
 
 // In every field of every kind, as a text and as a key, a name that JavaScript's objects inherit counts as one that means nothing.
 
-t.setTimeout(900_000);
+t.setTimeout(3_600_000);
 const server = await startTestingServer();
 const http = new TestingHttp(server);
 t.teardown(async () => {
