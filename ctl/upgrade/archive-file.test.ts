@@ -1,6 +1,7 @@
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import t from 'tap';
+import { version } from '../../daemon/lib/version.ts';
 import { readArchives } from './archive-file.ts';
 import { smallArchive } from './testing/small-archive.ts';
 
@@ -10,7 +11,7 @@ const sumOf = (file: string): string => createHash('sha256').update(readFileSync
 t.test('the sum comes from beside the archive, or from the flag', async (t) => {
   const file = smallArchive(directory);
   const sha256 = sumOf(file);
-  t.match(await readArchives([file], {}), [{ sha256, version: '0.3.0', architecture: 'amd64' }]);
+  t.match(await readArchives([file], {}), [{ sha256, version, architecture: 'amd64' }]);
   writeFileSync(`${file}.sha256`, `\ufeff${sha256.toUpperCase()}\r\n`, 'utf16le');
   await t.resolves(readArchives([file], {}), 'as PowerShell writes it');
   writeFileSync(`${file}.sha256`, '0'.repeat(64));
@@ -43,7 +44,7 @@ t.test('what is not one whole release is refused', async (t) => {
   for (const [changes, message] of [
     [{ RELEASE: undefined }, /not an archive of Balsa/],
     [{ 'libexec/upgrade': undefined }, /older than balsactl upgrade/],
-    [{ RELEASE: 'version=0.4.0\narchitecture=arm64' }, /one version/],
+    [{ RELEASE: 'version=9.9.0\narchitecture=arm64' }, /one version/],
     [{}, /one for each architecture/],
   ] as const)
     await t.rejects(readArchives([file, smallArchive(directory, changes)], {}), message);

@@ -29,6 +29,7 @@ export const releases: readonly Release[] = [
   },
   { version: '0.1.1', commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: false },
   { version: '0.2.0', commit: '9687bbc', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
+  { version: '0.3.0', commit: 'fc1cb04', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
 ];
 
 export const previousRelease: Release = releases.at(-1)!;

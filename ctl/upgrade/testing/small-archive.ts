@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { version } from '../../../daemon/lib/version.ts';
 
 /** Writes an archive with only what an upgrade looks at, and its sum, below `directory`. `changes` replaces or removes files. */
 export function smallArchive(directory: string, changes: Readonly<Record<string, string | undefined>> = {}): string {
   const cwd = mkdtempSync(join(directory, 'archive-'));
   const files = {
-    RELEASE: 'version=0.3.0\narchitecture=amd64\n',
+    RELEASE: `version=${version}\narchitecture=amd64\n`,
     'libexec/upgrade': readFileSync(new URL('../../../deploy/archive/upgrade', import.meta.url), 'utf8'),
     'share/balsad.service': 'new unit\n',
     'bin/balsad': 'true\n',
