@@ -33,7 +33,7 @@ import { ProbeManager } from '../probes/probe-manager.ts';
 import { createPrivateRegistry } from '../registries/private-registry.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { cachedFeatures } from '../runtime-features.ts';
-import { isStatic } from '../static-pods/manifest.ts';
+import { isStatic } from '../static-pods/static-mark.ts';
 import { StatusManager } from '../status/status-manager.ts';
 import { createImageVolumes } from '../volumes/image-volume.ts';
 import { LocalPathGuard } from '../volumes/local-path-guard.ts';

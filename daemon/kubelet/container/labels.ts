@@ -1,5 +1,6 @@
 import { fnv32a } from '../../apimachinery/hash.ts';
 import type { Pod, Container as PodContainer } from '../../apimachinery/types/core-v1.ts';
+import { isStatic } from '../static-pods/static-mark.ts';
 
 /** What the kubelet writes on sandboxes and containers, so that another kubelet (or tool) knows whose they are. */
 export const labels = {
@@ -65,7 +66,8 @@ export function sandboxLabels(pod: Pod): StringMap {
 }
 
 export function sandboxAnnotations(pod: Pod, seen: string): StringMap {
-  return { [annotations.configSource]: 'api', ...pod.metadata?.annotations, [annotations.configSeen]: seen };
+  const source = isStatic(pod) ? 'file' : 'api';
+  return { ...pod.metadata?.annotations, [annotations.configSource]: source, [annotations.configSeen]: seen };
 }
 
 export function containerLabels(pod: Pod, container: PodContainer): StringMap {

@@ -2,7 +2,7 @@ import { collide, hostPortsOf } from '../../apimachinery/host-ports.ts';
 import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
 import { untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
-import { isStatic } from '../static-pods/manifest.ts';
+import { isStatic } from '../static-pods/static-mark.ts';
 import type { Refusal } from './admission.ts';
 
 const failed = (predicate: string, why: string): Refusal => ({

@@ -3,13 +3,14 @@ import { readManifests } from '../../apimachinery/manifests.ts';
 import { decodeText } from '../../apimachinery/text-file.ts';
 import type { Pod, PodSpec } from '../../apimachinery/types/core-v1.ts';
 import { annotations } from '../container/labels.ts';
+import { markStatic } from './static-mark.ts';
 
 /** On a static pod and its mirror: what the pod was made from, and also its uid. */
 const hashAnnotation = 'kubernetes.io/config.hash';
 /** On the mirror alone: of which pod. */
 export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
-export const isStatic = ({ metadata }: Pod): boolean => metadata.annotations?.[annotations.configSource] === 'file';
+/** Anyone who creates a pod can claim this, so it gives no rights: the kubelet does not run such a pod. */
 export const isMirror = ({ metadata }: Pod): boolean => metadata.annotations?.[mirrorAnnotation] !== undefined;
 
 export interface ManifestReader {
@@ -65,7 +66,7 @@ export function readManifest(
     },
   };
   complete(pod);
-  return { ...pod, status: { phase: 'Pending' } };
+  return markStatic({ ...pod, status: { phase: 'Pending' } });
 }
 
 /** What of other objects the spec needs: a node without an API could not have it. */

@@ -11,7 +11,7 @@ import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
-import { startHollowKubelet } from '../testing/hollow-node.ts';
+import { startHollowKubelet, startHollowNode } from '../testing/hollow-node.ts';
 import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
 
@@ -175,4 +175,29 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
   rmSync(join(directory, 'web.yaml'));
   await none();
   t.equal(runtime.sandboxes.size, 0);
+});
+
+t.test('no annotation makes a pod of the API static', async (t) => {
+  const isolated: string[] = [];
+  const node = await startHollowNode(
+    t,
+    {},
+    {
+      isolate: async ({ metadata }) => void isolated.push(metadata.name ?? ''),
+      manifests: { directory: t.testdir({ 'web.yaml': manifest('app:v1') }), decode: decodePod, complete: completePod },
+    },
+  );
+  const annotations = { 'kubernetes.io/config.source': 'file', 'kubernetes.io/config.hash': '0'.repeat(32) };
+  const { sandbox } = await node.run('marked', {}, {}, { annotations });
+  t.equal(sandbox.annotations['kubernetes.io/config.source'], 'api');
+  await until(() => node.containerOf('c'));
+  const real = node.runtime.sandboxes.get(node.containerOf('c')!.sandboxId)!.config;
+  t.equal(real.annotations['kubernetes.io/config.source'], 'file');
+  t.same([...new Set(isolated)], ['marked'], 'it waits for its NetworkPolicies');
+
+  const { allocatable } = (await node.client.get(nodes, { name: 'n1' })).status ?? {};
+  const resources = { requests: { cpu: allocatable?.['cpu'] ?? '' } };
+  await node.run('other', {}, { resources });
+  await node.create('large', {}, { resources }, { annotations });
+  t.equal((await node.inPhase('large', 'Failed')).status?.reason, 'OutOfcpu', 'it preempts no pod');
 });

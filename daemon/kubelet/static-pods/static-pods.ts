@@ -9,8 +9,9 @@ import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import type { StatusManager } from '../status/status-manager.ts';
-import { isMirror, isStatic, type ManifestReader, mirrorAnnotation } from './manifest.ts';
+import { isMirror, type ManifestReader, mirrorAnnotation } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
+import { isStatic } from './static-mark.ts';
 
 /** How often it is asked whether the last containers of a pod have ended. */
 const endingMs = 500;
