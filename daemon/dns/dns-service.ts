@@ -57,13 +57,13 @@ export async function ensureDnsService(client: ApiClient, clusterIp: string): Pr
     try {
       await client.create(services, dnsService(clusterIp));
     } catch (createError) {
-      // Another node was quicker.
+      // A node of an earlier release was quicker.
       if (!isApiError(createError, 'AlreadyExists')) throw createError;
     }
   }
 }
 
-/** An address that no Service can have, as one outside the Service range, is only a warning: the nodes answer it all the same. */
+/** Run by the leader. An address that no Service can have, as one outside the Service range, is only a warning: the nodes answer it all the same. */
 export function keepDnsService(client: ApiClient, clusterIp: string, logger: Logger): SyncLoop {
   let warning: string | undefined;
   addHealthCheck(logger, { warning: () => warning });

@@ -10,7 +10,7 @@ import { nativeProgram } from '../lib/native-addon.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
 import { followCustomConfig } from './custom-config.ts';
-import { keepDnsService, metricsPort } from './dns-service.ts';
+import { metricsPort } from './dns-service.ts';
 import { hostResolvers } from './host-resolvers.ts';
 import { MetricsListener, type PodNetworkRanges } from './metrics-listener.ts';
 import { PortSharing, takesOver } from './port-sharing.ts';
@@ -29,7 +29,7 @@ export interface DnsOptions {
   readonly upstreams?: readonly string[];
   /** Default: /etc/resolv.conf, which may be missing. */
   readonly resolvConf?: string | undefined;
-  /** False: the address is there, and no Service is to be made. */
+  /** False: the address is there, and is not that of the Service. */
   readonly provideService?: boolean;
   /** Absent: the metrics are served only at the DNS address. */
   readonly podRanges?: PodNetworkRanges;
@@ -132,7 +132,6 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     rules = Buffer.from(text);
     serving.request();
   });
-  const service = provideService ? keepDnsService(client, listen.host, logger) : undefined;
   const address = provideService ? keepServiceAddress(listen.host, logger) : undefined;
   const synced = informers.start().then(async () => {
     // Informers that are stopped stop waiting too. Their empty caches must not replace the zone.
@@ -154,7 +153,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
       isStopped = true;
       excludeMetrics();
       sharing?.stop();
-      await Promise.all([zone.stop(), serving.stop(), service?.stop(), custom.stop(), address?.stop()]);
+      await Promise.all([zone.stop(), serving.stop(), custom.stop(), address?.stop()]);
       await informers.stop();
       responder.release();
       metricsServer?.close();

@@ -93,6 +93,11 @@ export const leaderComponents = {
     needs: ['settings', 'leader'],
     start: deleteObjectsOfDisabledParts,
   }),
+  'dns-service': on('leader', {
+    part: 'dns',
+    needs: ['leader'],
+    start: fromServer(({ leader }) => leader.startDnsService),
+  }),
   'dns-config': on('leader', {
     part: 'dns',
     needs: ['leader'],

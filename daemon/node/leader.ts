@@ -16,6 +16,7 @@ import { isDisabled } from '../config/parts.ts';
 import { startControllers } from '../controllers/controllers.ts';
 import { discoveryOf } from '../controllers/served-resources.ts';
 import { startCustomConfigCheck } from '../dns/custom-config.ts';
+import { keepDnsService } from '../dns/dns-service.ts';
 import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
 import { HelmController } from '../helm/helm-controller.ts';
@@ -260,6 +261,10 @@ export function startNodeLoadBalancer(
     hasNodePools: config.k3sNames,
     logger,
   });
+}
+
+export function startDnsService({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
+  return keepDnsService(leader.clientFor(administrator), config.clusterDns, logger);
 }
 
 export function startDnsConfigCheck({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
