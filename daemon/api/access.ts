@@ -121,12 +121,18 @@ export function authenticatorsOf(
 /** Throws when mode Webhook has no server to ask, and for an invalid `--authorization-config`. */
 export function authorizersOf(
   { modes = ['Node', 'RBAC'], accessWebhook, authorizationConfig: path }: AccessOptions,
-  own: { readonly node: Authorizer; readonly rbac: Authorizer; readonly ingress: Authorizer },
+  own: {
+    readonly node: Authorizer;
+    readonly rbac: Authorizer;
+    readonly agents: Authorizer;
+    readonly ingress: Authorizer;
+  },
   lifetime: Lifetime,
 ): AuthorizerChain {
   const builtIn = { AlwaysAllow: alwaysAllow, AlwaysDeny: alwaysDeny, Node: own.node, RBAC: own.rbac };
   const create = (entries: readonly AuthorizerEntry[]): Authorizer[] => [
     privilegedGroups,
+    own.agents,
     own.ingress,
     ...entries.map((entry) =>
       typeof entry === 'string' ? builtIn[entry] : new WebhookAuthorizer(entry, lifetime.logger),

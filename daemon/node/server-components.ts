@@ -1,5 +1,6 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { ApiAddressHolder } from '../cluster/api-address.ts';
+import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { RoundWatch } from '../volumes/backups/round-watch.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
@@ -63,6 +64,11 @@ export const serverComponents = {
   }),
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   settings: on('server', { needs: ['store'], start: followSettings }),
+  'agent-rights': on('server', {
+    needs: ['settings'],
+    start: ({ settings }) => ({ warning: () => wideRightsWarning(settings?.serversWithWideAgentRights ?? []) }),
+    warning: (rights) => rights.warning(),
+  }),
   'applied-settings': on('any', { needs: ['settings', 'certificates', 'secrets-encryption'], start: applySettings }),
   options: on('any', {
     needs: ['applied-settings'],

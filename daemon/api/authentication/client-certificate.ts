@@ -1,12 +1,13 @@
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { userOfCertificate } from '../../apimachinery/balsa/agent-identity.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
 import { peerChainOf } from '../../transport/tls/peer-chain.ts';
-import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
+import { commonNameOf, holderOf, valuesOf } from '../../transport/tls/subject.ts';
 import {
   type Authenticated,
   type Authenticator,
@@ -80,7 +81,8 @@ export class ClientCertificateAuthenticator implements Authenticator {
     const extra = { [credentialIdKey]: [`X509SHA256=${fingerprint}`] };
     const [uid, ...moreUids] = valuesOf((certificate.subject as unknown as Record<string, string>)[uidAttribute]);
     if (moreUids.length > 0) return { ...none, identity: 'invalid' };
-    const identity = authenticated({ name, ...(uid && { uid }), groups: valuesOf(certificate.subject.O), extra });
-    return { identity, node: valuesOf(certificate.subject.OU)[0], validFrom, validTo, chain };
+    const subject = { name, ...(uid && { uid }), groups: valuesOf(certificate.subject.O), extra };
+    const identity = authenticated(userOfCertificate(subject, valuesOf(certificate.subject.OU)));
+    return { identity, node: holderOf(certificate.subject), validFrom, validTo, chain };
   }
 }

@@ -14,6 +14,8 @@ export interface DefaultRole {
   /** Set for a Role; absent for a ClusterRole. */
   readonly namespace?: string;
   readonly rules: readonly PolicyRule[];
+  /** Rules that earlier releases shipped, and that are taken out of the stored role. */
+  readonly retired?: readonly PolicyRule[];
   readonly labels?: Readonly<Record<string, string>>;
   /** The rules are those of all roles with one of these labels. */
   readonly aggregates?: readonly string[];
@@ -236,6 +238,25 @@ const readRoutes = [
   },
 ];
 
+// Every agent has the next three sets of rules: see agents.ts.
+export const proxierRules: readonly PolicyRule[] = [
+  rule('', ['endpoints', 'services'], ['list', 'watch']),
+  rule('', ['nodes'], read),
+  ...events,
+  rule('discovery.k8s.io', ['endpointslices'], ['list', 'watch']),
+  rule('networking.k8s.io', ['servicecidrs'], ['list', 'watch']),
+];
+export const networkRules: readonly PolicyRule[] = [
+  rule('', ['namespaces', 'pods'], read),
+  rule('networking.k8s.io', ['networkpolicies'], read),
+  rule('', ['configmaps'], read, [encryptionSetting.name]),
+];
+export const ingressRules: readonly PolicyRule[] = [
+  ...readRoutes,
+  ...events,
+  rule('', ['configmaps'], read, ['balsa-acme-challenges']),
+];
+
 export const clusterRoles: readonly DefaultRole[] = [
   { name: 'cluster-admin', rules: [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }, urls(['*'], ['*'])] },
   { name: 'system:discovery', rules: [urls(discoveryPaths)] },
@@ -366,16 +387,7 @@ export const clusterRoles: readonly DefaultRole[] = [
       rule('scheduling.k8s.io', ['podgroups', 'workloads'], read),
     ],
   },
-  {
-    name: 'system:node-proxier',
-    rules: [
-      rule('', ['endpoints', 'services'], ['list', 'watch']),
-      rule('', ['nodes'], read),
-      ...events,
-      rule('discovery.k8s.io', ['endpointslices'], ['list', 'watch']),
-      rule('networking.k8s.io', ['servicecidrs'], ['list', 'watch']),
-    ],
-  },
+  { name: 'system:node-proxier', rules: proxierRules },
   {
     name: 'system:volume-scheduler',
     rules: [
@@ -436,18 +448,8 @@ export const clusterRoles: readonly DefaultRole[] = [
     ],
   },
   // What network policies can select; those who enforce them elsewhere bring such a role with their manifests.
-  {
-    name: 'system:balsa-network',
-    rules: [
-      rule('', ['namespaces', 'pods'], ['get', 'list', 'watch']),
-      rule('networking.k8s.io', ['networkpolicies'], ['get', 'list', 'watch']),
-      rule('', ['configmaps'], read, [encryptionSetting.name]),
-    ],
-  },
-  {
-    name: 'system:balsa-ingress',
-    rules: [...readRoutes, ...events, rule('', ['configmaps'], read, ['balsa-acme-challenges'])],
-  },
+  { name: 'system:balsa-network', rules: networkRules },
+  { name: 'system:balsa-ingress', rules: ingressRules },
   {
     name: 'system:balsa-acme',
     rules: [
@@ -532,15 +534,11 @@ const kubeSystem = 'kube-system';
 const kubePublic = 'kube-public';
 
 export const roles: readonly DefaultRole[] = [
-  // The daemon's DNS brings its own Service, as the manifests of CoreDNS do.
   {
     namespace: kubeSystem,
     name: 'system:coredns',
-    rules: [
-      rule('', ['services'], ['create']),
-      rule('', ['services'], ['get'], ['kube-dns']),
-      rule('', ['configmaps'], read, ['coredns-custom']),
-    ],
+    rules: [rule('', ['services'], ['get'], ['kube-dns']), rule('', ['configmaps'], read, ['coredns-custom'])],
+    retired: [rule('', ['services'], ['create'])],
   },
   {
     namespace: kubeSystem,

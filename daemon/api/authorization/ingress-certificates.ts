@@ -1,3 +1,4 @@
+import { agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
 import { selectedValue } from '../../apimachinery/field-selector.ts';
 import {
   basicAuthSecretOf,
@@ -11,7 +12,7 @@ import type { Registry } from '../registry/registry.ts';
 import type { Authorizer } from './authorizer.ts';
 import { isUsedByGateway } from './gateway-references.ts';
 
-/** Every node of the cluster holds a certificate for the first. The second is the leader's. */
+/** The proxy of a server, and the leader. */
 const users = ['balsa-ingress', 'balsa-ingress-status'].map((name) => `system:serviceaccount:kube-system:${name}`);
 
 /**
@@ -39,7 +40,8 @@ export function ingressCertificates(registry: Registry): Authorizer {
   };
   return {
     authorize({ identity, verb, resource }) {
-      if (resource?.group !== '' || !users.includes(identity.name)) return undefined;
+      if (resource?.group !== '') return undefined;
+      if (!users.includes(identity.name) && agentComponentOf(identity) !== 'balsa-ingress') return undefined;
       const { namespace, name, fieldSelector } = resource;
       const watchesOne = (verb === 'list' || verb === 'watch') && namespace !== '' && name !== '';
       if (

@@ -1,4 +1,4 @@
-import { copyJson } from '../../apimachinery/json-value.ts';
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type {
   ClusterRole,
@@ -79,12 +79,19 @@ function bindingObject(binding: DefaultBinding): ClusterRoleBinding | RoleBindin
   };
 }
 
-/** Adds the rules and labels that are missing; what else is there was put there by someone. */
+function retiredRulesOf({ metadata }: ClusterRole | Role): readonly PolicyRule[] {
+  const isWanted = ({ name, namespace }: DefaultRole): boolean =>
+    name === metadata.name && namespace === metadata.namespace;
+  return [...roles, ...clusterRoles].find(isWanted)?.retired ?? [];
+}
+
+/** Adds the rules and labels that are missing, and removes retired rules; what else is there was put there by someone. */
 function mergeRole(current: KubernetesObject, wanted: ClusterRole | Role): KubernetesObject {
   const next = copyJson(current) as ClusterRole;
   if (next.metadata.annotations?.[autoUpdate] === 'false') return next;
   next.metadata.labels = { ...next.metadata.labels, ...wanted.metadata.labels };
   if ((wanted as ClusterRole).aggregationRule !== undefined) return next;
+  for (const retired of retiredRulesOf(wanted)) next.rules = next.rules?.filter((rule) => !equalJson(rule, retired));
   const missing = uncovered(next.rules ?? [], wanted.rules ?? []);
   if (missing.length > 0) next.rules = [...(next.rules ?? []), ...missing];
   return next;

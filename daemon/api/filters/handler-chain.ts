@@ -1,5 +1,6 @@
 import { unescape as unescaped } from 'node:querystring';
 import { ApiError } from '../../apimachinery/api-error.ts';
+import { flowUserOf } from '../../apimachinery/balsa/agent-identity.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -18,7 +19,7 @@ import { budgetBody } from '../http/large-body.ts';
 import type { ResourceHandler } from '../http/resource-handler.ts';
 import { commonHeaders, sendError, sendText } from '../http/response.ts';
 import { takeBearerProtocol } from '../http/websocket.ts';
-import { asksForNetworkView } from '../network-view/view-responses.ts';
+import { asksForViewFrames } from '../network-view/view-responses.ts';
 import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
 import { attempts } from './access-metrics.ts';
@@ -143,7 +144,7 @@ export class HandlerChain {
         : await impersonate(caller, credentials, authorizer);
     if (identity !== caller) audited?.impersonates(identity);
     // A node that waits to resume such a watch has outdated rules, and resuming costs less than a get.
-    const resumesView = info.verb === 'watch' && asksForNetworkView({ exchange, info });
+    const resumesView = info.verb === 'watch' && asksForViewFrames({ exchange, info });
     const leave = resumesView || isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
     const bodyHandled = readOnlyVerbs.has(info.verb) ? undefined : budgetBody(exchange, identity.name);
     try {
@@ -170,7 +171,7 @@ export class HandlerChain {
   /** Waits for the request's turn; returns what ends it. A watch keeps its seat until its first events are sent. */
   async #seat(exchange: Exchange, info: RequestInfo, identity: Identity): Promise<() => void> {
     const { fairness, seatsOf } = this.#options;
-    const flow = fairness.classify(identity, info);
+    const flow = fairness.classify(flowUserOf(identity), info);
     exchange.flow = flow;
     const seat = fairness.enter(flow, flow.level.isExempt ? 1 : seatsOf(info), {
       identity,

@@ -1,3 +1,4 @@
+import { agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
 import type { HistoryPage, ObjectState } from '../../apimachinery/balsa/history.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { secretHider } from '../../apimachinery/hide-secrets.ts';
@@ -53,7 +54,8 @@ export class HistoryHandler {
     if (unrecordedStorages.has(row.storage))
       throw badRequest(`${request.resource} have no history: they change too often to be recorded`);
     // A node may read an object only while its pods need it, and that gives no right to its past.
-    if (identity.groups.includes('system:nodes')) throw forbidden(request, request.name, 'nodes may not read history');
+    if (identity.groups.includes('system:nodes') || agentComponentOf(identity) !== undefined)
+      throw forbidden(request, request.name, 'nodes may not read history');
     const key = Buffer.from(`${row.storage}/${cacheKey(namespaceOf(row, request), request.name)}`).toString('latin1');
     const before = integerParameter(info.query, 'before');
     let text: string;

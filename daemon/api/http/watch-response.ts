@@ -5,7 +5,7 @@ import { protobufWatchType } from '../protobuf/envelope.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { notAcceptable } from '../status-errors.ts';
-import type { WatchFrames } from '../watchcache/watch-groups.ts';
+import type { WatchBatch, WatchFrames } from '../watchcache/watch-groups.ts';
 import { bookmarkFrame, errorFrame, watchFrames } from './encode.ts';
 import type { ResponseStream } from './exchange.ts';
 import { checkListOptions, selectionFrom } from './list-options.ts';
@@ -35,8 +35,13 @@ function joined(frames: readonly Buffer[]): Buffer {
   return bytes;
 }
 
-/** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. */
-export async function serveWatch(api: ResourceApi, context: HandlerContext, row: ResourceDescriptor): Promise<void> {
+/** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. `encode` replaces the form asked for. */
+export async function serveWatch(
+  api: Pick<ResourceApi, 'registry'>,
+  context: HandlerContext,
+  row: ResourceDescriptor,
+  encode?: (batch: WatchBatch) => WatchFrames,
+): Promise<void> {
   const { exchange, info, request } = context;
   const { query } = info;
   const form = representationFor(exchange, row, true);
@@ -94,7 +99,7 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
   let isFirst = true;
   const count = watchEvents(row.handle);
   const send = ({ bytes, sizes }: WatchFrames): void => {
-    if (closed) return;
+    if (closed || bytes.length === 0) return;
     count(sizes);
     pending.push(bytes);
     pendingBytes += bytes.length;
@@ -115,7 +120,7 @@ export async function serveWatch(api: ResourceApi, context: HandlerContext, row:
     },
     {
       onBatch: (batch) => {
-        send(watchFrames(batch, form, includeObject, format, isFirst));
+        send(encode?.(batch) ?? watchFrames(batch, form, includeObject, format, isFirst));
         isFirst = false;
       },
       ready: (bytes) => (pendingBytes + (stream?.backlog ?? 0) + bytes <= unclaimedBytes ? undefined : makeRoom(bytes)),

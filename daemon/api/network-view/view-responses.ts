@@ -1,4 +1,5 @@
 // Lists and watches in the network view. They are ordinary requests to authentication, authorization and audit.
+import { agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
 import { bookmarkFrame, networkViewType } from '../../apimachinery/network-view/frames.ts';
 import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
 import { watchStarted } from '../filters/request-metrics.ts';
@@ -14,6 +15,7 @@ import type { Registry } from '../registry/registry.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { timeout, tooOldResourceVersion } from '../status-errors.ts';
 import { beforeRestoreError, watchTimeoutMs } from '../watchcache/watches.ts';
+import { servePlainList, servePlainWatch } from './plain-view.ts';
 import type { ResourceView } from './resource-view.ts';
 
 /** The frames are shared. TLS copies what is written, and writes wait from this backlog on. */
@@ -27,8 +29,8 @@ const unsupportedParameters = [
   'sendInitialEvents',
 ];
 
-/** Whether the request prefers the view, and is one that an informer makes: for all objects, a list of any version or a watch from one. */
-export function asksForNetworkView({ exchange, info }: Pick<HandlerContext, 'exchange' | 'info'>): boolean {
+/** Whether the request prefers the view's frames, and is one that an informer makes: for all objects, a list of any version or a watch from one. */
+export function asksForViewFrames({ exchange, info }: Pick<HandlerContext, 'exchange' | 'info'>): boolean {
   const request = info.resource;
   const version = info.query.get('resourceVersion');
   return (
@@ -42,6 +44,13 @@ export function asksForNetworkView({ exchange, info }: Pick<HandlerContext, 'exc
     (info.verb === 'list' ? version === '0' : Number(version) > 0)
   );
 }
+
+/** Whether a list or watch is answered with the view. An agent's components get no other form of pods. */
+export const asksForNetworkView = (context: HandlerContext): boolean =>
+  asksForViewFrames(context) ||
+  (context.request.resource === 'pods' &&
+    context.request.group === '' &&
+    agentComponentOf(context.identity) !== undefined);
 
 function viewFor(registry: Registry, { info, request }: HandlerContext, row: ResourceDescriptor): ResourceView {
   checkListOptions(info.query, info.verb === 'watch');
@@ -57,6 +66,7 @@ export async function serveViewList(
   context: HandlerContext,
   row: ResourceDescriptor,
 ): Promise<void> {
+  if (!asksForViewFrames(context)) return servePlainList(registry, context, row);
   const { exchange } = context;
   const frames = await viewFor(registry, context, row).list();
   if (frames === undefined) throw timeout('the objects changed faster than they could be listed', 1);
@@ -77,6 +87,7 @@ export async function serveViewWatch(
   context: HandlerContext,
   row: ResourceDescriptor,
 ): Promise<void> {
+  if (!asksForViewFrames(context)) return servePlainWatch(registry, context, row);
   const { exchange, info } = context;
   let revision = parseRevision(info.query.get('resourceVersion') ?? '');
   const timeoutMs = watchTimeoutMs(integerParameter(info.query, 'timeoutSeconds'));

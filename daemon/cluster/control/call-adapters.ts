@@ -7,6 +7,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { userOfCertificate } from '../../apimachinery/balsa/agent-identity.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,7 +16,7 @@ import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
 import { certificatesOf, hasDroppedCa, isSignedBy } from '../../transport/tls/bundle.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
-import { commonNameOf } from '../../transport/tls/subject.ts';
+import { commonNameOf, holderOf, valuesOf } from '../../transport/tls/subject.ts';
 import { grpcStatusOf } from './grpc-status.ts';
 import type { createRestCallers, RestCaller } from './rest-caller.ts';
 import { writeReply } from './write-reply.ts';
@@ -50,10 +51,11 @@ function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevok
   const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
   const name = commonNameOf(subject);
   if (name === undefined) throw unauthorized('the client certificate names no user');
-  const [node] = [subject?.OU ?? []].flat();
+  const node = holderOf(subject);
   if (isRevoked?.({ node, validFrom: Date.parse(validFrom) }) === true)
     throw unauthorized(`the node ${node} was removed from the cluster`);
-  return { name, groups: [...[subject?.O ?? []].flat(), 'system:authenticated'] };
+  const user = userOfCertificate({ name, groups: valuesOf(subject?.O) }, valuesOf(subject?.OU));
+  return { ...user, groups: [...user.groups, 'system:authenticated'] };
 }
 
 export type CallAdapters = ReturnType<typeof callAdapters>;

@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { type AgentComponent, agentSubjects } from '../../apimachinery/balsa/agent-identity.ts';
 import type { Config } from '../../config/options.ts';
 import { nthAddress } from '../../lib/ip.ts';
 
@@ -111,30 +112,17 @@ export interface AgentLeafRow {
   readonly serves: boolean;
 }
 
-const serviceAccountGroups = ['system:serviceaccounts', 'system:serviceaccounts:kube-system'];
+const componentRow = <Name extends AgentComponent>(name: Name): AgentLeafRow & { readonly name: Name } => ({
+  name,
+  commonName: () => agentSubjects[name].name,
+  organizations: agentSubjects[name].groups,
+  serves: false,
+});
 
 /** Every certificate of a node that is no server, once; all are signed by `ca` and served to the node when it joins. */
 export const agentLeafRows = [
   { name: 'kubelet', commonName: (name) => `system:node:${name}`, organizations: ['system:nodes'], serves: true },
-  { name: 'kube-proxy', commonName: () => 'system:kube-proxy', organizations: [], serves: false },
-  {
-    name: 'coredns',
-    commonName: () => 'system:serviceaccount:kube-system:coredns',
-    organizations: serviceAccountGroups,
-    serves: false,
-  },
-  {
-    name: 'balsa-network',
-    commonName: () => 'system:serviceaccount:kube-system:balsa-network',
-    organizations: serviceAccountGroups,
-    serves: false,
-  },
-  {
-    name: 'balsa-ingress',
-    commonName: () => 'system:serviceaccount:kube-system:balsa-ingress',
-    organizations: serviceAccountGroups,
-    serves: false,
-  },
+  ...(Object.keys(agentSubjects) as AgentComponent[]).map(componentRow),
 ] as const satisfies readonly AgentLeafRow[];
 
 export type AgentLeafName = (typeof agentLeafRows)[number]['name'];

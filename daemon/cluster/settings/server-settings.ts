@@ -10,6 +10,7 @@ import { hasIngressPort } from '../../config/parts.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { own } from '../../lib/own-keys.ts';
 import { StoreError } from '../../store/store.ts';
 import type { ClusterStore } from '../cluster-store.ts';
 import { isEmptyStore } from '../new-cluster.ts';
@@ -75,6 +76,8 @@ export class ServerSettings {
   #problems = new Map<string, string>();
   #isServing = false;
   #hasNewFile = false;
+  /** The servers whose release gives agents' certificates the roles of their subjects. */
+  serversWithWideAgentRights: readonly string[] = [];
 
   /** Throws ConfigError for a file that cannot be read. */
   constructor(options: ServerSettingsOptions) {
@@ -183,6 +186,7 @@ export class ServerSettings {
       lastFlags: node.remembered.flags,
       hasIngressPort: hasIngressPort(node.own),
       isInCloud: node.own.cloudProvider === 'external',
+      bindsAgents: true,
       files: fileDigests(node.wanted),
       fits: (row, setting) =>
         !isMissingFile(row, setting) && !(row.name === 'apiAddress' && setting.value === node.own.nodeIp),
@@ -209,6 +213,7 @@ export class ServerSettings {
     }
     if (isStored) node.remember(sharedValues(record, node.own), flagsOf(this.#values));
     this.#want(record);
+    this.serversWithWideAgentRights = members.filter((name) => name !== '' && !own(record.servers, name)?.bindsAgents);
 
     for (const row of settingRows) {
       const difference = differenceIn(node, row, record, this.#values[row.name]!);
@@ -224,7 +229,9 @@ export class ServerSettings {
       );
     this.#problems = problems;
     // The removal of a server changes no key here.
-    const awaitsUpgrade = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;
+    const awaitsUpgrade =
+      this.serversWithWideAgentRights.length > 0 ||
+      (record.unsettled.length > 0 && members.length > Object.keys(record.servers).length);
     const watchesFiles =
       settingRows.some(({ name, reloads }) => reloads && node.own[name]) ||
       Object.keys(fileDigests(node.wanted)).length > 0;

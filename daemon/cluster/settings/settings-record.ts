@@ -21,6 +21,8 @@ export interface ServerRecord {
   /** Of its node's options, these two matter to the leader. */
   readonly hasIngressPort: boolean;
   readonly isInCloud: boolean;
+  /** It binds agents' certificates to their nodes. Absent up to 0.3.0, also after a rollback. */
+  readonly bindsAgents?: true;
   /** Short digests of its files that are not stored. */
   readonly files: Fingerprints;
 }

@@ -7,7 +7,7 @@ export interface ClientTrust {
 }
 
 export interface HeldCertificate {
-  /** The node that it was issued to: its organizational unit. */
+  /** The node that it was issued to: see `holderOf`. */
   readonly node: string | undefined;
   /** Milliseconds since 1970. */
   readonly validFrom: number;

@@ -6,3 +6,12 @@ export const valuesOf = (attribute: SubjectAttribute): string[] => [attribute ??
 /** Whom a certificate names. Of several common names, as directories give them, Go takes the last: every part must do the same. */
 export const commonNameOf = (subject: { readonly CN?: SubjectAttribute } | undefined): string | undefined =>
   valuesOf(subject?.CN).at(-1);
+
+type Subject = { readonly [Attribute in 'CN' | 'O' | 'OU']?: SubjectAttribute };
+
+/** The node whose removal revokes a certificate. A kubelet's certificate from a CertificateSigningRequest can have any unit, or none. */
+export function holderOf(subject: Subject | undefined): string | undefined {
+  const isKubelet = valuesOf(subject?.O).includes('system:nodes');
+  const kubelet = isKubelet ? /^system:node:(.+)/.exec(commonNameOf(subject) ?? '')?.[1] : undefined;
+  return kubelet ?? valuesOf(subject?.OU)[0];
+}

@@ -1,0 +1,194 @@
+import t from 'tap';
+import { agentSubjects } from '../../apimachinery/balsa/agent-identity.ts';
+import { networkViewType } from '../../apimachinery/network-view/frames.ts';
+import { clusterrolebindings, configmaps, pods, roles, serviceaccounts } from '../../apimachinery/types/resources.ts';
+import { until } from '../../lib/testing/eventually.ts';
+import { MemoryStore } from '../../store/memory-store.ts';
+import { certificate, newCa } from '../testing/certificates.ts';
+import { TestingHttp } from '../testing/http.ts';
+import { startTestingServer } from '../testing/server.ts';
+
+const marker = 'marker-of-shop';
+const namespace = 'default';
+const authority = newCa('test');
+const administrator = { name: 'admin', groups: ['system:masters'] };
+const history = { directory: t.testdir(), retentionMs: 3_600_000, maxBytes: '16Mi' };
+const server = await startTestingServer({ authority, settings: { history } });
+t.teardown(() => server.stop());
+const admin = server.api.clientFor(administrator);
+
+function connect({ name, groups }, unit?: string): TestingHttp {
+  const subject = `${unit ? `/OU=${unit}` : ''}${groups.map((group) => `/O=${group}`).join('')}/CN=${name}`;
+  const http = new TestingHttp(server, certificate(subject, ['extendedKeyUsage=clientAuth'], authority));
+  t.teardown(() => http.close());
+  return http;
+}
+
+const components = Object.fromEntries(
+  Object.entries(agentSubjects).map(([name, subject]) => [name, connect(subject, 'agent')]),
+);
+const kubelet = connect({ name: 'system:node:agent', groups: ['system:nodes'] }, 'agent');
+const network = components['balsa-network']!;
+const all = Object.entries({ ...components, kubelet });
+
+const createPod = (name: string, spec: object = { nodeName: 'other' }) =>
+  admin.create(pods, {
+    metadata: { namespace, name, labels: { app: 'db' }, annotations: { note: marker } },
+    spec: {
+      automountServiceAccountToken: false,
+      containers: [
+        {
+          name: marker,
+          image: marker,
+          command: [marker],
+          env: [{ name: 'PASSWORD', value: marker }],
+          ports: [{ name: 'sql', containerPort: 5432 }],
+        },
+      ],
+      ...spec,
+    },
+  });
+await admin.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
+await createPod('db');
+await createPod('unscheduled', {});
+const db = '/api/v1/namespaces/default/pods/db';
+
+t.test("an agent's certificates are users of its node, and others with those names keep their roles", async (t) => {
+  const userOf = async (http: TestingHttp) =>
+    (await http.post('/apis/authentication.k8s.io/v1/selfsubjectreviews', {})).body.status.userInfo;
+  for (const [name, http] of Object.entries(components)) {
+    const { username, groups } = await userOf(http);
+    t.strictSame(
+      [username, groups],
+      [`system:balsa-agent:agent:${name}`, ['system:balsa-agents', 'system:authenticated']],
+    );
+  }
+  t.match((await connect(agentSubjects.coredns).get('/api/v1/pods')).text, marker, 'CoreDNS');
+  const proxy = connect({ name: 'system:kube-proxy', groups: ['system:node-proxier'] }, 'operations');
+  t.equal((await userOf(proxy)).username, 'system:kube-proxy');
+});
+
+t.test("no form of request shows another node's pod", async (t) => {
+  const paths = [
+    '/api/v1/pods',
+    '/api/v1/pods?resourceVersion=0',
+    '/api/v1/pods?resourceVersion=0&limit=1&pretty=true&includeObject=Object',
+    '/api/v1/pods?labelSelector=app',
+    '/api/v1/namespaces/default/pods',
+    db,
+    `${db}/status`,
+    `${db}?history=true`,
+  ];
+  const accepts = [
+    'application/json',
+    'application/yaml',
+    'application/vnd.kubernetes.protobuf',
+    'application/json;as=Table;g=meta.k8s.io;v=v1',
+    'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1',
+    `${networkViewType}, application/json`,
+  ];
+  const leaks: string[] = [];
+  for (const [name, http] of all)
+    for (const path of paths)
+      for (const accept of accepts)
+        if ((await http.get(path, { accept })).text.includes(marker)) leaks.push(`${name} ${path} ${accept}`);
+  t.strictSame(leaks, []);
+  t.equal((await network.get('/api/v1/pods?fieldSelector=spec.serviceAccountName=default')).code, 403);
+  for (const value of [marker, 'a wrong guess']) {
+    const guess = [{ op: 'test', path: '/spec/containers/0/env/0/value', value }];
+    t.equal(
+      (await kubelet.patch(`${db}/status`, 'json-patch+json', guess)).code,
+      403,
+      `a patch that tests for ${value}`,
+    );
+  }
+});
+
+t.test('an agent from before the view gets it as an ordinary list and watch', async (t) => {
+  const { body } = await network.get('/api/v1/pods?resourceVersion=0');
+  const { uid, resourceVersion } = (await admin.get(pods, { namespace, name: 'db' })).metadata;
+  t.strictSame(body.items, [
+    {
+      kind: 'Pod',
+      apiVersion: 'v1',
+      metadata: { name: 'db', namespace, uid, labels: { app: 'db' }, resourceVersion },
+      spec: {
+        nodeName: 'other',
+        containers: [{ name: '', ports: [{ name: 'sql', containerPort: 5432, protocol: 'TCP' }] }],
+      },
+      status: {},
+    },
+  ]);
+  await createPod('on-host', { nodeName: 'other', hostNetwork: true });
+  await createPod('new');
+  await admin.patch(
+    pods,
+    { namespace, name: 'new' },
+    { status: { podIP: '10.42.1.2' } },
+    { type: 'merge', subresource: 'status' },
+  );
+  await admin.delete(pods, { namespace, name: 'new' }, { gracePeriodSeconds: 0 });
+  const events = [];
+  for await (const event of network.watch(`/api/v1/pods?watch=true&resourceVersion=${body.metadata.resourceVersion}`)) {
+    events.push(event);
+    if (event.type === 'DELETED') break;
+  }
+  t.strictSame(
+    [events[0], events[1], events.at(-1)].map(({ type, object }) => [type, object.metadata.name, object.status.podIPs]),
+    [
+      ['ADDED', 'new', undefined],
+      ['MODIFIED', 'new', [{ ip: '10.42.1.2' }]],
+      ['DELETED', 'new', [{ ip: '10.42.1.2' }]],
+    ],
+  );
+  t.notMatch(JSON.stringify(events), marker);
+
+  for (let index = 0; index < 250; index++) await createPod(`many-${index}`, index < 120 ? {} : undefined);
+  t.equal((await network.get('/api/v1/pods')).body.items.length, 131, 'a list of several chunks');
+});
+
+t.test('an agent reads no history of the objects that it may get', async (t) => {
+  await admin.create(configmaps, { metadata: { namespace: 'kube-system', name: 'coredns-custom' } });
+  const path = '/api/v1/namespaces/kube-system/configmaps/coredns-custom';
+  t.equal((await components['coredns']!.get(path)).code, 200);
+  t.match((await components['coredns']!.get(`${path}?history=true`)).body, {
+    code: 403,
+    message: /may not read history/,
+  });
+  t.equal((await components['coredns']!.get(path.replace('kube-system', namespace))).code, 403, 'another namespace');
+});
+
+t.test("the roles of a certificate's subject do not apply to an agent", async (t) => {
+  await admin.create(clusterrolebindings, {
+    metadata: { name: 'permissive' },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: [
+      { kind: 'Group', name: 'system:serviceaccounts' },
+      { kind: 'User', name: 'system:kube-proxy' },
+    ],
+  });
+  const create = async (http: TestingHttp) =>
+    (
+      await http.post('/api/v1/namespaces/kube-system/services?dryRun=All', {
+        metadata: { name: 'chosen' },
+        spec: { ports: [{ port: 443 }] },
+      })
+    ).code;
+  const user = connect(agentSubjects.coredns);
+  await until(async () => (await create(user)) === 201);
+  for (const [name, http] of all) t.equal(await create(http), 403, name);
+});
+
+t.test("a server takes the right to create Services out of an earlier release's role", async (t) => {
+  const store = new MemoryStore();
+  const key = { namespace: 'kube-system', name: 'system:coredns' };
+  const rule = (resource: string) => ({ verbs: ['create'], apiGroups: [''], resources: [resource] });
+  const earlier = await startTestingServer({ store, authority });
+  const { rules } = await earlier.api.clientFor(administrator).get(roles, key);
+  const stored = { rules: [rule('services'), ...rules, rule('events')] };
+  await earlier.api.clientFor(administrator).patch(roles, key, stored, { type: 'merge' });
+  await earlier.stop();
+  const upgraded = await startTestingServer({ store, authority });
+  t.teardown(() => upgraded.stop());
+  t.same((await upgraded.api.clientFor(administrator).get(roles, key)).rules, [...rules, rule('events')]);
+});

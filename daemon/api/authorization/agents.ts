@@ -1,0 +1,65 @@
+import { type AgentComponent, agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
+import { cacheKey } from '../registry/stored-object.ts';
+import type { ResourceCache } from '../watchcache/resource-cache.ts';
+import type { Attributes, AuthorizedResource, Authorizer, Decision } from './authorizer.ts';
+import { ingressRules, networkRules, proxierRules } from './default-roles.ts';
+import { nodeNameOf } from './node.ts';
+import { ruleAllows } from './policy-rule.ts';
+import { rule } from './rules.ts';
+
+/** The rights of an agent's components, of every release. They are no stored roles, which servers of earlier releases would widen. */
+const componentRules: Readonly<Record<AgentComponent, readonly PolicyRule[]>> = {
+  'kube-proxy': proxierRules,
+  coredns: [
+    rule('', ['namespaces', 'services'], ['list', 'watch']),
+    rule('discovery.k8s.io', ['endpointslices'], ['list', 'watch']),
+    // Agents up to 0.3.0 check that the leader has created the Service.
+    rule('', ['services'], ['get'], ['kube-dns']),
+    rule('', ['configmaps'], ['get', 'list', 'watch'], ['coredns-custom']),
+  ],
+  'balsa-network': networkRules,
+  // For Secrets, see ingress-certificates.ts.
+  'balsa-ingress': ingressRules,
+};
+
+const isResource = (resource: AuthorizedResource, plural: string): boolean =>
+  resource.group === '' && resource.resource === plural;
+
+/** A selector would tell of fields that the network view leaves out. */
+const isWholeCollection = (
+  verb: string,
+  { namespace, name, fieldSelector, labelSelector }: AuthorizedResource,
+): boolean => (verb === 'list' || verb === 'watch') && !(namespace || name || fieldSelector || labelSelector);
+
+function authorizeComponent(component: AgentComponent, attributes: Attributes): Decision | undefined {
+  const { verb, resource } = attributes;
+  if (resource === undefined || !componentRules[component].some((each) => ruleAllows(each, attributes)))
+    return undefined;
+  if (isResource(resource, 'configmaps') && resource.namespace !== 'kube-system') return undefined;
+  if (isResource(resource, 'pods') && !isWholeCollection(verb, resource))
+    return { allowed: false, reason: 'an agent can only list and watch the network view of all pods' };
+  return { allowed: true, reason: '' };
+}
+
+/** A patch is applied before NodeRestriction refuses it, so its `test` operations and its errors would tell what the pod holds. */
+function authorizeKubelet(pods: ResourceCache, { identity, verb, resource }: Attributes): Decision | undefined {
+  if (verb !== 'patch' || resource === undefined || !isResource(resource, 'pods')) return undefined;
+  const node = nodeNameOf(identity);
+  if (node === undefined) return undefined;
+  const pod = pods.get(cacheKey(resource.namespace, resource.name))?.peek() as Pod | undefined;
+  if (pod === undefined || pod.spec.nodeName === node) return undefined;
+  const reason = `node ${JSON.stringify(node)} can only update pod status for pods with spec.nodeName set to itself`;
+  return { allowed: false, isFinal: true, reason };
+}
+
+/** Balsa's rules for the certificates of an agent, beside those of the Node authorizer. */
+export function agentAuthorizer(pods: ResourceCache): Authorizer {
+  return {
+    authorize(attributes) {
+      const component = agentComponentOf(attributes.identity);
+      return component === undefined ? authorizeKubelet(pods, attributes) : authorizeComponent(component, attributes);
+    },
+  };
+}
