@@ -362,13 +362,4 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
       ...events,
     ],
   },
-  {
-    name: 'storage-version-migrator-controller',
-    rules: [
-      rule('*', ['*'], ['list', 'patch']),
-      rule('apiextensions.k8s.io', ['customresourcedefinitions'], ['get']),
-      rule('apiextensions.k8s.io', ['customresourcedefinitions/status'], ['patch']),
-      rule('storagemigration.k8s.io', ['storageversionmigrations/status'], ['update']),
-    ],
-  },
 ];
