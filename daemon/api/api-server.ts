@@ -61,8 +61,12 @@ export interface ApiServerOptions {
   readonly serviceCidr: string;
   readonly nodePortRange: { readonly from: number; readonly to: number };
   readonly clusterDomain: string;
-  /** What is recorded, a Policy of audit.k8s.io/v1, and the file the events go to. Absent: nothing. */
-  readonly audit?: { readonly policyFile: string; readonly logPath: string; readonly rotation?: AuditRotation };
+  /** What is recorded, a Policy of audit.k8s.io/v1, and the file the events go to. Absent: nothing. The default policy is that of `--profile cis`. */
+  readonly audit?: {
+    readonly policyFile?: string | undefined;
+    readonly logPath: string;
+    readonly rotation?: AuditRotation;
+  };
   /** An EncryptionConfiguration: what is sealed in the store, and with which keys. Absent: nothing is. */
   readonly encryptionConfig?: string;
   /** Absent: the changes of objects are not recorded. */
@@ -82,6 +86,8 @@ export interface ApiServerOptions {
   readonly plugins?: LoadedPlugins | undefined;
   /** The StorageClass `local-path` is not created. */
   readonly withoutLocalPath?: boolean;
+  /** `--profile cis`: admission has stricter defaults, and there is no profiling. */
+  readonly isCis?: boolean;
   /** `--k3s-names`. */
   readonly k3sNames?: boolean;
   /** `metrics.k8s.io` is not served. */

@@ -35,6 +35,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   disable: { onEveryNode: true, unordered: true },
   apiAddress: { onEveryNode: true },
   tlsSan: { onEveryNode: true, unordered: true, addsUp: true },
+  profile: { onEveryNode: true },
   tlsMinVersion: { onEveryNode: true },
   certificateLifetime: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },

@@ -35,7 +35,11 @@ const dependencies: readonly Dependency[] = [
     needs: '--role server: keep that secret off agents',
     isMet: (config) => config.role.includes('server'),
   },
-  { options: /^auditLog/, needs: '--audit-policy-file', isMet: (config) => config.auditPolicyFile !== '' },
+  {
+    options: /^auditLog/,
+    needs: '--audit-policy-file',
+    isMet: (config) => config.auditPolicyFile !== '' || config.profile === 'cis',
+  },
   { options: /^acme/, needs: '--acme-email', isMet: (config) => config.acmeEmail !== '' },
   {
     options: /^ingress(NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,

@@ -1,5 +1,6 @@
 import { formatDuration, parseDuration } from '../apimachinery/duration.ts';
 import { milliOf, tryParseQuantity, unitsOf } from '../apimachinery/quantity.ts';
+import { cisPodMaxPids } from './cis-profile.ts';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 import { dockerEndpointProblem, usesOwnContainerd } from './runtime-options.ts';
@@ -196,10 +197,12 @@ function credentials(config: Config): CredentialPaths {
   return { authFile: config.registryAuthFile, providerConfig, providerBinDir };
 }
 
+const podPidsLimit = ({ podMaxPids, profile }: Config): number => podMaxPids || (profile === 'cis' ? cisPodMaxPids : 0);
+
 const configz = (config: Config): object => ({
   systemReserved: config.systemReserved,
   kubeReserved: config.kubeReserved,
-  podPidsLimit: config.podMaxPids || -1,
+  podPidsLimit: podPidsLimit(config) || -1,
   evictionHard: config.evictionHard,
   evictionSoft: config.evictionSoft,
   evictionSoftGracePeriod: config.evictionSoftGracePeriod,
@@ -227,7 +230,7 @@ export function kubeletSettings(config: Config): KubeletSettings {
     );
   return {
     reserved: reserved(config),
-    podPidsLimit: config.podMaxPids,
+    podPidsLimit: podPidsLimit(config),
     cgroupDriver: config.cgroupDriver,
     eviction: {
       thresholds: thresholds(config),

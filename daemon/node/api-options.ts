@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { ApiServerOptions } from '../api/api-server.ts';
+import { cisAdmissionPlugins } from '../config/cis-profile.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
 import { guardsIgnoredByTraefik } from '../ingress/annotations.ts';
@@ -9,6 +10,7 @@ import { accessOf } from './api-access.ts';
 export function apiOptionsOf(
   config: Config,
 ): Omit<ApiServerOptions, 'store' | 'tls' | 'serviceAccount' | 'kubeletClient' | 'logger'> {
+  const isCis = config.profile === 'cis';
   return {
     listen: { host: config.bindAddress, port: config.apiPort },
     advertiseAddress: config.nodeIp,
@@ -19,7 +21,8 @@ export function apiOptionsOf(
     access: accessOf(config),
     maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
     maxStoredBytes: config.maxStoredBytes,
-    enableAdmissionPlugins: config.enableAdmissionPlugins,
+    isCis,
+    enableAdmissionPlugins: [...config.enableAdmissionPlugins, ...(isCis ? cisAdmissionPlugins : [])],
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
     traefik: { isChosen: config.ingressController === 'traefik', ignoredGuards: guardsIgnoredByTraefik },
@@ -30,11 +33,11 @@ export function apiOptionsOf(
     requestTimeoutMs: config.requestTimeout,
     shutdownDelayMs: config.shutdownDelayDuration,
     ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),
-    ...(config.auditPolicyFile === ''
+    ...(config.auditPolicyFile === '' && !isCis
       ? {}
       : {
           audit: {
-            policyFile: config.auditPolicyFile,
+            policyFile: config.auditPolicyFile || undefined,
             logPath: config.auditLogPath || join(config.dataDir, 'audit.log'),
             rotation: {
               // A number or an age of backups asks for rotation; this size is kube-apiserver's default.

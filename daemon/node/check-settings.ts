@@ -8,6 +8,7 @@ import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import type { Resolved } from '../cluster/settings/server-values.ts';
 import { parseBackupConfig } from '../config/backup-config.ts';
+import { describeConflict, profileConflict } from '../config/cis-profile.ts';
 import { type Config, ConfigError, validateConfig } from '../config/config.ts';
 import { accessOf } from './api-access.ts';
 
@@ -18,6 +19,9 @@ export function checkSettings({ config, texts }: Resolved): void {
     return file === '' ? undefined : parse(texts[name] ?? readTextFile(file), file);
   };
   validateConfig(config);
+  const conflict = profileConflict(config);
+  if (conflict !== undefined) throw new ConfigError(conflict);
+  const isCis = config.profile === 'cis';
   accessOf({ ...config, oidcCaFile: '' });
   parseMaxStoredBytes(config.maxStoredBytes);
   const serviceAccountIssuer =
@@ -29,12 +33,14 @@ export function checkSettings({ config, texts }: Resolved): void {
     throw new ConfigError(`--acme-ca-file: ${config.acmeCaFile} holds no PEM certificate`);
   parsed('backupConfig', parseBackupConfig);
   parsed('tokenAuthFile', staticTokens);
-  parsed('authorizationConfig', parseAuthorizationConfig);
+  const authorizers = parsed('authorizationConfig', parseAuthorizationConfig);
+  if (isCis && authorizers?.includes('AlwaysAllow'))
+    throw new ConfigError(describeConflict({ option: 'authorizationConfig', item: '1.2.6', needs: 'no AlwaysAllow' }));
   parsed('encryptionProviderConfig', parseEncryptionConfiguration);
   // The API server logs the warnings.
   parsed('auditPolicyFile', (text, file) => parseAuditPolicy(text, file, () => {}));
   const admission = parsed('admissionControlConfigFile', parseAdmissionConfig);
-  if (config.enableAdmissionPlugins.includes('EventRateLimit') && admission?.EventRateLimit === undefined)
+  if (!isCis && config.enableAdmissionPlugins.includes('EventRateLimit') && admission?.EventRateLimit === undefined)
     throw new ConfigError(
       '--enable-admission-plugins: EventRateLimit needs its limits in --admission-control-config-file',
     );

@@ -550,6 +550,7 @@ const optionRows: readonly Row[] = [
     `enableAdmissionPlugins disableAdmissionPlugins admissionControlConfigFile authenticationConfig authorizationConfig
     auditLogMaxsize auditLogMaxbackup auditLogMaxage`,
   ),
+  options(integration('trust/cis-profile'), 'profile'),
   options(integration('trust/lost-disk'), 'serviceAccountIssuer'),
   options(integration('cluster/k3s-config'), 'k3sConfig'),
   options(integration('cluster/cluster-servers'), 'tokenFile serverTokenFile'),

@@ -9,6 +9,7 @@ import { alwaysPullImages } from './always-pull-images.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { refuseTerminating } from './custom-resource-definitions.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
+import { defaultServiceAccountToken } from './default-service-account-token.ts';
 import { defaultTolerationSeconds } from './default-tolerations.ts';
 import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
@@ -43,6 +44,7 @@ export interface AdmissionContext {
   /** Names of the plug-ins to add that are off by default. */
   readonly enabled: readonly string[];
   readonly disabled: readonly string[];
+  readonly isCis: boolean;
   readonly hasK3sNames: boolean;
   readonly config: AdmissionConfig;
   readonly hasHelmController: boolean;
@@ -62,6 +64,7 @@ export function defaultPlugins({
   authorizer,
   enabled,
   disabled,
+  isCis,
   hasK3sNames,
   config,
   hasHelmController,
@@ -72,6 +75,7 @@ export function defaultPlugins({
   return [
     namespaceLifecycle(registry),
     limitRanger(registry),
+    ...(isCis ? [defaultServiceAccountToken(registry)] : []),
     serviceAccountAdmission(registry),
     mountableSecrets(registry),
     nodeRestriction(registry),

@@ -23,7 +23,10 @@ export interface PathServices {
   readonly serverAddress: string;
   readonly openApi?: PathHandler;
   readonly fairness: PriorityAndFairness;
+  readonly hasProfiling: boolean;
 }
+
+const profilePath = '/debug/pprof/profile';
 
 type Handler = (context: PathContext) => void | Promise<void>;
 
@@ -48,7 +51,7 @@ export function createPathHandler(services: PathServices): PathHandler {
         sendBytes(exchange, 200, commonHeaders(exchange), metrics.contentType, healthcheckMetrics(health.results())),
     ],
     [
-      '/debug/pprof/profile',
+      profilePath,
       async ({ exchange, info }) => {
         const profile = await cpuProfile(integerParameter(info.query, 'seconds'));
         const headers = commonHeaders(exchange);
@@ -71,6 +74,7 @@ export function createPathHandler(services: PathServices): PathHandler {
       },
     ],
   ]);
+  if (!services.hasProfiling) exact.delete(profilePath);
 
   return async (context) => {
     const { exchange, info } = context;
@@ -92,12 +96,12 @@ export function createPathHandler(services: PathServices): PathHandler {
   };
 }
 
-function rootPaths({ discovery, health }: PathServices): string[] {
+function rootPaths({ discovery, health, hasProfiling }: PathServices): string[] {
   return [
     '/.well-known/openid-configuration',
     ...discovery.paths(),
     ...Object.keys(dumps).map((name) => `/debug/api_priority_and_fairness/${name}`),
-    '/debug/pprof/profile',
+    ...(hasProfiling ? [profilePath] : []),
     ...health.paths(),
     '/metrics',
     '/metrics/slis',

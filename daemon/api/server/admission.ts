@@ -9,6 +9,7 @@ import { typescriptPlugins } from '../admission/typescript-plugins.ts';
 import { unreadablePolicies } from '../admission/unreadable-policies.ts';
 import { Webhooks } from '../admission/webhook/webhooks.ts';
 import type { ApiServerOptions } from '../api-server.ts';
+import { cisAdmissionConfig } from '../cis-profile.ts';
 import type { ApiContext } from './components.ts';
 
 export interface Admission {
@@ -19,7 +20,8 @@ export interface Admission {
 /** Throws if the file and the choice of plug-ins disagree. */
 function readAdmissionConfig(options: ApiServerOptions): AdmissionConfig {
   const { admissionConfigFile: file, enableAdmissionPlugins = [], disableAdmissionPlugins = [], logger } = options;
-  const config = file === undefined ? {} : parseAdmissionConfig(readTextFile(file), file);
+  const ofFile = file === undefined ? {} : parseAdmissionConfig(readTextFile(file), file);
+  const config = { ...(options.isCis && cisAdmissionConfig), ...ofFile };
   const limitsEvents = enableAdmissionPlugins.includes('EventRateLimit');
   if (limitsEvents && config.EventRateLimit === undefined)
     throw new Error('--enable-admission-plugins: EventRateLimit needs its limits in --admission-control-config-file');
@@ -42,6 +44,7 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
     authorizer: () => auth().authorizer,
     enabled: options.enableAdmissionPlugins ?? [],
     disabled: options.disableAdmissionPlugins ?? [],
+    isCis: options.isCis ?? false,
     hasK3sNames: options.k3sNames ?? false,
     config: readAdmissionConfig(options),
     hasHelmController: !options.disabledParts?.includes('helm'),

@@ -8,6 +8,7 @@ import type { ApiServerOptions } from '../api-server.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
 import { parseAuditPolicy } from '../audit/policy.ts';
+import { cisAuditPolicy } from '../cis-profile.ts';
 import { NodeTunnels } from '../egress/node-tunnels.ts';
 import { HandlerChain } from '../filters/handler-chain.ts';
 import { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
@@ -29,7 +30,10 @@ const requestTimeoutOf = (options: ApiServerOptions): number => options.requestT
 export function openAudit(_: unknown, { options, logger, onStop }: ApiContext): AuditLog | undefined {
   if (options.audit === undefined) return undefined;
   const { policyFile, logPath, rotation } = options.audit;
-  const policy = parseAuditPolicy(readTextFile(policyFile), policyFile, (warning) => logger.warn(warning));
+  const policy =
+    policyFile === undefined
+      ? cisAuditPolicy
+      : parseAuditPolicy(readTextFile(policyFile), policyFile, (warning) => logger.warn(warning));
   const audit = openAuditLog(policy, logPath, logger, rotation);
   onStop(async () => {
     // A connection's last response learns of its end one turn of the event loop later, and belongs in the log too.
@@ -116,6 +120,7 @@ export async function startListener(
       serverAddress: hostPort(options.advertiseAddress, listener.address.port),
       openApi: createOpenApiHandler(extensions.openApi),
       fairness,
+      hasProfiling: !options.isCis,
     }),
     fairness,
     isServed: (resource) => api.serves(resource),

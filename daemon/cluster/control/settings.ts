@@ -5,6 +5,7 @@ import type {
   SettingChange,
 } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { profileDefault } from '../../config/cis-profile.ts';
 import {
   defaultOf,
   fileValue,
@@ -40,6 +41,9 @@ function describe(
   if (record === undefined || record.unsettled.includes(row.name))
     return { value: own, source: `${config.nodeName} alone: the servers differ, or not all are upgraded` };
   const setting = record.settings[row.name];
+  const ofProfile = profileDefault({ profile: record.settings['profile']?.value as Config['profile'] }, row.name);
+  if (setting === undefined && ofProfile !== undefined)
+    return { value: formatValue(row, ofProfile), source: 'profile' };
   if (setting === undefined) return { value: formatValue(row, defaultOf(row, config)), source: 'default' };
   return {
     value: formatValue(row, setting.value),

@@ -1,6 +1,7 @@
 // What a server has of its own, and what it makes of the stored settings.
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../apimachinery/text-file.ts';
+import { profileDefault } from '../../config/cis-profile.ts';
 import {
   defaultOf,
   digestOf,
@@ -68,6 +69,10 @@ export function resolveSettings(node: NodeSettings, record: SettingsRecord, valu
     if (isMissing && row.file !== 'optional') throw new ConfigError(missingFile(row, used.value));
     config[row.name] = isMissing ? '' : used.value;
     if (used.text !== undefined) texts[row.name] = used.text;
+  }
+  for (const { name } of settingRows) {
+    const isSet = record.unsettled.includes(name) ? values[name]!.origin !== 'default' : name in record.settings;
+    if (!isSet) config[name] = profileDefault(config as Config, name) ?? config[name];
   }
   return { config: config as Config, texts };
 }

@@ -60,6 +60,7 @@ export const kubeletFlags: ComponentFlags = {
 
 export const apiServerFlags: ComponentFlags = {
   ...common,
+  profiling: always(/^true$/, 'the API serves a CPU profile to administrators, unless the cluster has profile=cis'),
   ...same(namesOf('Authentication and authorization'), { isVital: true }),
   ...same(['encryptionProviderConfig', 'admissionControlConfigFile', 'tlsMinVersion'], { isVital: true }),
   ...same(['maxRequestsInflight', 'maxMutatingRequestsInflight', 'requestTimeout', 'shutdownDelayDuration']),

@@ -80,7 +80,7 @@ export const apiServerOptions = {
       scope: 'cluster',
       kind: 'path',
       fallback: '',
-      help: 'audit policy file (audit.k8s.io/v1 Policy); if unset, nothing is audited',
+      help: 'audit policy file (audit.k8s.io/v1 Policy); if unset, only --profile cis audits',
     },
     {
       name: 'auditLogPath',

@@ -50,6 +50,14 @@ export const clusterOptions = {
       help: "extra host names and IP addresses for the API server's certificate",
     },
     {
+      name: 'profile',
+      scope: 'cluster',
+      kind: 'choice',
+      fallback: 'default',
+      choices: ['default', 'cis'],
+      help: 'cis hardens the cluster as the CIS Kubernetes Benchmark asks: restricted pods, an audit log, no anonymous requests and more',
+    },
+    {
       name: 'tlsMinVersion',
       scope: 'cluster',
       kind: 'choice',

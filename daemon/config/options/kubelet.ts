@@ -107,7 +107,7 @@ export const kubeletOptions = {
       scope: 'node',
       kind: 'integer',
       fallback: 0,
-      help: 'maximum number of processes and threads in a pod; 0 is no limit',
+      help: 'maximum number of processes and threads in a pod; 0 is no limit, or 4096 with --profile cis',
     },
     {
       name: 'evictionHard',
