@@ -9,18 +9,23 @@ export interface Method extends MethodDefinition<object, object> {
   complete(fields: object): object;
 }
 
-/** Every method of the control and join ports, by `<service>/<method>`. */
-export const methods = new Map<string, Method>();
-
-for (const [folder, port] of Object.entries({ control: 6440, join: 6441 })) {
-  const directory = new URL(`../../../proto/generated/balsa/${folder}/v1/`, import.meta.url);
-  const modules = await Promise.all(readdirSync(directory).map((file) => import(new URL(file, directory).href)));
-  for (const [name, service] of modules.flatMap(Object.entries))
-    for (const method of name.endsWith('Service') ? Object.values<Method>(service) : []) {
-      const complete = (fields: object): object => ({ ...method.requestDeserialize(Buffer.alloc(0)), ...fields });
-      methods.set(method.path.replace(/.*\./, ''), { ...method, port, complete });
-    }
+/** Returns every method in the given folders of the generated code, by `<service>/<method>`. */
+export async function methodsIn(portsByFolder: Readonly<Record<string, number>>): Promise<Map<string, Method>> {
+  const found = new Map<string, Method>();
+  for (const [folder, port] of Object.entries(portsByFolder)) {
+    const directory = new URL(`../../../proto/generated/${folder}/`, import.meta.url);
+    const modules = await Promise.all(readdirSync(directory).map((file) => import(new URL(file, directory).href)));
+    for (const [name, service] of modules.flatMap(Object.entries))
+      for (const method of name.endsWith('Service') ? Object.values<Method>(service) : []) {
+        const complete = (fields: object): object => ({ ...method.requestDeserialize(Buffer.alloc(0)), ...fields });
+        found.set(method.path.replace(/.*\./, ''), { ...method, port, complete });
+      }
+  }
+  return found;
 }
+
+/** Every method of the control and join ports. */
+export const methods = await methodsIn({ 'balsa/control/v1': 6440, 'balsa/join/v1': 6441 });
 
 /** Whether the server lets the credential call the method. Throws when the answer shows neither. */
 export async function isAdmitted(
