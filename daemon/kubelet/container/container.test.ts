@@ -218,6 +218,9 @@ t.test('who a container runs as', async (t) => {
   });
   t.throws(check(named), /image has non-numeric user \(www\), cannot verify user is non-root/);
   t.throws(check(rootImage, { securityContext: { runAsUser: 0 } }), /container's runAsUser breaks non-root policy/);
+  const withUid = (value: bigint) => check(Image.fromPartial({ uid: { value } }));
+  for (const uid of [-1n, -(2n ** 32n), 2n ** 31n, 2n ** 32n]) t.throws(withUid(uid), /image has an invalid user id/);
+  for (const uid of [1n, 2n ** 31n - 1n]) t.doesNotThrow(withUid(uid));
   t.doesNotThrow(check(rootImage, { securityContext: { runAsUser: 7 } }));
   t.doesNotThrow(check(rootImage, { securityContext: { runAsNonRoot: false } }));
   const appArmorProfile = { type: 'Localhost', localhostProfile: 'strict' };

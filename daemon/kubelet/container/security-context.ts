@@ -118,6 +118,8 @@ export function sandboxSecurityContext(pod: Pod, userNamespace?: UserNamespace):
   });
 }
 
+const maxUserId = 2n ** 31n - 1n;
+
 /** Throws, with the message of CreateContainerConfigError, when `runAsNonRoot` is set and the container would run as root. */
 export function verifyRunAsNonRoot(pod: Pod, container: Container, image: Image): void {
   const { runAsNonRoot, runAsUser } = effectiveSecurityContext(pod, container);
@@ -140,6 +142,14 @@ export function verifyRunAsNonRoot(pod: Pod, container: Container, image: Image)
     );
   if (image.uid === undefined || image.uid.value === 0n)
     throw refusal('container has runAsNonRoot and image will run as root', 'runAsNonRoot', 'the image runs as root');
+  // Runtimes cut a user ID to 32 bits, so 2^32 is root too.
+  const uid = image.uid.value;
+  if (uid < 0n || uid > maxUserId)
+    throw refusal(
+      `container has runAsNonRoot and image has an invalid user id (${uid}). (Must be 1-${maxUserId})`,
+      'runAsNonRoot',
+      `the image's user ${uid} is not between 1 and ${maxUserId}`,
+    );
 }
 
 export interface SecurityOptions {
