@@ -1,5 +1,7 @@
 // containerd starts in spite of keys that it does not know, such as a misspelt one or one of a later release. 1.x does not even log them.
+
 import { isDeepStrictEqual } from 'node:util';
+import { argv } from '../lib/argv.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { runProgram } from '../lib/run-program.ts';
@@ -70,7 +72,7 @@ export async function reportUnknownKeys({
   if (Object.keys(dropIns).length === 0) return undefined;
   try {
     const print = async (what: string): Promise<string> =>
-      (await runProgram(program, ['--config', configFile, 'config', what])).stdout;
+      (await runProgram(program, argv`--config ${configFile} config ${what}`)).stdout;
     const [dump, defaults] = await Promise.all([print('dump'), print('default')]);
     const problem = await describeUnknownKeys(base, dropIns, { dump, defaults });
     if (problem !== undefined) logger.warn(problem);

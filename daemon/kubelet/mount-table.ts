@@ -1,5 +1,6 @@
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { argv } from '../lib/argv.ts';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../lib/run-program.ts';
 
@@ -145,7 +146,7 @@ const detachTimeoutMs = 30_000;
 
 async function detach(point: string): Promise<void> {
   try {
-    await runProgram('umount', ['--no-canonicalize', '--lazy', point], { timeoutMs: detachTimeoutMs });
+    await runProgram('umount', argv`--no-canonicalize --lazy ${point}`, { timeoutMs: detachTimeoutMs });
   } catch (error) {
     // The last mount of an NFS share is detached at once, but umount then waits in the kernel for the server.
     const isDetached = !(await mountPoints()).some(({ path }) => path === point);
@@ -160,7 +161,7 @@ export async function unmountBelow(directory: string, stays: (point: string) => 
     if (point === undefined) return;
     // The mounts inside a bind mount are peers of those in its source, which would be unmounted with them.
     if (others.some((other) => other !== point && isBelow(other, point)))
-      await runProgram('mount', ['--no-canonicalize', '--make-rprivate', point]);
+      await runProgram('mount', argv`--no-canonicalize --make-rprivate ${point}`);
     await detach(point);
   }
 }
@@ -177,8 +178,8 @@ export async function shareMounts(directory: string, inUse = 'pods'): Promise<vo
   if (around.findLast((mount) => mount.path.length === depth)?.shared === true) return;
   // It would hide the mounts of pods that an earlier kubelet left running: the first start after a reboot will do.
   if (all.some((mount) => isBelow(mount.path, join(path, inUse)))) return;
-  await runProgram('mount', ['--bind', path, path]);
-  await runProgram('mount', ['--make-shared', path]);
+  await runProgram('mount', argv`--bind ${path} ${path}`);
+  await runProgram('mount', argv`--make-shared ${path}`);
 }
 
 /** Undoes `shareMounts`, unless something is mounted below the directory. A disk that is mounted on it stays. */

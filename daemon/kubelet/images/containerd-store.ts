@@ -1,8 +1,10 @@
 // containerd's snapshots and blobs, which CRI does not show.
+
 import { randomUUID } from 'node:crypto';
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import type { Lease } from '../../../proto/generated/containerd/leases.ts';
 import type { Mount } from '../../../proto/generated/containerd/types.ts';
+import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { snapshotterAt } from '../containerd-quirks.ts';
 import { measureDirectories } from '../node/disk-usage.ts';
@@ -191,9 +193,9 @@ export class ContainerdStore {
 
   /** Unpacking is the work of containerd's client, so ctr does it. */
   async unpackImage({ digest }: Pick<StoredImage, 'digest'>): Promise<void> {
-    const args = ['--namespace', 'k8s.io', '--address', this.#socket, 'snapshots', 'unpack', digest];
+    const args = argv`--namespace k8s.io --address ${this.#socket} snapshots unpack ${digest}`;
     const env = { ...process.env, CONTAINERD_SNAPSHOTTER: this.#snapshotter };
-    await runProgram('ctr', args, { env, timeoutMs: slowDiskTimeoutMs, signal: this.#signal });
+    await runProgram('ctr', argv`${args}`, { env, timeoutMs: slowDiskTimeoutMs, signal: this.#signal });
   }
 
   async removeImage({ names }: StoredImage): Promise<void> {
@@ -202,8 +204,8 @@ export class ContainerdStore {
 
   /** Writes the layers to disk. A containerd in another mount namespace has them where this process cannot name them. */
   async sync(): Promise<void> {
-    const args = existsSync(this.#directory) ? ['-f', this.#directory] : [];
-    await runProgram('sync', args, { timeoutMs: slowDiskTimeoutMs, signal: this.#signal });
+    const args = existsSync(this.#directory) ? argv`-f ${this.#directory}` : [];
+    await runProgram('sync', argv`${args}`, { timeoutMs: slowDiskTimeoutMs, signal: this.#signal });
   }
 
   close(): void {

@@ -1,7 +1,9 @@
 // What CRI cannot do with images, and each runtime does by its own means.
+
 import { createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { argv } from '../../lib/argv.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -32,7 +34,7 @@ const copyTimeoutMs = 3_600_000;
 
 const containerdStore = ({ runtimeSocket: socket }: ImageStoreOptions): ImageStore => ({
   load: (input, options) => importArchive(input, { ...options, socket }),
-  untag: (name) => runProgram('ctr', [...ctrImages(socket), 'remove', name]),
+  untag: (name) => runProgram('ctr', argv`${ctrImages(socket)} remove ${name}`),
   listsLate: true,
 });
 
@@ -71,8 +73,8 @@ const containersStorage = ({ runtime, scratchDirectory }: ImageStoreOptions): Im
       };
       await copyArchive(input, output, { name: options.name, onImages, format: 'docker' });
       for (const { name } of found) {
-        const args = ['--insecure-policy', 'copy', `docker-archive:images.tar:${name}`, `containers-storage:${name}`];
-        await runProgram('skopeo', args, { cwd: directory, timeoutMs: copyTimeoutMs, signal: options.signal });
+        const args = argv`--insecure-policy copy docker-archive:images.tar:${name} containers-storage:${name}`;
+        await runProgram('skopeo', argv`${args}`, { cwd: directory, timeoutMs: copyTimeoutMs, signal: options.signal });
       }
     } finally {
       output.destroy();

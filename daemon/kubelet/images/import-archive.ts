@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { Readable, type Writable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
+import { argv } from '../../lib/argv.ts';
 import { freeCoalesced } from '../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
@@ -23,7 +24,7 @@ export interface ArchiveOptions {
 const maxJsonBytes = 4 << 20;
 const maxKeptBytes = 64 << 20;
 
-export const ctrImages = (socket: string): string[] => ['--namespace', 'k8s.io', '--address', socket, 'images'];
+export const ctrImages = (socket: string): readonly string[] => argv`--namespace k8s.io --address ${socket} images`;
 
 /**
  * Copies an archive to `output` as plain tar, with the images' full names. The index goes last, so an archive that is damaged or
@@ -99,7 +100,7 @@ const ctrStopTimeoutMs = 10_000;
 /** From containerd 2 on, ctr defaults to the transfer service, whose small messages take twice the CPU time. */
 async function importFlags(signal: AbortSignal): Promise<string[]> {
   try {
-    await runProgram('ctr', ['images', 'import', '--local', '--help'], { signal });
+    await runProgram('ctr', argv`images import --local --help`, { signal });
     return ['--local'];
   } catch (error) {
     // ctr 1.6 refuses the flag.

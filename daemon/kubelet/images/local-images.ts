@@ -1,5 +1,6 @@
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { argv } from '../../lib/argv.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -50,15 +51,15 @@ export interface ImportOptions {
  * them so that image garbage collection leaves them alone. Rejects when an archive cannot be imported.
  */
 export async function importLocalImages({ runtime, socket, images, logger, layers, ctr = 'ctr' }: ImportOptions) {
-  const prefix = ['--namespace', 'k8s.io', '--address', socket, 'images'];
+  const prefix = argv`--namespace k8s.io --address ${socket} images`;
   for (const { archive, ids } of images) {
     const names = Object.keys(ids);
     const present = await Promise.all(names.map((name) => runtime.imageStatus(name)));
     if (present.every((image, index) => image !== undefined && image.id === ids[names[index] ?? ''])) continue;
     const unpack = (): Promise<unknown> =>
-      runProgram(ctr, [...prefix, 'import', archive], { timeoutMs: importTimeoutMs });
+      runProgram(ctr, argv`${prefix} import ${archive}`, { timeoutMs: importTimeoutMs });
     await (layers?.whileUnpacking(unpack) ?? unpack());
-    for (const name of names) await runProgram(ctr, [...prefix, 'label', name, 'io.cri-containerd.pinned=pinned']);
+    for (const name of names) await runProgram(ctr, argv`${prefix} label ${name} io.cri-containerd.pinned=pinned`);
     await untilListed(runtime, ids);
     logger.info({ images: names }, 'imported images');
   }

@@ -1,3 +1,4 @@
+import { argv } from '../../lib/argv.ts';
 import type { Files } from '../../lib/isolated-files/isolated-files.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { pathsAroundMounts } from '../files.ts';
@@ -41,10 +42,12 @@ export async function measureDirectories(
   const input = Buffer.concat(parts.flat().flatMap((part) => [part, Buffer.of(0)]));
   // A long walk ends with balsad. A tethered program has no input, which only many paths or odd names need.
   const isTethered = isLowPriority === true && paths.length === 1 && mounts[0]?.length === 0;
-  const args = ['-sx0', unit === 'bytes' ? '--block-size=1' : '--inodes'];
-  args.push(...(isTethered ? ['--', ...paths] : ['--files0-from=-']));
+  const operands = isTethered ? argv`-- ${paths}` : argv`--files0-from=-`;
+  const args = argv`-sx0 ${unit === 'bytes' ? argv`--block-size=1` : argv`--inodes`} ${operands}`;
   const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs, input, signal, isTethered };
-  const run = isLowPriority ? runProgram('nice', ['-n19', 'du', ...args], options) : runProgram('du', args, options);
+  const run = isLowPriority
+    ? runProgram('nice', argv`-n19 du ${args}`, options)
+    : runProgram('du', argv`${args}`, options);
   const { stdout, stderr } = await run.catch((error: ProgramError) => {
     signal?.throwIfAborted();
     // du also fails for files that vanish while it reads.

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { amountOf, type EvictionThreshold } from '../../config/kubelet-settings.ts';
+import { argv } from '../../lib/argv.ts';
 import { type ProgramError, runProgram } from '../../lib/run-program.ts';
 import { messagePatterns } from '../message-patterns.ts';
 
@@ -31,9 +32,9 @@ const withParents = (path: string): string[] =>
  * as isolated files do, and names the one device of bind mounts and btrfs subvolumes.
  */
 export async function freeSpaceAt(directory: string): Promise<FreeSpace> {
-  const args = ['--block-size=1', '--output=size,avail,itotal,iavail,source,target', '--', ...withParents(directory)];
+  const args = argv`--block-size=1 --output=size,avail,itotal,iavail,source,target -- ${withParents(directory)}`;
   const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs };
-  const { stdout } = await runProgram('df', args, options).catch((error: ProgramError) => {
+  const { stdout } = await runProgram('df', argv`${args}`, options).catch((error: ProgramError) => {
     const lines = error.stderr.trimEnd().split('\n');
     if (error.exitCode === 1 && lines.every((line) => messagePatterns.missingFile.test(line))) return error;
     throw error;

@@ -1,4 +1,5 @@
 import { mkdir } from 'node:fs/promises';
+import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { removeTree } from '../files.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
@@ -39,11 +40,11 @@ export function createImageVolumes({ images, runtime, store }: ImageVolumeOption
       await mkdir(directory, { recursive: true, mode: 0o750 });
       await store.removeSnapshot(directory);
       for (const { type, source, options } of await store.viewImage(directory, ref, layers))
-        await runProgram('mount', ['-t', type, source, directory, '-o', options.join(',')]);
+        await runProgram('mount', argv`-t ${type} ${source} ${directory} -o ${options.join(',')}`);
       return mounted;
     },
     async tearDown(directory) {
-      if (await isMountPoint(directory)) await runProgram('umount', [directory]);
+      if (await isMountPoint(directory)) await runProgram('umount', argv`${directory}`);
       await store.removeSnapshot(directory);
       await removeTree(directory);
     },

@@ -1,5 +1,6 @@
 import { lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
 import { removeTree } from '../files.ts';
@@ -15,7 +16,7 @@ export async function mountMemory(paths: KubeletPaths): Promise<void> {
   const directory = memoryDirectory(paths);
   if (await isMountPoint(directory)) return;
   await mkdir(directory, { recursive: true });
-  const mount = (options: string) => runProgram('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory]);
+  const mount = (options: string) => runProgram('mount', argv`-t tmpfs -o ${options} tmpfs ${directory}`);
   // Kernels before 6.4 do not know how to keep it out of swap.
   await mount('mode=0700,noswap').catch(() => mount('mode=0700'));
 }

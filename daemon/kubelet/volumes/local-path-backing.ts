@@ -1,9 +1,11 @@
 // Makes, renames and removes the directory of a local-path volume, with whatever enforces its size.
+
 import { basename, dirname, join } from 'node:path';
 import { isAccepted } from '../../apimachinery/balsa/local-path.ts';
 import { enforcesSize, sizeOf } from '../../apimachinery/balsa/local-path-size.ts';
 import { stagingName } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -128,5 +130,5 @@ export async function removeDirectory(path: string, signal?: AbortSignal): Promi
     const image = await imageOf(directory, signal);
     await (image === undefined ? removeQuota(directory, signal) : removeImage(image, signal));
   }
-  await runProgram('rm', ['-rf', '--', path], { signal, timeoutMs: removeTimeoutMs });
+  await runProgram('rm', argv`-rf -- ${path}`, { signal, timeoutMs: removeTimeoutMs });
 }

@@ -1,7 +1,9 @@
 // A volume in an image file. Its path is a symbolic link into the mounted image, so it renames like a directory, and nothing can
 // start on it while the image is not mounted. See docs/internals/storage.md.
+
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
+import { argv } from '../../lib/argv.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
@@ -61,7 +63,7 @@ async function mountUnlocked(image: VolumeImage, signal?: AbortSignal): Promise<
   }
   try {
     // mount reuses a loop device that still has the file, and the device goes with its last mount. Copies share the UUID.
-    await runProgram('mount', ['-t', 'xfs', '-o', 'loop,nouuid', file, mountPoint], { signal });
+    await runProgram('mount', argv`-t xfs -o loop,nouuid ${file} ${mountPoint}`, { signal });
     return undefined;
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
@@ -98,7 +100,7 @@ export async function linkNewImage(path: string, root: string, volume: string, s
 async function createAndMount(image: VolumeImage, bytes: number, signal?: AbortSignal): Promise<void> {
   const { directory, file } = image;
   const draft = `${file}.new`;
-  const removeFiles = () => runProgram('rm', ['-f', '--', draft, file]);
+  const removeFiles = () => runProgram('rm', argv`-f -- ${draft} ${file}`);
   try {
     // A file that was deleted stays mounted.
     await unmountImage(image.mountPoint);
@@ -174,7 +176,7 @@ export const removeImage = (image: VolumeImage, signal?: AbortSignal): Promise<v
   locks.run(basename(image.directory), async () => {
     await refuseMountsBelow(image.files, filesOf(image, signal)).catch(ifShutDown);
     await unmountImage(image.mountPoint);
-    await runProgram('rm', ['-rf', '--', image.directory], { signal });
+    await runProgram('rm', argv`-rf -- ${image.directory}`, { signal });
   });
 
 /** For a node whose pods have stopped. The files can then be copied. */

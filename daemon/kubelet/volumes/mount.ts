@@ -1,4 +1,5 @@
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { argv, commaList } from '../../lib/argv.ts';
 import { isInUserNamespace } from '../../lib/id-maps.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 
@@ -15,14 +16,11 @@ export async function mount(
   target: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  const args = [
-    ...(type ? ['-t', type] : []),
-    ...(options.length > 0 ? ['-o', options.join(',')] : []),
-    source,
-    target,
-  ];
+  const typeArgs = type ? argv`-t ${type}` : [];
+  const optionArgs = options.length > 0 ? argv`-o ${commaList(options)}` : [];
+  const args = argv`${typeArgs} ${optionArgs} ${source} ${target}`;
   try {
-    await runProgram('mount', args, { timeoutMs, signal });
+    await runProgram('mount', argv`${args}`, { timeoutMs, signal });
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
     const { reason, stdout, stderr } = error;

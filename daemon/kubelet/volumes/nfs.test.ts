@@ -42,6 +42,18 @@ t.test('mounts with the options of the volume, read-only where the pod says so',
   await nfs.tearDown(join(root, 'volume'));
 });
 
+t.test('the server is a host, and never an option of mount', async (t) => {
+  mountThat(`echo "$@" > ${root}/args`);
+  const setUp = (server: string) =>
+    nfs.setUp({ ...request(false), volume: { name: 'data', nfs: { server, path: '/x' } }, persistent: undefined });
+  for (const server of ['fd00::1', '[fd00::1]']) {
+    await setUp(server);
+    t.equal(readFileSync(join(root, 'args'), 'utf8'), `-t nfs [fd00::1]:/x ${root}/volume\n`);
+  }
+  for (const server of ['-V', '--bind', '-obind,x=', 'LABEL=root', '/dev/sda', 'a,b', 'a b', 'a\n', ''])
+    await t.rejects(setUp(server), { message: /is not a host name or an IP address$/ }, server);
+});
+
 t.test('a failure says what was tried and what came of it', async (t) => {
   mountThat('echo "mount.nfs: access denied by server" >&2; exit 32');
   await t.rejects(nfs.setUp(request(false)), {

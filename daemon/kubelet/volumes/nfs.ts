@@ -1,4 +1,7 @@
 import { mkdir, rmdir } from 'node:fs/promises';
+import { isIPv6 } from 'node:net';
+import { argv } from '../../lib/argv.ts';
+import { unbracketHost } from '../../lib/host-port.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { messagePatterns } from '../message-patterns.ts';
@@ -23,6 +26,19 @@ function explainFailure(cause: Error): never {
   });
 }
 
+/** The API accepts any text as a server. mount and mount.nfs would take some for an option, a tag such as LABEL=, or a list. */
+function sourceOf(server: string, path: string): string {
+  const host = unbracketHost(server);
+  if (isIPv6(host)) return `[${host}]:${path}`;
+  if (/^\w[\w.-]*$/.test(server)) return `${server}:${path}`;
+  throw diagnosed(new Error(`the NFS server ${JSON.stringify(server)} is not a host name or an IP address`), {
+    reason: 'VolumeFailed',
+    field: 'nfs.server',
+    finding: 'the server is not a host name or an IP address',
+    remedy: 'set it to the name or address alone, without a port or options',
+  });
+}
+
 /** A directory of an NFS server, for all pods that name it. The node needs the client (Debian: `nfs-common`). */
 export const nfs: VolumePlugin = {
   name: 'kubernetes.io/nfs',
@@ -31,11 +47,12 @@ export const nfs: VolumePlugin = {
     const { server = '', path = '', readOnly = false } = persistent?.spec.nfs ?? volume.nfs ?? {};
     const isReadOnly = readOnly || volume.persistentVolumeClaim?.readOnly === true;
     if (!(await isMountPoint(directory))) {
+      const source = sourceOf(server, path);
       await mkdir(directory, { recursive: true, mode: 0o750 });
       await mount(
         'nfs',
         [...(isReadOnly ? ['ro'] : []), ...mountOptionsOf(persistent)],
-        `${server}:${path}`,
+        source,
         directory,
         signal,
       ).catch(explainFailure);
@@ -43,7 +60,7 @@ export const nfs: VolumePlugin = {
     return { path: directory, readOnly: isReadOnly, measure: 'file-system' };
   },
   async tearDown(directory) {
-    if (await isMountPoint(directory)) await runProgram('umount', [directory]);
+    if (await isMountPoint(directory)) await runProgram('umount', argv`${directory}`);
     await rmdir(directory);
   },
 };

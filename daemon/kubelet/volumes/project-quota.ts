@@ -1,7 +1,9 @@
 // Limits a directory by a project quota of XFS or ext4. Nothing is recorded: the disk says which limit and which project it has.
+
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../lib/program-path.ts';
@@ -52,7 +54,7 @@ async function ownProjectOf(path: string, signal?: AbortSignal): Promise<number 
 /** -f admits ext4. The host's lists of projects stay out. */
 async function runQuota(path: string, command: string, signal?: AbortSignal): Promise<string> {
   const mountPoint = await mountPointOf(await isolatedFiles(path, { signal }).realpath(path));
-  const args = ['-x', '-f', '-D', '/dev/null', '-P', '/dev/null', '-c', command, mountPoint];
+  const args = argv`-x -f -D /dev/null -P /dev/null -c ${command} ${mountPoint}`;
   return runXfsProgram('xfs_quota', args, { directory: path, signal });
 }
 
@@ -86,7 +88,7 @@ export async function applyQuota(path: string, bytes: number, signal?: AbortSign
   // xfs_quota exits with 0 after most failures.
   if (((await quotaOf(path, signal)) ?? 0) < limitBytes)
     throw new Error(`the kernel does not enforce the project quota of ${path}`);
-  await runProgram('sync', ['-f', path], { signal });
+  await runProgram('sync', argv`-f ${path}`, { signal });
 }
 
 /** Frees the project ID of a directory that is about to be removed. */

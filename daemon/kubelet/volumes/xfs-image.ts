@@ -1,8 +1,10 @@
 // An XFS file system in a file whose room is reserved. XFS grows while it is mounted without CAP_SYS_RESOURCE, which ext4 needs,
 // and has no fixed number of inodes.
+
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../apimachinery/balsa/local-path-image-size.ts';
+import { argv } from '../../lib/argv.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { ProgramError, runProgram } from '../../lib/run-program.ts';
 import { isMountPoint, unmountBelow } from '../mount-table.ts';
@@ -32,14 +34,11 @@ async function reserve(file: string, bytes: number, signal?: AbortSignal): Promi
   // XFS wants room for the whole range, even for the part that is allocated.
   const offset = blocks * 512 >= size ? size : 0;
   try {
-    await runProgram(
-      'fallocate',
-      ['--offset', String(offset), '--length', String(Math.max(bytes, size) - offset), file],
-      { signal },
-    );
+    const length = Math.max(bytes, size) - offset;
+    await runProgram('fallocate', argv`--offset ${offset} --length ${length} ${file}`, { signal });
     await files.sync(file);
   } catch (error) {
-    await runProgram('truncate', ['--size', String(size), file]);
+    await runProgram('truncate', argv`--size ${size} ${file}`);
     throw error;
   }
 }
@@ -49,13 +48,13 @@ export async function formatImage(file: string, bytes: number, signal?: AbortSig
   const files = isolatedFiles(dirname(file), { signal });
   await files.appendFile(file, '', { mode: 0o600, flag: 'ax' });
   // With copy-on-write, each write would need new room.
-  if ((await files.statfs(file)).type >>> 0 === btrfsType) await runProgram('chattr', ['+C', file], { signal });
+  if ((await files.statfs(file)).type >>> 0 === btrfsType) await runProgram('chattr', argv`+C ${file}`, { signal });
   await reserve(file, imageBytesFor(bytes), signal);
   // -K: a discard would give the room back. Sectors of 4 KiB suit every disk that the image may be copied to.
-  const args = ['-q', '-K', '-s', `size=${blockBytes}`, '-m', 'rmapbt=0', '-l', `size=${logFor(bytes)}`, file];
+  const args = argv`-q -K -s size=${blockBytes} -m rmapbt=0 -l size=${logFor(bytes)} ${file}`;
   await runXfsProgram('mkfs.xfs', args, { signal }).catch((error: unknown) => {
     if (!(error instanceof ProgramError) || logFor(bytes) === regularLogBytes) throw error;
-    return runXfsProgram('mkfs.xfs', ['--unsupported', ...args], { signal });
+    return runXfsProgram('mkfs.xfs', argv`--unsupported ${args}`, { signal });
   });
   await files.sync(file);
 }
@@ -81,7 +80,7 @@ export async function unmountImage(mountPoint: string): Promise<void> {
   if (!(await isMountPoint(mountPoint, files))) return;
   const isAlive = await isolatedFiles(mountPoint).stat(mountPoint).catch(ifShutDown);
   // A container may keep the file system, and its cache.
-  if (isAlive) await runProgram('sync', ['-f', mountPoint], { timeoutMs: syncTimeoutMs });
+  if (isAlive) await runProgram('sync', argv`-f ${mountPoint}`, { timeoutMs: syncTimeoutMs });
   await unmountBelow(mountPoint);
   // This ends the copies of the mount in other mount namespaces, which would keep the loop device.
   await files.rmdir(mountPoint);
@@ -110,9 +109,9 @@ export async function growImage(
   const imageBytes = totalFor(bytes) + logBytes;
   await reserve(file, imageBytes, signal);
   const device = `/dev/${basename(await loopDeviceOf(mountPoint, signal))}`;
-  await runProgram('losetup', ['--set-capacity', device], { signal });
-  await runXfsProgram('xfs_growfs', ['-D', String(imageBytes / blockBytes), mountPoint], { signal });
+  await runProgram('losetup', argv`--set-capacity ${device}`, { signal });
+  await runXfsProgram('xfs_growfs', argv`-D ${imageBytes / blockBytes} ${mountPoint}`, { signal });
   // A label writes the superblock in place. Kernels before 6.12 may fail to replay a log that has the growth.
-  await runXfsProgram('xfs_io', ['-c', 'label -s balsa', '.'], options);
+  await runXfsProgram('xfs_io', argv`-c ${'label -s balsa'} .`, options);
   if (!isEnough(await totalNow())) throw new Error(`xfs_growfs has not grown ${mountPoint}`);
 }

@@ -1,4 +1,5 @@
 // xfsprogs makes and grows the file systems in image files, and sets project quotas on XFS and ext4.
+import { argv } from '../../lib/argv.ts';
 import { isInstalled, programDirectories } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
 
@@ -13,20 +14,20 @@ export interface XfsOptions {
   readonly directory?: string;
 }
 
-/** Returns the program's output. */
+/** Returns the program's output. `args` come from `argv`. */
 export async function runXfsProgram(
   program: XfsProgram,
   args: readonly string[],
   { signal, directory = '/' }: XfsOptions,
 ): Promise<string> {
   if (!isInstalled(program)) throw new Error(`an enforced size needs ${program}: install xfsprogs on the node`);
-  const command = ['-C', directory, `PATH=${programDirectories().join(':')}`, 'LC_ALL=C', program, ...args];
-  return (await runProgram('env', command, { signal, timeoutMs, isTethered: true })).stdout;
+  const command = argv`-C ${directory} PATH=${programDirectories().join(':')} LC_ALL=C ${program} ${args}`;
+  return (await runProgram('env', argv`${command}`, { signal, timeoutMs, isTethered: true })).stdout;
 }
 
 /** A number that a command of `xfs_io` prints as `name = value`. */
 export async function xfsValue(command: string, name: string, options: XfsOptions): Promise<number> {
-  const output = await runXfsProgram('xfs_io', ['-r', '-c', command, '.'], options);
+  const output = await runXfsProgram('xfs_io', argv`-r -c ${command} .`, options);
   const line = output.split('\n').find((one) => one.startsWith(`${name} = `));
   if (line === undefined) throw new Error(`xfs_io -c ${command} has no ${name} for ${options.directory}`);
   return Number(line.slice(name.length + 3));
