@@ -1,8 +1,9 @@
 import { readdir, rm } from 'node:fs/promises';
+import { argv } from '../lib/argv.ts';
 import { ifMissing } from '../lib/errors.ts';
 import type { Files } from '../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../lib/run-program.ts';
-import { isBelow, mountSuffixes, refuseMountsBelow } from './mount-table.ts';
+import { isBelow, refuseMountsBelow } from './mount-table.ts';
 
 /** The names in a directory; none when it does not exist. */
 export const namesIn = (directory: string): Promise<string[]> => readdir(directory).catch(ifMissing([]));
@@ -13,20 +14,17 @@ export async function entriesOf(directory: Buffer, files: Pick<Files, 'readdir'>
   return names.map((name) => Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')]));
 }
 
-/** Removes a directory with all in it. Rejects, and removes nothing, while anything is mounted on or below it. */
+/**
+ * Removes a directory whose names the kubelet has chosen; for a pod's own, use `removePodTree`. Rejects, and removes nothing, while
+ * anything is mounted on or below it.
+ */
 export async function removeTree(directory: string): Promise<void> {
   await refuseMountsBelow(directory);
   await rm(directory, { recursive: true, force: true }).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENAMETOOLONG') throw error;
-    await removeWithRm(directory);
+    // Unlike Node's, this `rm` reaches deeper than PATH_MAX.
+    await runProgram('rm', argv`-rf -- ${directory}`);
   });
-}
-
-/** Empties a directory, except for what is mounted in it. */
-export async function emptyDirectory(directory: string): Promise<void> {
-  const [mounts = []] = await mountSuffixes([directory]);
-  const paths = mounts.length > 0 ? pathsAroundMounts(directory, mounts) : entriesOf(Buffer.from(directory));
-  for (const path of await paths) await rm(path, { recursive: true, force: true });
 }
 
 /** The largest trees in `directory` that hold none of `mounts`, which are suffixes of its path. Touches no mount point. */
@@ -43,9 +41,4 @@ export async function pathsAroundMounts(
     return (await Promise.all((await entriesOf(path, files)).map(around))).flat();
   };
   return around(Buffer.from(directory));
-}
-
-/** Unlike Node's, this `rm` can be abandoned, and reaches deeper than PATH_MAX. The caller has checked for mounts. */
-export async function removeWithRm(directory: string, signal?: AbortSignal): Promise<void> {
-  await runProgram('rm', ['-rf', '--', directory], { signal });
 }

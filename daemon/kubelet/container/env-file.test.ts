@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { envFileValue, parseEnvFile } from './env-file.ts';
+import { envFileReader, parseEnvFile } from './env-file.ts';
 
 t.test('quoted values, over several lines, between comments', async (t) => {
   const text = "# first\n\n  A='one' # why\nB='two\n\nlines'\nC= 'not this'\nA='again'\nD='#'";
@@ -22,10 +22,20 @@ t.test('a key of a file in a volume, and nothing outside it', async (t) => {
   const root = t.testdir({ secret: "A='host'", volume: { env: "A='mine'" } });
   symlinkSync(join(root, 'secret'), join(root, 'volume', 'link'));
   const value = (path: string, key: string, optional = false) =>
-    envFileValue({ volumeName: 'v', path, key, optional }, (name) => (name === 'v' ? join(root, 'volume') : undefined));
+    envFileReader(() => join(root, 'volume'))({ volumeName: 'v', path, key, optional });
   t.equal(await value('env', 'A'), 'mine');
   t.equal(await value('env', 'B', true), undefined);
   await t.rejects(value('env', 'B'), /^environment variable key "B" not found in file ".*env"$/);
   await t.rejects(value('link', 'A'), { message: "couldn't parse env file" });
   await t.rejects(value('none', 'A', true), { message: "couldn't parse env file" });
+});
+
+t.test("a container's env files are read once, and have 1 MiB together", async (t) => {
+  const text = `A='a'\n#${'x'.repeat(600_000)}`;
+  const root = t.testdir({ one: text, two: text });
+  const read = envFileReader(() => root);
+  for (const _ of [1, 2]) t.equal(await read({ volumeName: 'v', path: 'one', key: 'A' }), 'a');
+  await t.rejects(read({ volumeName: 'v', path: 'two', key: 'A' }), {
+    message: `couldn't parse env file: with "two", the container's env files have more than 1 MiB`,
+  });
 });

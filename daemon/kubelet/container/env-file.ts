@@ -1,6 +1,9 @@
 import { join } from 'node:path';
 import type { FileKeySelector } from '../../apimachinery/types/core-v1.ts';
-import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { readBeneath } from '../pod-files/beneath.ts';
+
+/** For all env files of a container together. Linux takes at most 128 KiB for one variable. */
+const maxBytes = 1024 * 1024;
 
 /**
  * The variables of a file that a container wrote for others: `NAME='value'`, where a value may go over several lines, between
@@ -26,30 +29,34 @@ export function parseEnvFile(text: string): ReadonlyMap<string, string> {
   return variables;
 }
 
-/** The value that a `fileKeyRef` means; undefined when it is optional and not there. `volumePath`: of a volume, on the host. */
-export async function envFileValue(
-  { volumeName, path, key, optional }: FileKeySelector,
-  volumePath: (volume: string) => string | undefined,
-): Promise<string | undefined> {
-  const root = volumePath(volumeName);
-  if (root === undefined)
-    throw new Error(`cannot find the volume ${JSON.stringify(volumeName)} referenced by FileKeyRef`);
-  let variables: ReadonlyMap<string, string>;
-  try {
-    const files = isolatedFiles(root);
-    const file = await files.realpath(join(root, path));
-    // A container may have written a link to anything.
-    if (!file.startsWith(`${await files.realpath(root)}/`)) throw new Error(`${path} leads out of the volume`);
-    // Reading a FIFO would never end.
-    if (!hasType(await files.stat(file), 'S_IFREG')) throw new Error(`${path} is not a regular file`);
-    variables = parseEnvFile(await files.readFile(file, 'utf8'));
-  } catch (cause) {
-    throw new Error("couldn't parse env file", { cause });
+/** Returns the value that a `fileKeyRef` means; undefined when it is optional and not there. */
+export type EnvFileReader = (selector: FileKeySelector) => Promise<string | undefined>;
+
+/** A reader for one start of a container, which reads each file once. `volumePath`: of a volume, on the host. */
+export function envFileReader(volumePath: (volume: string) => string | undefined): EnvFileReader {
+  const files = new Map<string, ReadonlyMap<string, string>>();
+  let remainingBytes = maxBytes;
+  async function read(root: string, path: string): Promise<ReadonlyMap<string, string>> {
+    try {
+      const content = await readBeneath(root, path, remainingBytes);
+      remainingBytes -= content.length;
+      return parseEnvFile(content.toString());
+    } catch (cause) {
+      const isLarge = (cause as NodeJS.ErrnoException).code === 'EFBIG';
+      const limit = isLarge ? `: with ${JSON.stringify(path)}, the container's env files have more than 1 MiB` : '';
+      throw new Error(`couldn't parse env file${limit}`, { cause });
+    }
   }
-  const value = variables.get(key);
-  if (value) return value;
-  if (optional === true) return undefined;
-  throw new Error(
-    `environment variable key ${JSON.stringify(key)} not found in file ${JSON.stringify(join(root, path))}`,
-  );
+  return async ({ volumeName, path, key, optional }) => {
+    const root = volumePath(volumeName);
+    if (root === undefined)
+      throw new Error(`cannot find the volume ${JSON.stringify(volumeName)} referenced by FileKeyRef`);
+    const file = join(root, path);
+    const variables = files.get(file) ?? (await read(root, path));
+    files.set(file, variables);
+    const value = variables.get(key);
+    if (value) return value;
+    if (optional === true) return undefined;
+    throw new Error(`environment variable key ${JSON.stringify(key)} not found in file ${JSON.stringify(file)}`);
+  };
 }

@@ -3,7 +3,7 @@ import type { ConfigMap, Container, EnvVarSource, Pod, Secret, Service } from '.
 import { own } from '../../lib/own-keys.ts';
 import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-error.ts';
 import { type DownwardFacts, fieldValue, resourceValue } from './downward.ts';
-import { envFileValue } from './env-file.ts';
+import { type EnvFileReader, envFileReader } from './env-file.ts';
 import { expand } from './expansion.ts';
 import { serviceEnvironment } from './service-environment.ts';
 
@@ -25,7 +25,12 @@ interface Sources {
 }
 
 /** Undefined: the reference is optional and not there, so the variable is not set. */
-async function referencedValue(from: EnvVarSource, field: string, sources: Sources): Promise<string | undefined> {
+async function referencedValue(
+  from: EnvVarSource,
+  field: string,
+  sources: Sources,
+  readEnvFile: EnvFileReader,
+): Promise<string | undefined> {
   const { pod, container, facts, config } = sources;
   const namespace = pod.metadata?.namespace ?? '';
   if (from.fieldRef !== undefined) return fieldValue(pod, from.fieldRef.fieldPath, facts);
@@ -56,7 +61,7 @@ async function referencedValue(from: EnvVarSource, field: string, sources: Sourc
       );
     return value === undefined ? undefined : decodeSecret(value).toString();
   }
-  if (from.fileKeyRef !== undefined) return envFileValue(from.fileKeyRef, sources.volumePath);
+  if (from.fileKeyRef !== undefined) return readEnvFile(from.fileKeyRef);
   return undefined;
 }
 
@@ -89,11 +94,12 @@ export async function containerEnvironment(
   const services = serviceEnvironment(sources.pod, sources.services);
   const own = new Map<string, string>();
   await addEnvFrom(own, sources);
+  const readEnvFile = envFileReader(sources.volumePath);
   const known = (name: string): string | undefined => own.get(name) ?? services.get(name);
   for (const [index, { name, value, valueFrom }] of (sources.container.env ?? []).entries()) {
     if (valueFrom === undefined) own.set(name, expand(value ?? '', known));
     else {
-      const found = await referencedValue(valueFrom, `env[${index}].valueFrom`, sources);
+      const found = await referencedValue(valueFrom, `env[${index}].valueFrom`, sources, readEnvFile);
       if (found !== undefined) own.set(name, found);
     }
   }

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
 import { Device, Mount, MountPropagation, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Container, Pod, VolumeMount } from '../../apimachinery/types/core-v1.ts';
-import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import type { KubeletHost } from '../host.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, podDirectory, subPathsDirectory } from '../paths.ts';
+import { writeMountedFile } from '../pod-files/mounted-file.ts';
 import { handlerHas, type RuntimeFeatures } from '../runtime-features.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { expand } from './expansion.ts';
@@ -83,6 +83,17 @@ async function volumeMount(mount: VolumeMount, index: number, options: MountOpti
       });
     });
   }
+  // The API checks only the text before expansion, and the runtime resolves the subPath of an image.
+  if (isAbsolute(below) || below.split('/').includes('..'))
+    throw diagnosed(
+      new Error(`the subPath of volumeMount ${JSON.stringify(mount.name)} must be relative, without '..'`),
+      {
+        reason: 'InvalidSubPath',
+        field: `volumeMounts[${index}].${subPathExpr ? 'subPathExpr' : 'subPath'}`,
+        finding: `${subPathExpr || subPath} leads out of volume ${mount.name}`,
+        remedy: 'set it to a relative path that is in the volume',
+      },
+    );
   const containerPath = isAbsolute(mount.mountPath) ? mount.mountPath : join('/', mount.mountPath);
   if (volume.image !== undefined)
     return Mount.fromPartial({ containerPath, readonly: true, image: volume.image, imageSubPath: below });
@@ -147,10 +158,7 @@ export async function containerMounts(options: MountOptions): Promise<Mount[]> {
   if (podIps.length > 0 && !mounts.some((mount) => mount.containerPath === '/etc/hosts')) {
     const file = hostsFilePath(paths, uid);
     await mkdir(podDirectory(paths, uid), { recursive: true });
-    const content = hostsFile(pod, podIps, options.clusterDomain, options.nodeHosts);
-    // The pod's running containers have this very file mounted, and would find it empty for a moment.
-    if ((await readFile(file, 'utf8').catch(ifMissing(''))) !== content) await writeFile(file, content);
-    await chmod(file, 0o644);
+    await writeMountedFile(file, hostsFile(pod, podIps, options.clusterDomain, options.nodeHosts), 0o644);
     mounts.push(ownFile('/etc/hosts', file, options));
   }
   const messagePath = container.terminationMessagePath ?? '';
@@ -158,8 +166,7 @@ export async function containerMounts(options: MountOptions): Promise<Mount[]> {
     const directory = containerDirectory(paths, uid, container.name);
     await mkdir(directory, { recursive: true, mode: 0o750 });
     const file = join(directory, randomBytes(4).toString('hex'));
-    await writeFile(file, '');
-    await chmod(file, 0o666); // Whoever the container runs as may write it.
+    await writeMountedFile(file, '', 0o666); // Whoever the container runs as may write it.
     mounts.push(ownFile(messagePath, file, options));
   }
   return mounts;

@@ -1,23 +1,13 @@
-import { open, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { errorMessage } from '../../lib/errors.ts';
 import { annotations } from '../container/labels.ts';
+import { readMountedFile } from '../pod-files/mounted-file.ts';
 import { readLogTail } from '../server/cri-log.ts';
 import type { RuntimeContainer } from './pod-runtime.ts';
 
 const maxMessageBytes = 4096;
 const maxLogBytes = 2048;
 const maxLogLines = 80;
-
-async function readEnd(path: string, bytes: number): Promise<string> {
-  const handle = await open(path, 'r');
-  try {
-    const position = Math.max(0, (await handle.stat()).size - bytes);
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(bytes), 0, bytes, position);
-    return buffer.subarray(0, bytesRead).toString();
-  } finally {
-    await handle.close();
-  }
-}
 
 /**
  * What a container that has ended left as its last words: the end of the file at its `terminationMessagePath` or, by the policy
@@ -30,7 +20,7 @@ export async function readTerminationMessage({ status }: RuntimeContainer): Prom
   let message = '';
   if (file !== undefined) {
     try {
-      message = await readEnd(file, maxMessageBytes);
+      message = (await readMountedFile(file, maxMessageBytes)).toString();
     } catch (error) {
       message = `Error on reading termination log ${file}: ${errorMessage(error)}`;
     }

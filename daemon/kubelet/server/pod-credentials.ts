@@ -1,12 +1,11 @@
-import { join } from 'node:path';
 import { decodeProtectedHeader } from 'jose';
 import type { Pod, VolumeProjection } from '../../apimachinery/types/core-v1.ts';
 import { ifMissing } from '../../lib/errors.ts';
-import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { hasReached, type Step } from '../../transport/tls/rotation-step.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, volumeDirectory } from '../paths.ts';
+import { readBeneath } from '../pod-files/beneath.ts';
 import { isRunning } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
@@ -14,6 +13,8 @@ import { configMap, projected } from '../volumes/api-volumes.ts';
 
 /** A pod that stays stale is refreshed no more often than this. */
 const retryMs = 2000;
+/** The limit of a ConfigMap. */
+const maxFileBytes = 1024 * 1024;
 
 interface Wanted {
   readonly step: Step;
@@ -40,7 +41,7 @@ async function hasCurrentFiles(paths: KubeletPaths, pod: Pod, wanted: Wanted): P
     const directory = volumeDirectory(paths, uidOf(pod), plugin.name, volume.name);
     const sources = volume.projected?.sources ?? [{ configMap: volume.configMap }];
     for (const [path, isCurrent] of sources.flatMap((source) => checksOf(source, wanted))) {
-      const text = await isolatedFiles(directory).readFile(join(directory, path), 'utf8').catch(ifMissing(undefined));
+      const text = await readBeneath(directory, path, maxFileBytes).then(String, ifMissing(undefined));
       if (text !== undefined && !isCurrent(text)) return false;
     }
   }

@@ -1,14 +1,16 @@
-import fs from 'node:fs/promises';
+import { mkdir, opendir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { type Files, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { podRequirements } from '../container/resources.ts';
-import { namesIn, removeTree } from '../files.ts';
-import { isMountPoint, mountsBelow, unmountBelow } from '../mount-table.ts';
+import { namesIn } from '../files.ts';
+import { isMountPoint, unmountBelow } from '../mount-table.ts';
+import { hasEntries } from '../pod-files/beneath.ts';
+import { removePodTree } from '../pod-files/remove.ts';
 import { mount } from './mount.ts';
 import { hasStarted } from './mount-checks.ts';
-import { applyFsGroup } from './ownership.ts';
+import { applyFsGroup, ownFiles } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
 
 /** Directories made ready by this process; what containers do to them afterwards is theirs. */
@@ -38,15 +40,19 @@ async function mountMedium({ pod, volume, directory, facts }: VolumeRequest, med
     return mount('tmpfs', [`size=${size}`], 'tmpfs', directory);
   }
   // Release 0.1.0 kept every other medium on disk, and a mount would hide the files of a pod that it started.
-  if ((await namesIn(directory)).length > 0) return;
+  if (await hasEntries({ opendir }, directory)) return;
   if (!/^HugePages(-|$)/.test(medium)) throw new Error(`unknown storage medium ${JSON.stringify(medium)}`);
   await mount('hugetlbfs', [`pagesize=${hugePageSize(pod, medium)}`], 'nodev', directory);
 }
 
+/** Asks the parent, because a share that hangs may be mounted on the directory. */
+const exists = async (directory: string): Promise<boolean> =>
+  (await namesIn(dirname(directory))).includes(basename(directory));
+
 /** Whether an earlier kubelet has made it ready for containers that have run since. */
 async function isInUse({ pod, directory, isRunning }: VolumeRequest, medium: string): Promise<boolean> {
   if (!isRunning && !hasStarted(pod)) return false;
-  return medium === '' ? (await namesIn(dirname(directory))).includes(basename(directory)) : isMountPoint(directory);
+  return medium === '' ? exists(directory) : isMountPoint(directory);
 }
 
 export const emptyDir: VolumePlugin = {
@@ -63,9 +69,9 @@ export const emptyDir: VolumePlugin = {
     };
     if (prepared.has(directory)) return mounted;
     if (await isInUse(request, medium)) return mounted;
-    // After a restart of the kubelet, a container may have mounted a share here.
-    const files: Files = (await mountsBelow(directory)).length > 0 ? isolatedFiles(directory) : fs;
-    await files.mkdir(directory, { recursive: true });
+    // A directory that exists may have a container's files in it, or a share that a container has mounted.
+    const files = (await exists(directory)) ? isolatedFiles(directory) : ownFiles;
+    if (files === ownFiles) await mkdir(directory, { recursive: true });
     if (medium !== '' && !(await isMountPoint(directory))) await mountMedium(request, medium);
     await files.chmod(directory, medium === 'Memory' ? 0o1777 : 0o777);
     const { gid } = await files.stat(directory);
@@ -77,6 +83,6 @@ export const emptyDir: VolumePlugin = {
     prepared.delete(directory);
     // Its own file system, and whatever a container has mounted in it with Bidirectional propagation.
     await unmountBelow(directory);
-    await removeTree(directory);
+    await removePodTree(directory);
   },
 };

@@ -7,6 +7,7 @@ import { ifHung, isolatedFiles } from '../../lib/isolated-files/isolated-files.t
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import { entriesOf, namesIn } from '../files.ts';
 import { isMountPoint } from '../mount-table.ts';
+import { hasEntries } from '../pod-files/beneath.ts';
 import { lastBackupDirectory } from '../volume-jobs/view/view-paths.ts';
 
 /** Where volumes are made unless their StorageClass names a `path`. */
@@ -79,7 +80,7 @@ export async function makeWritable({ path }: LocalPath): Promise<void> {
   const files = isolatedFiles(path);
   const { uid, mode } = await files.stat(path);
   const isAsMade = uid === process.getuid?.() && (mode & 0o7022) === 0;
-  if (isAsMade && (await files.readdir(path, 'latin1')).length === 0) await files.chmod(path, 0o777);
+  if (isAsMade && !(await hasEntries(files, path))) await files.chmod(path, 0o777);
 }
 
 export async function removeRecord(dataDir: string, volume: string): Promise<void> {

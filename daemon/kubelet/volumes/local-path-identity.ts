@@ -1,8 +1,10 @@
 // The identity of a local-path volume: a file beside its directory, so on the same disk and out of the pod's sight.
+
 import { basename, dirname, join } from 'node:path';
 import type { LocalPath } from '../../apimachinery/balsa/local-path.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { type FileStatus, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
+import { hasEntries } from '../pod-files/beneath.ts';
 import { mountImageOf } from './local-path-image.ts';
 
 export const identitiesName = '.balsa-identities';
@@ -69,7 +71,7 @@ async function inspect(path: string, signal?: AbortSignal): Promise<VolumeOnDisk
   const wasCopied = now.identities !== identity.identities;
   if (now.directory === identity.directory) return { ...found, isCurrent: !wasCopied };
   // A new directory with files in it is a restored one.
-  const isReplaced = !wasCopied && (await files.readdir(path, 'latin1')).every((name) => name === 'lost+found');
+  const isReplaced = !wasCopied && !(await hasEntries(files, path, (name) => name === 'lost+found'));
   return isReplaced ? { ...found, problem: 'has been replaced by an empty directory' } : found;
 }
 

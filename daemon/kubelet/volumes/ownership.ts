@@ -1,21 +1,38 @@
+import fs from 'node:fs/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { type FileStatus, type Files, hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { entriesOf } from '../files.ts';
+import {
+  type FileStatus,
+  hasType,
+  type IsolatedFiles,
+  isolatedFiles,
+  type OpenFile,
+} from '../../lib/isolated-files/isolated-files.ts';
+import { entryPath, type Located, openEntry, openRoot } from '../pod-files/beneath.ts';
 import type { VolumeRequest } from './plugin.ts';
 
 const masks = { readWrite: 0o660, readOnly: 0o440, directory: 0o2110 };
-/** Listing a huge directory on a share is one call. */
+/** A share may be slow with a huge directory. */
 const callTimeoutMs = 120_000;
 /** Entries in flight at once. */
 const batchSize = 32;
+/** Each level holds two descriptors. */
+const maxDepth = 256;
+
+type WalkFiles = Pick<IsolatedFiles, 'open' | 'opendir' | 'stat' | 'lstat' | 'lchown' | 'chown' | 'chmod'>;
+
+/** For a tree that only the kubelet has written. Nothing replaces its files, so a path serves as a descriptor, in this process. */
+export const ownFiles: WalkFiles = {
+  ...fs,
+  open: async (path) => ({ path: path.toString(), close: async () => {} }) as OpenFile,
+};
 
 interface OwnershipOptions extends Partial<Pick<VolumeRequest, 'signal' | 'warn'>> {
-  /** Isolated by default. `node:fs/promises` will do for a directory that only the kubelet has written. */
-  readonly files?: Files;
+  /** Isolated by default. */
+  readonly files?: WalkFiles;
 }
 
 interface Walk {
-  readonly files: Files;
+  readonly files: WalkFiles;
   readonly gid: number;
   readonly mask: number;
   /** For `catch`: passes over an entry that cannot be changed. */
@@ -25,6 +42,7 @@ interface Walk {
 /**
  * Gives a tree to the pod's `fsGroup`: group-owned, group-writable (readable if `readOnly`), new files inherit the group. Each
  * directory changes after its content, so a root that matches means a finished walk. Entries that refuse are reported and left.
+ * Another pod may be writing the tree, so each entry is changed through its descriptor.
  */
 export async function applyFsGroup(
   pod: Pod,
@@ -47,8 +65,7 @@ export async function applyFsGroup(
     },
   };
   if (fsGroupChangePolicy === 'OnRootMismatch' && matches(walk, root)) return;
-  const real = Buffer.from(await walk.files.realpath(path));
-  await (hasType(root, 'S_IFDIR') ? ownDirectory : ownEntry)(walk, real, root);
+  await own(walk, await openRoot(walk.files, path), 0);
   if (refused.count > 0)
     warn?.(
       'VolumePermissionChangeFailed',
@@ -65,30 +82,58 @@ const wantedMode = ({ mask }: Walk, status: FileStatus): number =>
 const matches = (walk: Walk, status: FileStatus): boolean =>
   status.gid === walk.gid && status.mode === wantedMode(walk, status);
 
-async function ownEntry(walk: Walk, path: Buffer, status: FileStatus): Promise<void> {
-  if (matches(walk, status)) return;
+async function ownFile(walk: Walk, { file, status }: Located): Promise<void> {
+  if (matches(walk, status) || hasType(status, 'S_IFLNK')) return;
   // The mode is set even if the group is refused, and after it, because chown clears the set-ID bits.
   let failure: NodeJS.ErrnoException | undefined;
   const note = (error: NodeJS.ErrnoException): void => {
     if (failure === undefined || error.code === undefined) walk.skip(error);
     failure = error;
   };
-  if (status.gid !== walk.gid) await walk.files.lchown(path, -1, walk.gid).catch(note);
-  if (!hasType(status, 'S_IFLNK')) await walk.files.chmod(path, wantedMode(walk, status) & 0o7777).catch(note);
+  if (status.gid !== walk.gid) await walk.files.chown(file.path, -1, walk.gid).catch(note);
+  await walk.files.chmod(file.path, wantedMode(walk, status) & 0o7777).catch(note);
 }
 
-async function ownDirectory(walk: Walk, directory: Buffer, own: FileStatus): Promise<void> {
-  const entries = (await entriesOf(directory, walk.files).catch(walk.skip)) ?? [];
-  const directories: [Buffer, FileStatus][] = [];
-  const visit = async (path: Buffer): Promise<void> => {
-    const status = await walk.files.lstat(path).catch(walk.skip);
-    if (status === undefined) return;
-    if (hasType(status, 'S_IFDIR')) directories.push([path, status]);
-    else await ownEntry(walk, path, status);
+/** Changes an open file, or a directory with all in it, and closes it. */
+async function own(walk: Walk, located: Located, depth: number): Promise<void> {
+  try {
+    if (hasType(located.status, 'S_IFDIR')) await ownContent(walk, located.file, depth).catch(walk.skip);
+    await ownFile(walk, located);
+  } finally {
+    await located.file.close();
+  }
+}
+
+async function ownContent(walk: Walk, directory: OpenFile, depth: number): Promise<void> {
+  if (depth >= maxDepth) throw Object.assign(new Error(`more than ${maxDepth} nested directories`), { code: 'ELOOP' });
+  const batch: Buffer[] = [];
+  for await (const { name } of await walk.files.opendir(directory.path, { encoding: 'latin1' }))
+    if (batch.push(Buffer.from(name, 'latin1')) === batchSize)
+      await ownEntries(walk, directory, batch.splice(0), depth);
+  await ownEntries(walk, directory, batch, depth);
+}
+
+/** Files are changed together, and then directories one by one, which bounds the open descriptors. */
+async function ownEntries(walk: Walk, directory: OpenFile, names: readonly Buffer[], depth: number): Promise<void> {
+  const { files, gid, skip } = walk;
+  const directories: Buffer[] = [];
+  const visit = async (name: Buffer): Promise<void> => {
+    const status = await files.lstat(entryPath(directory, name));
+    if (hasType(status, 'S_IFDIR')) directories.push(name);
+    else if (hasType(status, 'S_IFLNK')) {
+      if (status.gid !== gid) await files.lchown(entryPath(directory, name), -1, gid);
+    } else if (!matches(walk, status)) {
+      const located = await openEntry(files, directory, name);
+      await ownFile(walk, located).finally(() => located.file.close());
+    }
   };
-  while (entries.length > 0) await Promise.all(entries.splice(-batchSize).map(visit));
-  for (const [path, status] of directories) await ownDirectory(walk, path, status);
-  await ownEntry(walk, directory, own);
+  // All must have ended before the directory is closed: its descriptor's number may then name another.
+  for (const result of await Promise.allSettled(names.map(visit)))
+    if (result.status === 'rejected') skip(result.reason);
+  for (const name of directories) {
+    const located = await openEntry(files, directory, name).catch(skip);
+    if (located !== undefined) await own(walk, located, depth + 1);
+  }
 }
 
 /** The user that every container of the pod runs as, if the spec says so and they agree. */

@@ -1,4 +1,4 @@
-import files, { chmod, chown, mkdir, readdir } from 'node:fs/promises';
+import { chmod, chown, mkdir, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessOptional } from '../../apimachinery/api-error.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from '../../apimachinery/types/core-v1.ts';
@@ -8,7 +8,7 @@ import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-e
 import { currentVersion, type Payload, type PayloadFile, writePayload } from './atomic-writer.ts';
 import { makeInMemory } from './in-memory.ts';
 import { makeNestedMountPoints } from './nested-mounts.ts';
-import { applyFsGroup } from './ownership.ts';
+import { applyFsGroup, ownFiles } from './ownership.ts';
 import type { MountedVolume, VolumeRequest } from './plugin.ts';
 
 export const defaultFileMode = 0o644;
@@ -102,11 +102,11 @@ export async function writeVolume(request: VolumeRequest, options: WriteOptions)
   if ((await readdir(path)).length === 0) {
     // Containers mount it read-only, whatever its mode says.
     await chmod(path, secret ? 0o1777 : 0o777);
-    await applyFsGroup(pod, path, false, { files });
+    await applyFsGroup(pod, path, false, { files: ownFiles });
   }
   await writePayload(path, payload, async (version) => {
     if (user !== undefined) for (const name of user.files) await chown(join(version, name), user.uid, -1);
-    await applyFsGroup(pod, version, true, { files });
+    await applyFsGroup(pod, version, true, { files: ownFiles });
   });
   await makeNestedMountPoints(pod, request.volume.name, path);
   return volumeAt(path, secret);
@@ -119,5 +119,5 @@ function volumeAt(path: string, secret: boolean): MountedVolume {
 /** The volume with the payload that was last written to it, if any. */
 export async function writtenVolume({ directory, volume }: VolumeRequest): Promise<MountedVolume | undefined> {
   if ((await currentVersion(directory)) === undefined) return undefined;
-  return volumeAt(await files.realpath(directory), volume.configMap === undefined);
+  return volumeAt(await realpath(directory), volume.configMap === undefined);
 }

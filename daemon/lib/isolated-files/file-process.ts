@@ -7,18 +7,37 @@ const threadsPerProcess = 128;
 const idleTimeoutMs = 90_000;
 
 /**
- * Calls functions of `node:fs`, in order within each queue, so a queue holds at most one thread. It ends by SIGKILL, because `exit`
+ * Calls functions of `node:fs` or of `own`, in order within each queue, so a queue holds at most one thread. It ends by SIGKILL, because `exit`
  * waits for all threads. It is text so that it cannot differ from a daemon whose files have been upgraded.
  */
 const program = `
 process.title = 'balsa-files';
 const fs = require('node:fs');
 const tails = new Map();
+const directories = new Map();
+let lastDirectory = 0;
+const own = {
+  async readBytes(fd, length, position) {
+    const { buffer, bytesRead } = await require('node:util').promisify(fs.read)(fd, Buffer.alloc(length), 0, length, position);
+    return buffer.toString('base64', 0, bytesRead);
+  },
+  async openDirectory(path) {
+    const directory = await fs.promises.opendir(path, { encoding: 'buffer', bufferSize: 256 });
+    directories.set(++lastDirectory, directory);
+    return lastDirectory;
+  },
+  async readDirectory(id, count) {
+    const names = [];
+    for (let entry; names.length < count && (entry = await directories.get(id).read()); ) names.push(entry.name.toString('latin1'));
+    return names;
+  },
+  closeDirectory: (id) => directories.get(id).close().finally(() => directories.delete(id)),
+};
 const end = () => process.kill(process.pid, 'SIGKILL');
 process.stdout.on('error', end);
 require('node:readline').createInterface({ input: process.stdin }).on('close', end).on('line', (line) => {
   const { id, queue, name, args } = JSON.parse(line);
-  const call = require('node:util').promisify(fs[name].native ?? fs[name]);
+  const call = own[name] ?? require('node:util').promisify(fs[name].native ?? fs[name]);
   const tail = Promise.resolve(tails.get(queue))
     .then(() => call(...args.map((arg) => (arg?.latin1 === undefined ? arg : Buffer.from(arg.latin1, 'latin1')))))
     .then((value) => ({ id, value }), ({ message, code }) => ({ id, error: { message, code } }))

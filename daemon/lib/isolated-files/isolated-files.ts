@@ -63,7 +63,9 @@ export interface Files {
 }
 
 export interface IsolatedFiles extends Files {
-  open(path: string, flags: number): Promise<OpenFile>;
+  open(path: Path, flags: number): Promise<OpenFile>;
+  /** Lists a directory of any size in chunks. Iterate it, which also closes it. */
+  opendir(path: string, options: { encoding: 'latin1' }): Promise<AsyncIterable<{ readonly name: string }>>;
   unlink(path: string): Promise<void>;
   rmdir(path: string): Promise<void>;
   symlink(target: string, path: string): Promise<void>;
@@ -75,7 +77,7 @@ export interface IsolatedFiles extends Files {
   replaceFile(path: string, text: string, draft: string): Promise<void>;
 }
 
-async function open(queue: CallQueue, options: CallOptions, path: string, flags: number): Promise<OpenFile> {
+async function open(queue: CallQueue, options: CallOptions, path: Path, flags: number): Promise<OpenFile> {
   const release = queue.hold();
   let opening: Promise<number> | undefined;
   // Linux frees the descriptor even if close fails, and a failed open has none.
@@ -89,16 +91,8 @@ async function open(queue: CallQueue, options: CallOptions, path: string, flags:
     return {
       path: `/proc/${queue.process.pid}/fd/${fd}`,
       async read(length, position) {
-        const { buffer, bytesRead } = await queue.wait(options, () =>
-          queue.send<{ buffer: { data: number[] }; bytesRead: number }>('read', [
-            fd,
-            Buffer.alloc(length, ' '),
-            0,
-            length,
-            position,
-          ]),
-        );
-        return Buffer.from(buffer.data.slice(0, bytesRead));
+        const text = await queue.wait(options, () => queue.send<string>('readBytes', [fd, length, position]));
+        return Buffer.from(text, 'base64');
       },
       sync: () => queue.wait(options, () => queue.send('fsync', [fd])),
       close() {
@@ -110,6 +104,28 @@ async function open(queue: CallQueue, options: CallOptions, path: string, flags:
     // An abandoned open may still succeed.
     void close();
     throw error;
+  }
+}
+
+const namesPerCall = 256;
+
+async function* listDirectory(root: string, options: CallOptions, path: string): AsyncGenerator<{ name: string }> {
+  const queue = CallQueue.of(root);
+  const release = queue.hold();
+  let opening: Promise<number> | undefined;
+  try {
+    const id = await queue.wait(options, () => {
+      opening = queue.send<number>('openDirectory', [path]);
+      return opening;
+    });
+    for (;;) {
+      const names = await queue.wait(options, () => queue.send<string[]>('readDirectory', [id, namesPerCall]));
+      for (const name of names) yield { name };
+      if (names.length < namesPerCall) return;
+    }
+  } finally {
+    // An abandoned open may still succeed, and a failed one has nothing to close.
+    void Promise.resolve(opening?.then((id) => queue.send('closeDirectory', [id]))).then(release, release);
   }
 }
 
@@ -147,6 +163,7 @@ export function isolatedFiles(root: string, options: CallOptions = {}): Isolated
     chown: call('chown'),
     lchown: call('lchown'),
     open: async (path, flags) => open(CallQueue.of(root), options, path, flags),
+    opendir: async (path) => listDirectory(root, options, path),
     unlink: call('unlink'),
     rmdir: call('rmdir'),
     symlink: call('symlink'),

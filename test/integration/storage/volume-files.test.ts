@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { resolveSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
-import { emptyDirectory, removeTree } from '../../../daemon/kubelet/files.ts';
+import { removeTree } from '../../../daemon/kubelet/files.ts';
 import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { usageOf } from '../../../daemon/kubelet/node/disk-usage.ts';
+import { emptyDirectory } from '../../../daemon/kubelet/pod-files/remove.ts';
 import { applyFsGroup } from '../../../daemon/kubelet/volumes/ownership.ts';
 import { isolatedFiles, isResponding, NotRespondingError } from '../../../daemon/lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
@@ -94,7 +95,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   t.test('an interrupted change of fsGroup is finished under OnRootMismatch', async (t) => {
     const root = scratch(t);
     fs.writeFileSync(`${root}/file`, '');
-    const files = { ...fs.promises, lstat: () => Promise.reject(new NotRespondingError(root)) };
+    const files = { ...isolatedFiles(root), lstat: () => Promise.reject(new NotRespondingError(root)) };
     await t.rejects(applyFsGroup(withFsGroup, root, false, { files }), NotRespondingError);
     await applyFsGroup(withFsGroup, root, false);
     t.equal(fs.statSync(`${root}/file`).gid, 2000);

@@ -1,0 +1,138 @@
+// Opens a path in a tree that containers write. They may replace any part of it at any moment, so each name is opened from its open
+// directory, the kernel follows no link, and the caller works on the descriptor.
+import { constants } from 'node:fs';
+import {
+  type FileStatus,
+  hasType,
+  type IsolatedFiles,
+  isolatedFiles,
+  O_PATH,
+  type OpenFile,
+} from '../../lib/isolated-files/isolated-files.ts';
+
+/** As in Linux. */
+const maxLinks = 40;
+const maxLookUps = 2048;
+
+/** A file that is open as a location: a FIFO or a device has noticed nothing. The caller closes it. */
+export interface Located {
+  readonly file: OpenFile;
+  readonly status: FileStatus;
+}
+
+export type Locator = Pick<IsolatedFiles, 'open' | 'stat'>;
+
+async function locate(files: Locator, path: string | Buffer, flags: number): Promise<Located> {
+  const file = await files.open(path, O_PATH | flags);
+  try {
+    return { file, status: await files.stat(file.path) };
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** Opens a tree's root, whose path is the kubelet's or the administrator's and may have links. */
+export const openRoot = (files: Locator, root: string): Promise<Located> => locate(files, root, 0);
+
+/** The path of one name in an open directory. A Buffer keeps a name that is not UTF-8. */
+export const entryPath = (directory: OpenFile, name: string | Buffer): Buffer =>
+  Buffer.concat([Buffer.from(`${directory.path}/`), Buffer.from(name)]);
+
+/** Opens one name in an open directory. A link is opened itself. */
+export const openEntry = (files: Locator, directory: OpenFile, name: string | Buffer): Promise<Located> =>
+  locate(files, entryPath(directory, name), constants.O_NOFOLLOW);
+
+const namesOf = (path: string): string[] => path.split('/').filter((name) => name !== '' && name !== '.');
+
+export interface BeneathOptions {
+  /** Makes a name of the path that is missing. It is not called for the target of a link. */
+  readonly make?: (directory: Located, name: string) => Promise<void>;
+}
+
+/** Opens `path` beneath `root`. Links are followed as on the host, but nothing outside the root is touched, even to see if it exists. */
+export async function openBeneath(root: string, path: string, { make }: BeneathOptions = {}): Promise<Located> {
+  const files = isolatedFiles(root);
+  const realRoot = namesOf(await files.realpath(root));
+  const namesFromRoot = (absolute: readonly string[]): string[] => {
+    const base = [realRoot, namesOf(root)].find((names) => names.every((name, index) => absolute[index] === name));
+    if (base === undefined)
+      throw new Error(`${JSON.stringify(path)} is not within volume path ${JSON.stringify(root)}`);
+    return absolute.slice(base.length);
+  };
+  const written = namesOf(path);
+  /** The names that links have put before the rest of `written`. */
+  let linked: string[] = [];
+  /** The names from the root to `at`, none of them a link. */
+  let way: string[] = [];
+  let at = await openRoot(files, root);
+  const moveTo = async (next: Located): Promise<void> => {
+    const previous = at;
+    at = next;
+    await previous.file.close();
+  };
+  const restartAt = async (absolute: readonly string[]): Promise<void> => {
+    [linked, way] = [namesFromRoot(absolute), []];
+    await moveTo(await openRoot(files, root));
+  };
+  try {
+    for (let [links, lookUps] = [0, 0]; linked.length + written.length > 0; lookUps++) {
+      if (links > maxLinks || lookUps > maxLookUps)
+        throw Object.assign(new Error(`${JSON.stringify(path)} has too many links or directories`), { code: 'ELOOP' });
+      const isWritten = linked.length === 0;
+      const name = linked.shift() ?? written.shift()!;
+      if (name === '..') {
+        // The kernel's ".." would leave the root from a directory that a container has just moved up.
+        const parent = [...realRoot, ...way].slice(0, -1);
+        for (; linked[0] === '..'; linked.shift()) parent.pop();
+        await restartAt([...parent, ...linked]);
+        continue;
+      }
+      const next = await openEntry(files, at.file, name).catch(async (error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT' || make === undefined || !isWritten) throw error;
+        await make(at, name);
+        return openEntry(files, at.file, name);
+      });
+      if (!hasType(next.status, 'S_IFLNK')) {
+        way.push(name);
+        await moveTo(next);
+        continue;
+      }
+      links++;
+      await next.file.close();
+      const target = await files.readlink(`${at.file.path}/${name}`);
+      if (target.startsWith('/')) await restartAt([...namesOf(target), ...linked]);
+      else linked.unshift(...namesOf(target));
+    }
+    return at;
+  } catch (error) {
+    await at.file.close();
+    throw error;
+  }
+}
+
+/** The content of a regular file beneath `root`. Rejects for any other type, and for more than `maxBytes`. */
+export async function readBeneath(root: string, path: string, maxBytes: number): Promise<Buffer> {
+  const { file, status } = await openBeneath(root, path);
+  try {
+    if (!hasType(status, 'S_IFREG')) throw new Error(`${JSON.stringify(path)} is not a regular file`);
+    if (status.size > maxBytes)
+      throw Object.assign(new Error(`${JSON.stringify(path)} is larger than ${maxBytes} bytes`), { code: 'EFBIG' });
+    // Without O_NONBLOCK, a container's lease on the file would hold up the call.
+    const content = await isolatedFiles(root).open(file.path, constants.O_RDONLY | constants.O_NONBLOCK);
+    return await content.read(status.size, 0).finally(() => content.close());
+  } finally {
+    await file.close();
+  }
+}
+
+/** Whether a directory has an entry that `isIgnored` does not accept. It never holds all names in memory. */
+export async function hasEntries(
+  files: Pick<IsolatedFiles, 'opendir'>,
+  directory: string,
+  isIgnored: (name: string) => boolean = () => false,
+): Promise<boolean> {
+  for await (const { name } of await files.opendir(directory, { encoding: 'latin1' }))
+    if (!isIgnored(name)) return true;
+  return false;
+}

@@ -1,0 +1,41 @@
+// Files that the kubelet makes in its own directories and mounts into containers, such as /etc/hosts. A container chooses their
+// content and size, and may hold a lease on them. It cannot replace them, and they are on no share, so this needs no child process.
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+
+const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR } = constants;
+
+async function withRegularFile<T>(
+  path: string,
+  flags: number,
+  use: (file: FileHandle, size: number) => Promise<T>,
+): Promise<T> {
+  const file = await open(path, flags | O_NOFOLLOW | O_NONBLOCK, 0o600);
+  try {
+    const status = await file.stat();
+    if (!status.isFile()) throw new Error(`${path} is not a regular file`);
+    return await use(file, status.size);
+  } finally {
+    await file.close();
+  }
+}
+
+async function read(file: FileHandle, length: number, position: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
+  return buffer.subarray(0, bytesRead);
+}
+
+/** The last `maxBytes` of the file. */
+export const readMountedFile = (path: string, maxBytes: number): Promise<Buffer> =>
+  withRegularFile(path, O_RDONLY, (file, size) => read(file, maxBytes, Math.max(0, size - maxBytes)));
+
+/** Makes the file, or rewrites it in place if it differs: running containers have this very file, and would find it empty for a moment. */
+export const writeMountedFile = (path: string, text: string, mode: number): Promise<void> =>
+  withRegularFile(path, O_RDWR | O_CREAT, async (file, size) => {
+    const content = Buffer.from(text);
+    if (size !== content.length || !content.equals(await read(file, size, 0))) {
+      await file.truncate();
+      await file.writeFile(content);
+    }
+    await file.chmod(mode);
+  });

@@ -1,0 +1,38 @@
+// Removes trees that containers have written, and may still be writing. `rm` and `find` work from open directories and hold a bounded
+// number of names. Node's `rm` goes by paths, so it would follow a directory that has just become a link, and it lists all at once.
+
+import { opendir, rmdir } from 'node:fs/promises';
+import { argv } from '../../lib/argv.ts';
+import { ifMissing } from '../../lib/errors.ts';
+import { runProgram } from '../../lib/run-program.ts';
+import { pathsAroundMounts } from '../files.ts';
+import { mountSuffixes, refuseMountsBelow } from '../mount-table.ts';
+import { hasEntries } from './beneath.ts';
+
+/** Millions of files take their time. */
+const timeoutMs = 3_600_000;
+
+/** Whether the directory is gone. Most are empty, and need no program. */
+const removeIfEmpty = (directory: string): Promise<boolean> =>
+  rmdir(directory).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
+  );
+
+/** Rejects, and removes nothing, while anything is mounted on or below the directory. */
+export async function removePodTree(directory: string): Promise<void> {
+  await refuseMountsBelow(directory);
+  if (!(await removeIfEmpty(directory))) await runProgram('rm', argv`-rf -- ${directory}`, { timeoutMs });
+}
+
+/** Empties a directory, except for what is mounted in it. */
+export async function emptyDirectory(directory: string): Promise<void> {
+  const [mounts = []] = await mountSuffixes([directory]);
+  if (mounts.length > 0) {
+    // Only a privileged container can have mounted something here.
+    const paths = await pathsAroundMounts(directory, mounts);
+    const input = Buffer.concat(paths.flatMap((path) => [path, Buffer.of(0)]));
+    await runProgram('xargs', argv`-0r rm -rf --`, { input });
+  } else if (await hasEntries({ opendir }, directory).catch(ifMissing(false)))
+    await runProgram('find', argv`${directory} -mindepth 1 -delete`);
+}
