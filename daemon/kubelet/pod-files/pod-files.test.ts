@@ -132,14 +132,14 @@ t.test('a large directory is listed in chunks, and a deep one is reported', asyn
   t.notOk(fs.existsSync(volume));
 });
 
-/** Turns `d` into a link to the host's directory and back, without end. */
+/** Turns `d` into a link to the host's directory and back, until it is killed or the test's process has gone. */
 const swapScript = `const fs = require('node:fs');
 const steps = [
   () => fs.mkdirSync('d'), () => fs.writeFileSync('d/f', 'pod', { flag: 'wx' }), () => fs.symlinkSync(process.argv[1], 'link'),
   ...Array(20).fill([['d', 'aside'], ['link', 'd'], ['d', 'link'], ['aside', 'd']]).flat().map((names) => () => fs.renameSync(...names)),
 ];
 fs.writeSync(1, 'started');
-for (;;) for (const step of steps) try { step(); } catch {}`;
+while (process.ppid === ${process.pid}) for (const step of steps) try { step(); } catch {}`;
 
 t.test('a container that keeps swapping a directory for a link has nothing of the host read or removed', async (t) => {
   const { volume, host } = layOut(t);
