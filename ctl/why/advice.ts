@@ -87,6 +87,7 @@ const byReason: Readonly<Record<string, string>> = {
     'use another port, or remove what has it: the pod or Service in the message, or else the program that ss -ltnp names on that node',
   NotServed: 'install HAProxy on that node; balsactl doctor there checks it',
   // HelmChart
+  UntrustedInput: 'review the named object as a cluster-admin; the quoted command approves it',
   UpgradeBlocked: 'restore the values that keep the claim; the quoted command gives up its data instead',
   ReleaseChanged:
     "give the HelmChart the release's chart and values; the quoted command deploys the HelmChart's instead",

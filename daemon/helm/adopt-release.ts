@@ -13,7 +13,7 @@ export async function readAdoptedHistory(
   const history = await readHistory(client, release);
   const [latest] = history;
   const named = metadata.annotations?.[adoptRevisionAnnotation];
-  if (latest?.status !== 'deployed' || latest.owner !== undefined) return history;
+  if (latest?.status !== 'deployed' || latest.owner !== undefined || latest.isUntrusted) return history;
   if (named !== `${latest.number}/${metadata.generation ?? 0}`) return history;
   const labels = ownLabels(metadata.namespace, hash, latest.number);
   const patch = { metadata: { resourceVersion: latest.resourceVersion, labels } };

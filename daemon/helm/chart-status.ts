@@ -11,6 +11,7 @@ const states = {
   ReleaseChanged: { isFailed: false, needsUser: true },
   ReleaseMissing: { isFailed: false, needsUser: true },
   UpgradeBlocked: { isFailed: true, needsUser: true },
+  UntrustedInput: { isFailed: true, needsUser: true },
   InstallFailed: { isFailed: true, needsUser: true },
   UninstallFailed: { isFailed: true, needsUser: true },
 };

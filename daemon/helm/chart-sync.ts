@@ -22,7 +22,15 @@ import { HelmError, statusLine } from './helm-process.ts';
 import { revokeToken } from './helm-token.ts';
 import { References } from './references.ts';
 import { describeDrift, driftOf } from './release-drift.ts';
-import { ownerOf, type Release, type Revision, readHistory, readRecord, releaseOf } from './release-history.ts';
+import {
+  ownerOf,
+  type Release,
+  type Revision,
+  readHistory,
+  readRecord,
+  refuseUntrusted,
+  releaseOf,
+} from './release-history.ts';
 import { deployRelease, type HelmContext, uninstallRelease } from './run-helm.ts';
 import { withMovedTraefikValues } from './traefik-values.ts';
 import { valuesFiles } from './values.ts';
@@ -105,6 +113,7 @@ export class ChartSync {
     const [latest] = history;
     const isDeployed = latest?.status === 'deployed' && latest.isOurs && latest.owner === metadata.namespace;
     if (!isDeployed || latest.hash !== hash) {
+      refuseUntrusted(release, history);
       await this.#refuseRetry(release, latest, attempts);
       // A failure stays in view while it is retried.
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
@@ -139,8 +148,11 @@ export class ChartSync {
     const release = claimedRelease(chart);
     const isExplicit =
       liveUid(crd) !== undefined && liveUid(crd) === claimed(chart, 'chartCrd') && (await this.#isNamespaceLive());
-    if (release && isExplicit && ownerOf(await readHistory(this.#client, release)) === namespace)
+    const history = release && isExplicit ? await readHistory(this.#client, release) : [];
+    if (release && ownerOf(history) === namespace) {
+      refuseUntrusted(release, history);
       await uninstallRelease(this.#context, { chart, spec: this.spec, release });
+    }
     await dropClaim(this.#client, chart);
   }
 

@@ -27,6 +27,7 @@ import { ChartSync, type SyncContext } from './chart-sync.ts';
 import { createCrds, readCrd } from './crds.ts';
 import { releaseOf } from './release-history.ts';
 import { watchReleases } from './release-watch.ts';
+import { UntrustedInputError } from './untrusted-input.ts';
 
 const workers = 4;
 const defaultSettleMs = 2000;
@@ -174,14 +175,19 @@ export class HelmController {
     const sync = new ChartSync(this.#context, chart);
     const isDeleted = Boolean(chart.metadata.deletionTimestamp);
     try {
-      if (isDeleted) return await sync.finalize(crd);
       this.#followReleases(releaseOf(chart).driver);
+      if (isDeleted) return await sync.finalize(crd);
       const waitMs = await sync.install(crd, attempts);
       if (waitMs > 0) this.#queue.addAfter(key, waitMs);
       // The chart `x` fails until `x-crd` is there.
       const dependent = key.replace(/-crds?$/, '');
       if (sync.hasDeployed && dependent !== key && this.#errors.has(dependent)) this.#queue.add(dependent);
     } catch (error) {
+      if (error instanceof UntrustedInputError) {
+        // No back-off, so that an approval takes effect soon.
+        this.#queue.addAfter(key, secretsPollIntervalMs);
+        return await sync.report('UntrustedInput', error.message);
+      }
       const failure = isDeleted ? 'UninstallFailed' : 'InstallFailed';
       if (!signal.aborted && !isApiError(error, 'Conflict'))
         await sync.report(error instanceof UpgradeBlockedError ? 'UpgradeBlocked' : failure, errorMessage(error));

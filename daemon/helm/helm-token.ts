@@ -1,9 +1,9 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { helmAccount as account } from '../apimachinery/balsa/helm-chart.ts';
 import type { TokenRequest } from '../apimachinery/types/authentication-v1.ts';
 import { clusterrolebindings, secrets, serviceaccounts } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 
-const account = { namespace: 'kube-system', name: 'balsa-helm' };
 const { namespace, name } = account;
 const minTokenSeconds = 600;
 

@@ -1,6 +1,7 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { isUntrusted, UntrustedInputError } from './untrusted-input.ts';
 
 /** Reads the Secrets and ConfigMaps that a HelmChart names, which are in its own namespace. */
 export class References {
@@ -16,6 +17,11 @@ export class References {
     const secret =
       name === '' ? undefined : await unlessNotFound(this.#client.get(secrets, { namespace: this.#namespace, name }));
     if (secret === undefined && !isOptional) throw this.#missing(field, 'Secret', name);
+    if (secret !== undefined && isUntrusted(secret.metadata))
+      throw new UntrustedInputError(
+        { ...secret.metadata, kind: secrets.kind, role: `which ${field} names` },
+        'name another Secret',
+      );
     return new Map(Object.entries(secret?.data ?? {}).map(([key, value]) => [key, Buffer.from(value, 'base64')]));
   }
 

@@ -16,9 +16,12 @@ export function driftOf(history: readonly Revision[], hash: string, wasDeployed:
   const [latest] = history;
   if (latest === undefined || latest.status.startsWith('uninstall'))
     return wasDeployed ? { reason: 'ReleaseMissing', cause: 'was uninstalled, or went with its namespace' } : undefined;
+  if (latest.status === 'superseded' && wasDeployed)
+    return { reason: 'ReleaseChanged', cause: `has lost the records after revision ${latest.number}` };
   if (latest.isOurs) return undefined;
   const lastOwn = history.find(({ isOurs }) => isOurs);
-  const wasApplied = lastOwn ? lastOwn.hash === hash : wasDeployed || latest.hash === hash;
+  const showsHash = lastOwn ? lastOwn.hash === hash : wasDeployed || latest.hash === hash;
+  const wasApplied = latest.isUntrusted ? wasDeployed : showsHash;
   const cause = `has revision ${latest.number} from another helm, such as a rollback`;
   return wasApplied ? { reason: 'ReleaseChanged', cause } : undefined;
 }

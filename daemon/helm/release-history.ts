@@ -6,6 +6,7 @@ import type { Resource } from '../apimachinery/resource.ts';
 import type { ConfigMap, Secret } from '../apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { isUntrusted, UntrustedInputError } from './untrusted-input.ts';
 
 export interface Release {
   readonly name: string;
@@ -26,6 +27,8 @@ export interface Revision {
   /** False for a user's own `helm upgrade` or `helm rollback`, which inherit the labels. */
   readonly isOurs: boolean;
   readonly wasInterrupted: boolean;
+  /** A user who is no cluster-admin has written the record, so none of the other fields can be relied on. */
+  readonly isUntrusted: boolean;
 }
 
 /** What helm stores for a revision, and prints for a dry run. */
@@ -60,7 +63,7 @@ export const labelsArgument = (owner: string, hash: string, revision: number): s
     .map((pair) => pair.join('='))
     .join()}`;
 
-/** Newest first. */
+/** Newest first. Leaves out the untrusted records that helm can do without: all but the latest and the deployed ones. */
 export async function readHistory(client: ApiClient, release: Release): Promise<Revision[]> {
   const labelSelector = `owner=helm,name=${release.name}`;
   const { items } = await client.list(storageOf(release), {
@@ -69,18 +72,38 @@ export async function readHistory(client: ApiClient, release: Release): Promise<
     metadataOnly: true,
   });
   return items
-    .map(({ metadata: { name = '', resourceVersion, creationTimestamp, labels = {} } }) => ({
+    .map(({ metadata, metadata: { name = '', resourceVersion, creationTimestamp, labels = {} } }) => ({
       objectName: name,
       resourceVersion,
-      number: Number(labels['version']),
+      number: Number(labels['version']) || 0,
       status: labels['status'] ?? 'unknown',
       changedAt: Number(labels['modifiedAt']) * 1000 || Date.parse(creationTimestamp ?? ''),
       owner: labels[`${prefix}/owner`],
       hash: labels[`${prefix}/hash`],
-      isOurs: labels[`${prefix}/revision`] === labels['version'],
+      isOurs: !isUntrusted(metadata) && labels[`${prefix}/revision`] === labels['version'],
       wasInterrupted: labels[`${prefix}/interrupted`] === labels['version'],
+      isUntrusted: isUntrusted(metadata),
     }))
-    .sort((a, b) => b.number - a.number);
+    .sort((a, b) => b.number - a.number)
+    .filter((revision, index) => !revision.isUntrusted || index === 0 || revision.status === 'deployed');
+}
+
+const untrustedRecord = (release: Release, name: string, resourceVersion = ''): UntrustedInputError =>
+  new UntrustedInputError(
+    {
+      namespace: release.namespace,
+      name,
+      resourceVersion,
+      kind: storageOf(release).kind,
+      role: 'a record of the release',
+    },
+    "delete the release's records, which leaves its objects as they are",
+  );
+
+/** Throws if an upgrade or an uninstall would start from an untrusted record. The API server hides such records from helm. */
+export function refuseUntrusted(release: Release, history: readonly Revision[]): void {
+  const revision = history.find((one) => one.isUntrusted);
+  if (revision !== undefined) throw untrustedRecord(release, revision.objectName, revision.resourceVersion);
 }
 
 export const ownerOf = (history: readonly Revision[]): string | undefined => history.find(({ owner }) => owner)?.owner;
@@ -88,7 +111,9 @@ export const ownerOf = (history: readonly Revision[]): string | undefined => his
 const encodingOf = ({ driver }: Release): BufferEncoding => (driver === 'configmap' ? 'utf8' : 'base64');
 
 export async function readRecord(client: ApiClient, release: Release, revision: Revision): Promise<ReleaseRecord> {
-  const { data } = await client.get(storageOf(release), { namespace: release.namespace, name: revision.objectName });
+  const key = { namespace: release.namespace, name: revision.objectName };
+  const { metadata, data } = await client.get(storageOf(release), key);
+  if (isUntrusted(metadata)) throw untrustedRecord(release, key.name, metadata.resourceVersion);
   const packed = Buffer.from(Buffer.from(data?.['release'] ?? '', encodingOf(release)).toString(), 'base64');
   return JSON.parse((await promisify(gunzip)(packed, { maxOutputLength: maxRecordBytes })).toString());
 }

@@ -16,6 +16,7 @@ import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
 import { helmChartAccess } from './helm-chart-access.ts';
 import { helmChartAdoption } from './helm-chart-adoption.ts';
+import { helmInputs } from './helm-inputs.ts';
 import { k3sNames } from './k3s-names.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
@@ -54,7 +55,11 @@ export interface AdmissionContext {
 }
 
 /** Steps that upstream has as parts of another plug-in, and that are turned off with it. */
-const partOf: Readonly<Record<string, string>> = { MountableSecrets: 'ServiceAccount', PriorityClasses: 'Priority' };
+const partOf: Readonly<Record<string, string>> = {
+  MountableSecrets: 'ServiceAccount',
+  PriorityClasses: 'Priority',
+  HelmInputs: 'HelmChartAccess',
+};
 
 /** The plug-ins that are on, in kube-apiserver's order. */
 export function defaultPlugins({
@@ -102,6 +107,7 @@ export function defaultPlugins({
     deviceAdminAccess(registry),
     ...(hasHelmController ? [helmChartAdoption(registry)] : []),
     helmChartAccess(registry, authorizer),
+    helmInputs(registry, authorizer),
     k3sNames(registry, hasK3sNames),
     traefikAnnotationWarnings(registry),
     ...(traefik ? [traefikObjects(registry, traefik)] : []),

@@ -4,6 +4,7 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import { own } from '../../lib/own-keys.ts';
+import { withoutUntrustedRecords } from '../admission/helm-inputs.ts';
 import { notesOn } from '../audit/notes.ts';
 import { decodeBody } from '../codec/decode-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
@@ -155,7 +156,7 @@ export class ResourceHandler {
     checkListOptions(query, false);
     const page = await this.#api.registry.reads.list({
       ...listParameters(query),
-      selection: selectionFrom(row, request, query),
+      selection: selectionFrom(row, request, withoutUntrustedRecords(context.identity, row, query)),
     });
     const advice = emptyListAdvice(request.resource, request.namespace, query.get('labelSelector') ?? '');
     if (advice !== undefined && page.items.length === 0) context.warnings.push(advice);

@@ -12,6 +12,10 @@ export const deleteClaimsAnnotation = 'helm.balsa.io/delete-claims';
 export const adoptRevisionAnnotation = 'helm.balsa.io/adopt-revision';
 /** Set by the user: any new value deploys the chart again. */
 export const redeployAnnotation = 'helm.balsa.io/redeploy';
+/** Set by admission on a release's record, or a Secret with a chart's values, that a user with fewer rights than helm has written. */
+export const untrustedLabel = 'helm.balsa.io/untrusted';
+/** The service account of Balsa's helm, which is a cluster-admin. */
+export const helmAccount = { namespace: 'kube-system', name: 'balsa-helm' } as const;
 
 /** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
 export const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';

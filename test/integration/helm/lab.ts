@@ -24,21 +24,34 @@ export async function startHelmLab(t, settleMs = 0, server: InProcessOptions['se
   const logger = createLogger('helm', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
   const api = () => ({ server: cluster.api.url, ca: cluster.ca });
   const staticDirectory = join(cluster.directory, 'static');
-  const start = (program: string) =>
-    new HelmController({
+  const start = (program: string) => {
+    const onHost = helmOnHost({ directory, program, api });
+    return new HelmController({
       client,
       clock,
       logger,
       settleMs,
       staticDirectories: [staticDirectory],
-      withHelm: helmOnHost({ directory, program, api }),
+      withHelm: (run, use) =>
+        onHost(run, (helm) =>
+          use({
+            ...helm,
+            async run(args, timeoutMs) {
+              await lab.beforeRun?.(args);
+              return helm.run(args, timeoutMs);
+            },
+          }),
+        ),
     });
+  };
   const lab = {
     cluster,
     client,
     clock,
     directory,
     staticDirectory,
+    /** Is awaited after the controller's checks, before helm starts. */
+    beforeRun: undefined as ((args: readonly string[]) => unknown) | undefined,
     controller: start(helmProgram),
     async restart(program = helmProgram) {
       await lab.controller.stop();

@@ -1,0 +1,24 @@
+// Refuses the records and values that the admission plugin HelmInputs has labelled.
+import { untrustedLabel } from '../apimachinery/balsa/helm-chart.ts';
+import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
+
+export const isUntrusted = ({ labels }: ObjectMeta): boolean => labels?.[untrustedLabel] !== undefined;
+
+/** helm would act, as a cluster-admin, on an object that a user with fewer rights has written. */
+export class UntrustedInputError extends Error {
+  constructor(
+    object: { readonly kind: string; readonly role: string } & Pick<
+      ObjectMeta,
+      'namespace' | 'name' | 'resourceVersion'
+    >,
+    otherwise: string,
+  ) {
+    const { kind, role, namespace, name, resourceVersion } = object;
+    // The version keeps the command from approving what was written after the review.
+    const command = `kubectl -n ${namespace} label --resource-version=${resourceVersion} ${kind.toLowerCase()} ${name} ${untrustedLabel}-`;
+    super(
+      `the ${kind} ${namespace}/${name}, ${role}, has content from a user who is no cluster-admin, and helm would act on it with all rights. ` +
+        `Either ${otherwise}, or review it and approve it: ${command}`,
+    );
+  }
+}
