@@ -18,7 +18,7 @@ import {
 } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
-import { changeVolume, finished, orderOperation } from '../../client/volume-operations.ts';
+import { changeVolume, finished, orderOperation, withOperation } from '../../client/volume-operations.ts';
 import { parseBackupConfig } from '../../config/backup-config.ts';
 import { silentLogger as logger } from '../../controllers/testing/test-cluster.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
@@ -62,7 +62,7 @@ class Lab {
       metadata: { namespace: 'ns', name, ...metadata },
       spec: {},
     });
-    const claimRef = { namespace: 'ns', name, uid: claim.metadata.uid };
+    const claimRef = { namespace: claim.metadata.namespace, name, uid: claim.metadata.uid };
     const volume = localPathObject({ volume: name, node, path: `/v/${name}_ns_${name}` }, { claimRef });
     this.client.seed(persistentvolumes, { ...volume, status: { phase: 'Bound' } });
   }
@@ -269,6 +269,36 @@ t.test('a backup that hangs becomes overdue, and holds up nothing else', async (
   t.same(lab.events, [`${hung} BackupOverdue`]);
   await lab.finishAll();
   t.equal(lab.problems(), '');
+});
+
+t.test("a namespace's slow or many backups keep other namespaces waiting for one turn", async (t) => {
+  const start = async () => {
+    const lab = new Lab(t, { a: 'n1', b: 'n1', c: 'n1' });
+    lab.addVolume('0-other', 'n1', { namespace: 'other' });
+    await lab.start();
+    t.same(await lab.running(), ['c']);
+    return lab;
+  };
+  const hooked = await start();
+  await hooked.pass(30 * second);
+  t.same(await hooked.running(), ['0-other', 'c'], 'one that waits for a hook');
+  await hooked.finish('0-other');
+  t.same(await hooked.running(), ['c'], 'its own namespace still waits');
+
+  const endless = await start();
+  for (let doneBytes = 1; doneBytes <= 30; doneBytes++) {
+    if (doneBytes === 25) t.same(await endless.running(), ['c'], 'one that gets ahead keeps the node at first');
+    await changeVolume(endless.client, 'c', (volume) =>
+      withOperation(volume, { ...operationOf(volume), progress: { doneBytes, totalBytes: 2 ** 50 } }),
+    );
+    await endless.pass();
+    await endless.pass(20 * second);
+  }
+  t.same(await endless.running(), ['0-other', 'c'], 'one that never ends');
+
+  const many = await start();
+  await many.finish('c');
+  t.same(await many.running(), ['0-other'], 'namespaces take turns');
 });
 
 t.test("a user's backup holds up no scheduled one, and stands in for none", async (t) => {

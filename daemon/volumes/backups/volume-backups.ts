@@ -28,6 +28,8 @@ import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volum
 const retryLimits = { initialMs: 15_000, maxMs: 3_600_000 };
 /** A backup that makes no progress for this long, as on a hung disk, does not hold up the other volumes of its node. */
 const stalledAfterMs = 600_000;
+/** A namespace's users decide how long its backups take, by hooks and by their files. Other namespaces wait for one no longer than this. */
+const turnMs = { withoutProgress: 30_000, inAll: 600_000 };
 /** A namespace's users read this, so it leaves out the cause. */
 export const repositoryIsClosed = 'the backup repository cannot be opened: balsactl status says why';
 
@@ -64,6 +66,8 @@ interface Memory {
   /** Changes when an attempt ends or gets ahead. */
   progress?: string;
   progressAt: number;
+  /** When the last scheduled backup was ordered, or first seen in flight. */
+  turnAt?: number;
   /** Of the last write to the volume. */
   refusal?: { readonly error: string; readonly retryAt: number } | undefined;
   isOverdue?: boolean;
@@ -88,7 +92,7 @@ export class VolumeBackups {
   /** Records the outcomes of backups and what prevents them, and returns what can be ordered. */
   async plan(state: BackupState, isRepositoryClosed: boolean): Promise<Plan> {
     const { clock } = this.#options;
-    const { busyNodes, isRunning } = this.#observe();
+    const { busy, lastTurns, isRunning } = this.#observe();
     const waiting: Covered[] = [];
     let nextRetryMs = Number.POSITIVE_INFINITY;
     for (const covered of this.#covered(state)) {
@@ -103,11 +107,15 @@ export class VolumeBackups {
       const isRetry = failures > 0 && round === state.round;
       const pauseMs = isRetry ? memory.progressAt + backoffMs(failures - 1, retryLimits) - clock.elapsed() : 0;
       if (pauseMs > 0) nextRetryMs = Math.min(nextRetryMs, pauseMs);
-      else if (!busyNodes.has(covered.node)) waiting.push(covered);
+      else if (!busy.has(covered.node) && !busy.has(shareOf(volume))) waiting.push(covered);
     }
-    // The volume that has waited longest is its node's next, so none starves when rounds overlap.
+    // A node's next is the namespace, and then the volume, that has waited longest, so none starves when rounds overlap.
+    const turnOf = ({ volume }: Covered): number => lastTurns.get(shareOf(volume)) ?? -1;
     waiting.sort(
-      ({ record: a }, { record: b }) => (b.round ?? 0) - (a.round ?? 0) || (b.failures ?? 0) - (a.failures ?? 0),
+      (a, b) =>
+        turnOf(b) - turnOf(a) ||
+        (b.record.round ?? 0) - (a.record.round ?? 0) ||
+        (b.record.failures ?? 0) - (a.record.failures ?? 0),
     );
     return { isRunning, ready: [...new Map(waiting.map((each) => [each.node, each])).values()], nextRetryMs };
   }
@@ -117,7 +125,8 @@ export class VolumeBackups {
     const order = { id: operationIdFor(round), type: 'Backup', orderedBy: scheduleUser } as const;
     return this.#write(volume, async () => {
       const { id } = await orderOperation(this.#options.client, keyOf(volume), order);
-      Object.assign(this.#memoryOf(volume), { ordered: id, progressAt: this.#options.clock.elapsed() });
+      const now = this.#options.clock.elapsed();
+      Object.assign(this.#memoryOf(volume), { ordered: id, progressAt: now, turnAt: now });
     });
   }
 
@@ -169,11 +178,12 @@ export class VolumeBackups {
     return memory;
   }
 
-  /** Only scheduled backups make a node busy, so a namespace's users cannot keep the volumes of others waiting. */
-  #observe(): { busyNodes: Set<string>; isRunning: boolean } {
+  /** `busy` has nodes, and namespaces' shares of them. Only scheduled backups count, since users can order any number of their own. */
+  #observe(): { busy: Set<string>; lastTurns: Map<string, number>; isRunning: boolean } {
     const { volumes, clock } = this.#options;
     for (const name of this.#memories.keys()) if (volumes.get(name) === undefined) this.#memories.delete(name);
-    const busyNodes = new Set<string>();
+    const busy = new Set<string>();
+    const lastTurns = new Map<string, number>();
     let isRunning = false;
     for (const volume of volumes.list()) {
       const node = localPathOf(volume)?.node;
@@ -181,13 +191,19 @@ export class VolumeBackups {
       const [memory, operation, outcomes] = [this.#memoryOf(volume), operationOf(volume), outcomesOf(volume)];
       const progress = `${outcomes[0]?.id} ${operation?.id} ${JSON.stringify(operation?.progress)}`;
       if (progress !== memory.progress) Object.assign(memory, { progress, progressAt: clock.elapsed() });
+      const share = shareOf(volume);
+      lastTurns.set(share, Math.max(lastTurns.get(share) ?? -1, memory.turnAt ?? -1));
       const isStalled = clock.elapsed() - memory.progressAt >= stalledAfterMs;
       if (isStalled || [operation, ...outcomes].some((each) => each?.id === memory.ordered)) memory.ordered = undefined;
       if (isStalled || (operation?.type !== 'Backup' && memory.ordered === undefined)) continue;
       isRunning = true;
-      if (memory.ordered !== undefined || operation?.orderedBy === scheduleUser) busyNodes.add(node);
+      if (memory.ordered === undefined && operation?.orderedBy !== scheduleUser) continue;
+      busy.add(share);
+      memory.turnAt ??= clock.elapsed();
+      const turnEndsAt = Math.min(memory.progressAt + turnMs.withoutProgress, memory.turnAt + turnMs.inAll);
+      if (clock.elapsed() < turnEndsAt) busy.add(node);
     }
-    return { busyNodes, isRunning };
+    return { busy, lastTurns, isRunning };
   }
 
   /** A volume that is newer than the round waits for the next: it may be half set up, or soon gone. */
@@ -236,5 +252,8 @@ export class VolumeBackups {
     }
   }
 }
+
+/** Names the volumes of one namespace on one node, which are backed up one at a time. */
+const shareOf = (volume: PersistentVolume): string => `${localPathOf(volume)?.node}/${volume.spec.claimRef?.namespace}`;
 
 const createdAt = ({ metadata }: PersistentVolume): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
