@@ -1,6 +1,6 @@
 import { setImmediate as tick } from 'node:timers/promises';
 import t from 'tap';
-import { KeyedMutex, Mutex } from './mutex.ts';
+import { FairMutex, KeyedMutex, Mutex } from './mutex.ts';
 
 const step = (log: string[], name: string) => async () => {
   log.push(`+${name}`);
@@ -22,6 +22,13 @@ t.test('Mutex runs tasks in order, and a failure reaches only its caller', async
   t.match(await results, [{ value: 'a' }, { reason: { message: 'failed' } }, { value: 'b' }]);
   await t.rejects(mutex.run(fail));
   await t.resolves(mutex.idle());
+});
+
+t.test("FairMutex runs one task at a time, and a party's backlog holds up no other party", async (t) => {
+  const mutex = new FairMutex();
+  const log: string[] = [];
+  await Promise.all(['a1', 'a2', 'a3', 'b1'].map((name) => mutex.run(name[0], step(log, name))));
+  t.strictSame(log, ['+a1', '-a1', '+b1', '-b1', '+a2', '-a2', '+a3', '-a3']);
 });
 
 t.test('KeyedMutex orders the tasks of a key and lets other keys run', async (t) => {

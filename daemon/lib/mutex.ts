@@ -36,3 +36,13 @@ export class KeyedMutex {
     return result;
   }
 }
+
+/** One mutex that parties, such as namespaces, take in turns: a party's first task waits for at most one task of each other party. */
+export class FairMutex {
+  readonly #parties = new KeyedMutex();
+  readonly #shared = new Mutex();
+
+  run<T>(party: string, task: () => T | Promise<T>): Promise<T> {
+    return this.#parties.run(party, () => this.#shared.run(task));
+  }
+}

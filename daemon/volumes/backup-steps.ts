@@ -2,7 +2,7 @@
 import { fillsNewVolume } from '../apimachinery/balsa/volume-operation.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../client/volume-backups.ts';
 import type { Repository } from '../config/backup-config.ts';
-import { Mutex } from '../lib/mutex.ts';
+import { FairMutex } from '../lib/mutex.ts';
 import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups.ts';
 import { ResticError } from '../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../restic/job-messages.ts';
@@ -17,7 +17,7 @@ export interface BackupStepOptions {
 }
 
 /** Each claim that names a backup makes the leader run restic, and any user can make many. */
-const oneAtATime = new Mutex();
+const oneAtATime = new FairMutex();
 
 async function backUp({ repository, store }: BackupStepOptions, context: StepContext): Promise<string> {
   const { client, volume, operation } = context;
@@ -47,7 +47,7 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
   const { client, volume, operation, signal } = context;
   const { namespace = '' } = volume.spec.claimRef ?? {};
   const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
-  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(list) : list()).catch((error: unknown) =>
+  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list()).catch((error: unknown) =>
     Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
   );
   const uid = await namespaceUidOf(client, namespace);

@@ -17,7 +17,7 @@ import { backupOriginOf } from '../../../client/volume-backups.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
 import { backupConfigOf, type Repository } from '../../../config/backup-config.ts';
 import type { Config } from '../../../config/options.ts';
-import { Mutex } from '../../../lib/mutex.ts';
+import { FairMutex } from '../../../lib/mutex.ts';
 import { type Backup, listBackups } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
 import type { ClusterStore } from '../../cluster-store.ts';
@@ -39,7 +39,7 @@ export interface VisibleBackup extends Backup {
 
 const claims = 'persistentvolumeclaims';
 /** Any user of a namespace can make the server run restic. */
-const oneAtATime = new Mutex();
+const oneAtATime = new FairMutex();
 
 export function repositoryOf({ config }: BackupServer): Repository {
   const repository = backupConfigOf(config)?.repository;
@@ -70,7 +70,7 @@ export async function visibleBackups(
   const repository = repositoryOf(server);
   const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
   const backups = await oneAtATime
-    .run(() => listBackups(repository, filter, { dataDir: config.dataDir }))
+    .run(namespace, () => listBackups(repository, filter, { dataDir: config.dataDir }))
     .catch((error: unknown) =>
       Promise.reject(error instanceof ResticError ? apiError('BadRequest', error.message) : error),
     );

@@ -80,8 +80,9 @@ async function firstThatPasses(methods: Method[], signal: AbortSignal): Promise<
 }
 
 async function takeFrozen(context: JobContext, { place, record, watch }: InstantOptions, method: Method) {
-  const { kubelet, operation, signal, dataDir } = context;
-  const unlock = await lock([dataDir], signal);
+  const { kubelet, operation, volume, signal, dataDir } = context;
+  // One freeze at a time on the node, and the namespaces take turns.
+  const unlock = await lock([`${dataDir}/${volume.spec.claimRef?.namespace}`, dataDir], signal);
   try {
     if (!(await unlessAborted(within(startTimeoutMs, watch.close()), signal)))
       throw new Error('a container is still starting');
