@@ -22,7 +22,9 @@ const localRegistry = 'balsa.local';
 
 const backOffMs = { initial: 10_000, max: 300_000 };
 /** Pulls share one disk and one link. The limit is for each registry, so one that stalls holds up only its own images. */
-const pullsPerRegistry = 3;
+const pullsPerRegistry = 4;
+/** Of one registry. A namespace's users choose images of any size, so they must leave a slot to the others. */
+const pullsPerNamespace = 3;
 
 export type ImageErrorReason =
   | 'InvalidImageName'
@@ -98,8 +100,19 @@ function pacedPulls(runtime: ContainerRuntime, events: KubeletEvents, pull: Pull
   // Pods that want the same image take turns, and all but the first find its layers there.
   const images = new KeyedSemaphore(1);
   const registries = new KeyedSemaphore(pullsPerRegistry);
-  const inTurn = <T>(image: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> =>
-    images.run(image, signal, () => registries.run(registryOf(image), signal, task));
+  const shares = new KeyedSemaphore(pullsPerNamespace);
+  // A pull waits within its namespace first, where it holds nothing that another namespace needs.
+  const inTurn = <T>(
+    { metadata }: Pod,
+    image: string,
+    signal: AbortSignal | undefined,
+    task: () => Promise<T>,
+  ): Promise<T> =>
+    images.run(`${metadata.namespace} ${image}`, signal, () =>
+      shares.run(`${metadata.namespace} ${registryOf(image)}`, signal, () =>
+        images.run(image, signal, () => registries.run(registryOf(image), signal, task)),
+      ),
+    );
 
   return async (pod, container, image, options) => {
     const key = `${uidOf(pod)}_${image}`;
@@ -112,7 +125,7 @@ function pacedPulls(runtime: ContainerRuntime, events: KubeletEvents, pull: Pull
       throw diagnosed(new ImageError('ImagePullBackOff', text, wait), cause?.diagnosis);
     }
     const asked = Date.now();
-    return inTurn(image, options.signal, async () => {
+    return inTurn(pod, image, options.signal, async () => {
       const began = Date.now();
       events.container(pod, container, 'Normal', 'Pulling', `Pulling image ${quoted(image)}`);
       try {

@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import t from 'tap';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { eventually } from '../../lib/testing/eventually.ts';
 import { BackOff } from '../back-off.ts';
 import type { KubeletEvents } from '../events.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
@@ -124,6 +126,36 @@ t.test('pull policies and what is told of them', async (t) => {
     told.at(-1),
     /^Pulled: Successfully pulled image "new:v1" in \S+ \(\S+ including waiting\)\. Image size: 1000 bytes\.$/,
   );
+});
+
+t.test("a namespace's endless pulls leave the registry, and the images that they wait for, to others", async (t) => {
+  const [begun, stop] = [[] as string[], new AbortController()];
+  const stopped = once(stop.signal, 'abort');
+  const runtime = new HollowRuntime({});
+  const pull = runtime.pullImage.bind(runtime);
+  runtime.pullImage = async (image) => {
+    begun.push(image);
+    if (image.startsWith('huge')) await stopped;
+    return pull(image);
+  };
+  const none = () => Promise.reject(new Error('none'));
+  const events = { pod() {}, container() {}, claim() {}, node() {} };
+  const manager = createImageManager(runtime, { configMap: none, secret: none }, events, t.testdir());
+  const ensure = (namespace: string, image: string) =>
+    manager.ensure(
+      { metadata: { namespace, name: image, uid: `${namespace}-${image}` }, spec: { containers: [] } },
+      { name: 'c', image, imagePullPolicy: 'Always' },
+      { sandbox: { labels: {} } as never },
+    );
+  const slow = [1, 2, 3, 4].map((tag) => ensure('greedy', `huge:${tag}`));
+  await eventually('its pulls', () => begun.length >= 3);
+  slow.push(ensure('greedy', 'app:v1'));
+  const other = ensure('other', 'app:v1');
+  await eventually("the other namespace's pull", () => begun.includes('app:v1'));
+  t.same((await other).image.repoTags, ['app:v1']);
+  t.equal(begun.length, 4);
+  stop.abort();
+  await Promise.all(slow);
 });
 
 t.test('back-off doubles, ends, and starts again after a long quiet', async (t) => {
