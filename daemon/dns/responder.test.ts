@@ -228,6 +228,19 @@ t.test('without an upstream that answers, outside names fail', async (t) => {
     t.match(await (await startCluster(t, upstreams)).ask('example.com'), { rcode: 'SERVFAIL' });
 });
 
+t.test('clients whose queries hang leave forwarding to the others', async (t) => {
+  const upstream = await startUpstream(t, (query) =>
+    query.questions[0].name === 'quick.example' ? [responseTo(query, ['192.0.2.7'])] : [],
+  );
+  const dns = await startCluster(t, [upstream]);
+  for (const client of ['127.0.0.2', '127.0.0.3', '127.0.0.4'])
+    for (let batch = 0; batch < 5; batch++) {
+      const hanging = Array.from({ length: 100 }, (_, index) => question(`${index}.${batch}.slow.example`, 'A'));
+      await dns.udp([...hanging, question(web, 'A')], client);
+    }
+  t.match(await dns.ask('quick.example'), { rcode: 'NOERROR' });
+});
+
 t.test('responses and scraps get no response; malformed queries an error', async (t) => {
   const reply = question('example.com', 'A');
   reply[2] = 0x81;

@@ -5,13 +5,16 @@
 
 namespace balsa::dns {
 
-/// Counts what clients hold of something limited, so that one of them cannot take all of it.
+/// Counts what clients hold of something limited, so that a few of them cannot take all of it: a client gets more only while it
+/// holds less than what is left.
 class Quota {
  public:
   Quota(size_t total, size_t per_client) : total_(total), per_client_(per_client) {}
 
   bool Take(const std::string& client) {
-    if (used_ == total_ || by_client_[client] == per_client_) return false;
+    const auto found = by_client_.find(client);
+    const size_t held = found == by_client_.end() ? 0 : found->second;
+    if (held == per_client_ || held >= total_ - used_) return false;
     by_client_[client]++;
     used_++;
     return true;
