@@ -20,7 +20,7 @@ import { withdrawChallenges } from './challenges.ts';
 import { Expiries } from './expiry.ts';
 import { type Claim, claimRecord, hostClaims, type RouteObjects } from './host-claims.ts';
 import { Issuer, type IssuerOptions } from './issuer.ts';
-import { OrderShares, WorkerShares } from './namespace-shares.ts';
+import { OrderShares } from './namespace-shares.ts';
 import { deleteRecord, readRecord, recordedKeys } from './order-record.ts';
 import { type CertificateRequest, certificateRequests } from './requests.ts';
 import { recordLifetimeMs, withoutExpired } from './schedule.ts';
@@ -32,6 +32,8 @@ export interface AcmeOptions extends AccountOptions {
 }
 
 const workers = 16;
+/** An order holds its worker for up to minutes. */
+const workersPerNamespace = 4;
 
 const fingerprint = (request: CertificateRequest | undefined): string =>
   JSON.stringify([
@@ -77,10 +79,9 @@ export class AcmeController {
       logger,
     });
     this.#recorder = createEventRecorder(client, { component: 'balsa-acme', logger });
-    this.#queue = createWorkQueue('acme', { logger, clock, baseDelayMs: 1000 });
-    const shares = new WorkerShares((key) => this.#queue.add(key));
+    this.#queue = createWorkQueue('acme', { logger, clock, baseDelayMs: 1000, workersPerNamespace });
     // Waiting for the events keeps one namespace's from filling the recorder's queue, which would drop the others'.
-    this.#queue.run((key) => shares.run(key, () => this.#reconcile(key).then(() => this.#recorder.flush())), workers);
+    this.#queue.run((key) => this.#reconcile(key).then(() => this.#recorder.flush()), workers);
     this.#gateways = new GatewayObjects(client, logger, changed, true);
     this.#ingresses = new IngressObjects(client, logger, changed);
     const { informers } = this.#ingresses;

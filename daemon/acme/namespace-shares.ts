@@ -1,39 +1,8 @@
-/** Each namespace's share of the workers, and of the orders that the CA allows the cluster's account. */
+/** Each namespace's share of the orders that the CA allows the cluster's account. */
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Clock } from '../lib/clock.ts';
 
 const namespaceOf = (key: string): string => splitKey(key).namespace ?? '';
-
-const workersPerNamespace = 4;
-
-/** An order holds its worker for up to minutes, so a namespace's further Secrets wait outside the queue. */
-export class WorkerShares {
-  readonly #requeue: (key: string) => void;
-  readonly #namespaces = new Map<string, { running: number; readonly waiting: Set<string> }>();
-
-  constructor(requeue: (key: string) => void) {
-    this.#requeue = requeue;
-  }
-
-  /** Runs `work` for the Secret `key`, or requeues the key when its namespace has a free worker. */
-  async run(key: string, work: () => Promise<void>): Promise<void> {
-    const share = this.#namespaces.get(namespaceOf(key)) ?? { running: 0, waiting: new Set() };
-    this.#namespaces.set(namespaceOf(key), share);
-    if (share.running >= workersPerNamespace) return void share.waiting.add(key);
-    share.waiting.delete(key);
-    share.running++;
-    try {
-      await work();
-    } finally {
-      share.running--;
-      const [next] = share.waiting;
-      if (next !== undefined) {
-        share.waiting.delete(next);
-        this.#requeue(next);
-      } else if (share.running === 0) this.#namespaces.delete(namespaceOf(key));
-    }
-  }
-}
 
 /** Half of what Let's Encrypt allows an account: 300 orders in 3 hours, renewals not counted. */
 export const ordersPerNamespace = { count: 150, hours: 3 } as const;

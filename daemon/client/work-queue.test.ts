@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { storageLimitCause } from '../apimachinery/balsa/storage-limit-error.ts';
+import { eventually } from '../lib/testing/eventually.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { limitedRecordingLogger } from '../lib/testing/recording-logger.ts';
 import { createWorkQueue } from './work-queue.ts';
@@ -12,6 +13,32 @@ const turn = async () => {
     await new Promise<void>((resolve) => setImmediate(resolve));
   }
 };
+
+t.test("a namespace's backlog delays another namespace's key by one turn", async (t) => {
+  const queue = createWorkQueue('test');
+  for (const key of ['a/1', 'a/2', 'a/3', 'b/1', 'node-1', 'node-2', 'b/2']) queue.add(key);
+  const handled: string[] = [];
+  queue.run(async (key) => void handled.push(key), 1);
+  await eventually('all keys', () => handled.length === 7);
+  t.same(handled, ['a/1', 'b/1', 'node-1', 'a/2', 'b/2', 'node-2', 'a/3']);
+  await queue.shutDown();
+});
+
+t.test('a namespace whose reconciles hang leaves workers to the others', async (t) => {
+  const queue = createWorkQueue('test', { workersPerNamespace: 2, namespaceOf: (key) => key[0] });
+  const running = new Map<string, () => void>();
+  queue.run((key) => new Promise<void>((end) => running.set(key, end)), 3);
+  for (const key of ['a1', 'a2', 'a3', 'b1']) queue.add(key);
+  await turn();
+  t.same([...running.keys()], ['a1', 'a2', 'b1']);
+  running.get('b1')();
+  await turn();
+  t.notOk(running.has('a3'), 'the last worker stays free');
+  running.get('a1')();
+  await eventually('the next key of the namespace', () => running.has('a3'));
+  for (const end of running.values()) end();
+  await queue.shutDown();
+});
 
 t.test('many additions before a key is handled count as one', async (t) => {
   const queue = createWorkQueue('test');

@@ -5,12 +5,14 @@ import { type BackoffLimits, backoffMs } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { RequestAbortedError } from './abortable-client.ts';
 import type { ClientLogger } from './client-logger.ts';
+import { FairKeys } from './fair-keys.ts';
 import { isNamespaceDeleted } from './namespace-errors.ts';
 import { type QueueMetrics, queueMetrics } from './work-queue-metrics.ts';
 
 /**
  * A queue of keys with client-go's guarantees: a key is handled by one worker at a time, a key added while it is handled
- * is handled once more afterwards, and many additions before it is handled count as one.
+ * is handled once more afterwards, and many additions before it is handled count as one. Namespaces take turns, so
+ * that one with many keys does not keep the others waiting.
  */
 export interface WorkQueue {
   add(key: string): void;
@@ -43,12 +45,18 @@ export interface WorkQueueOptions {
   readonly maxDelayMs?: number;
   /** Each reconcile waits for a time slice there. */
   readonly background?: Pick<BackgroundWork, 'turn' | 'isSaturated'> | undefined;
+  /** For reconciles that a namespace's users can make slow: the most workers that one namespace gets. Default: all. */
+  readonly workersPerNamespace?: number | undefined;
+  /** The namespace whose turn a key takes. Default: the part before the key's first slash, if it has one. */
+  readonly namespaceOf?: (key: string) => string;
 }
 
 /** Keys handled in a row may not hold the event loop longer than this. */
 const sliceMs = 10;
 /** How long a key rests after the storage limit has refused its reconcile. */
 const storageFullBackoff = { initialMs: 1000, maxMs: 15_000 };
+
+const namespaceInKey = (key: string): string => key.slice(0, Math.max(0, key.indexOf('/')));
 
 class KeyedWorkQueue implements WorkQueue {
   readonly #name: string;
@@ -57,9 +65,11 @@ class KeyedWorkQueue implements WorkQueue {
   readonly #clock: Clock;
   readonly #backoff: BackoffLimits;
   readonly #background: WorkQueueOptions['background'];
-  /** Keys to handle, in order, with the time they were added. */
-  readonly #ready = new Map<string, number>();
+  readonly #namespaceOf: (key: string) => string;
+  readonly #mayRun: (namespace: string) => boolean;
+  readonly #ready = new FairKeys();
   readonly #running = new Set<string>();
+  readonly #runningByNamespace = new Map<string, number>();
   /** Keys added while they were running: ready again once done. */
   readonly #again = new Set<string>();
   readonly #waiting = new Map<string, { readonly at: number; readonly cancel: () => void }>();
@@ -84,6 +94,9 @@ class KeyedWorkQueue implements WorkQueue {
     this.#background = options.background;
     this.#clock = options.clock ?? systemClock;
     this.#backoff = { initialMs: options.baseDelayMs ?? 5, maxMs: options.maxDelayMs ?? 1_000_000 };
+    const { namespaceOf = namespaceInKey, workersPerNamespace = Number.POSITIVE_INFINITY } = options;
+    this.#namespaceOf = namespaceOf;
+    this.#mayRun = (namespace) => (this.#runningByNamespace.get(namespace) ?? 0) < workersPerNamespace;
   }
 
   get length(): number {
@@ -102,9 +115,8 @@ class KeyedWorkQueue implements WorkQueue {
       return;
     }
     if (!this.#ready.has(key)) {
-      this.#ready.set(key, this.#clock.elapsed());
+      this.#makeReady(key);
       this.#metrics.adds++;
-      this.#metrics.depth = this.#ready.size;
       this.#pump();
     }
   }
@@ -186,6 +198,17 @@ class KeyedWorkQueue implements WorkQueue {
     }
   }
 
+  #makeReady(key: string): void {
+    this.#ready.add({ key, namespace: this.#namespaceOf(key), addedAt: this.#clock.elapsed() });
+    this.#metrics.depth = this.#ready.size;
+  }
+
+  #countRunning(namespace: string, change: number): void {
+    const running = (this.#runningByNamespace.get(namespace) ?? 0) + change;
+    if (running === 0) this.#runningByNamespace.delete(namespace);
+    else this.#runningByNamespace.set(namespace, running);
+  }
+
   #pump(): void {
     if (this.#reconcile === undefined || this.#yielding) {
       return;
@@ -195,21 +218,21 @@ class KeyedWorkQueue implements WorkQueue {
     }
     this.#busy = true;
     while (this.#running.size < this.#workers) {
-      const next = this.#ready.entries().next();
-      if (next.done === true) {
+      const next = this.#ready.take(this.#mayRun);
+      if (next === undefined) {
         this.#busy = this.#running.size > 0;
         return;
       }
-      const [key, addedAt] = next.value;
-      this.#ready.delete(key);
+      const { key, namespace, addedAt } = next;
       this.#running.add(key);
+      this.#countRunning(namespace, 1);
       this.#metrics.depth = this.#ready.size;
       this.#metrics.queueDuration.observe((this.#clock.elapsed() - addedAt) / 1000);
-      void this.#handle(key, this.#reconcile);
+      void this.#handle(key, namespace, this.#reconcile);
     }
   }
 
-  async #handle(key: string, reconcile: (key: string) => Promise<void>): Promise<void> {
+  async #handle(key: string, namespace: string, reconcile: (key: string) => Promise<void>): Promise<void> {
     // Leaves the caller of add() first: handlers of informers must not run a reconcile in their midst.
     await this.#background?.turn(this.#name);
     // The reconcile will see what has changed meanwhile.
@@ -234,6 +257,7 @@ class KeyedWorkQueue implements WorkQueue {
     const end = performance.now();
     this.#metrics.workDuration.observe((end - start) / 1000);
     this.#running.delete(key);
+    this.#countRunning(namespace, -1);
     this.#putBack.delete(key);
     if (this.#closed) {
       if (this.#running.size === 0) {
@@ -241,10 +265,7 @@ class KeyedWorkQueue implements WorkQueue {
       }
       return;
     }
-    if (this.#again.delete(key)) {
-      this.#ready.set(key, this.#clock.elapsed());
-      this.#metrics.depth = this.#ready.size;
-    }
+    if (this.#again.delete(key)) this.#makeReady(key);
     this.#continue(end);
   }
 

@@ -63,7 +63,12 @@ export interface ControllerContext {
     options?: InformerOptions,
   ): Informer<T>;
   /** A queue whose keys are handed to `reconcile`, which is retried with back-off when it throws. */
-  reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue;
+  reconciler(
+    name: string,
+    workers: number,
+    reconcile: (key: string) => Promise<void>,
+    workersPerNamespace?: number,
+  ): WorkQueue;
   event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void;
   /** Tells the user that the work for an object is slowed, because it is undone again and again. */
   reportLoop(subject: ObjectReference, message: string): void;

@@ -66,7 +66,7 @@ export const controllerRows: readonly ControllerRow[] = [
   row('job-controller', 'job-controller', 5, startJobController),
   row('cronjob-controller', 'cronjob-controller', 5, startCronJobController),
   row('ttl-after-finished-controller', 'ttl-after-finished-controller', 5, startTtlAfterFinishedController),
-  row('horizontal-pod-autoscaler-controller', 'horizontal-pod-autoscaler', 5, startHorizontalPodAutoscaler),
+  row('horizontal-pod-autoscaler-controller', 'horizontal-pod-autoscaler', 20, startHorizontalPodAutoscaler),
   row('disruption-controller', 'disruption-controller', 1, startDisruptionController, 'controllermanager'),
   row('clusterrole-aggregation-controller', 'clusterrole-aggregation-controller', 5, startClusterRoleAggregation),
   row(

@@ -84,8 +84,18 @@ export class RunningController implements ControllerContext {
     return informer;
   }
 
-  reconciler(name: string, workers: number, reconcile: (key: string) => Promise<void>): WorkQueue {
-    const queue = createWorkQueue(name, { logger: this.logger, clock: this.clock, background: this.#background });
+  reconciler(
+    name: string,
+    workers: number,
+    reconcile: (key: string) => Promise<void>,
+    workersPerNamespace?: number,
+  ): WorkQueue {
+    const queue = createWorkQueue(name, {
+      logger: this.logger,
+      clock: this.clock,
+      background: this.#background,
+      workersPerNamespace,
+    });
     const braked = (key: string): Promise<void> =>
       reconcile(key).catch((error: unknown) => {
         if (!(error instanceof BrakedError)) throw error;

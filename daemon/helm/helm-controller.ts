@@ -29,7 +29,9 @@ import { releaseOf } from './release-history.ts';
 import { watchReleases } from './release-watch.ts';
 import { UntrustedInputError } from './untrusted-input.ts';
 
-const workers = 4;
+const workers = 5;
+/** The users of a target namespace can keep helm waiting for a hook or a deletion, until its timeout. */
+const workersPerNamespace = 4;
 const defaultSettleMs = 2000;
 const retry = { baseDelayMs: 2000, maxDelayMs: 120_000 };
 /** One helm writes several records. */
@@ -60,7 +62,11 @@ export class HelmController {
     const { client, clock, logger } = options;
     this.#context = { settleMs: defaultSettleMs, ...options, signal: this.#stopping.signal };
     this.#informers = createSharedInformers(client, logger);
-    this.#queue = createWorkQueue('helm', { logger, clock, ...retry });
+    const namespaceOf = (key: string): string => {
+      const chart = this.#watched.get(helmcharts)?.lister.get(key) as HelmChart | undefined;
+      return chart === undefined ? '' : releaseOf(chart).namespace;
+    };
+    this.#queue = createWorkQueue('helm', { logger, clock, ...retry, workersPerNamespace, namespaceOf });
     this.#chartCrd = this.#followCrd(helmcharts);
     this.#followCrd(helmchartconfigs);
     this.#queue.add(crdsKey);

@@ -26,6 +26,8 @@ import { TargetSelectors } from './target-selectors.ts';
 
 /** How often each autoscaler is looked at. */
 const periodMs = 15_000;
+/** An autoscaler waits for each of its metrics, and an adapter may ask a server that the namespace's users run. */
+const workersPerNamespace = 5;
 
 export function startHorizontalPodAutoscaler(context: ControllerContext, workers: number): void {
   new Autoscaler(context, workers);
@@ -64,7 +66,12 @@ class Autoscaler {
 
   constructor(context: ControllerContext, workers: number) {
     this.#context = context;
-    this.#queue = context.reconciler('horizontalpodautoscaler', workers, (key) => this.#reconcile(key));
+    this.#queue = context.reconciler(
+      'horizontalpodautoscaler',
+      workers,
+      (key) => this.#reconcile(key),
+      workersPerNamespace,
+    );
     this.#autoscalers = context.watch(horizontalpodautoscalers, {
       onAdd: (autoscaler) => this.#queue.add(keyOf(autoscaler)),
       onUpdate: (autoscaler, old) => {
