@@ -1,7 +1,10 @@
+import { own } from '../lib/own-keys.ts';
+import { localPathOf } from './balsa/local-path.ts';
 import { labelSelectorMatcher } from './label-selector.ts';
 import { nodeMatchesTerm } from './node-selector.ts';
 import { parseQuantity, type Quantity } from './quantity.ts';
 import type { Node, ObjectReference, PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
+import type { StorageClass } from './types/storage-v1.ts';
 
 export const bindCompleted = 'pv.kubernetes.io/bind-completed';
 export const boundByController = 'pv.kubernetes.io/bound-by-controller';
@@ -31,9 +34,20 @@ export const isBound = ({ metadata, spec }: PersistentVolumeClaim): boolean =>
   Boolean(spec.volumeName) && metadata.annotations?.[bindCompleted] !== undefined;
 
 /** Whether the node satisfies the volume's node affinity. */
-export function nodeMatchesVolume(node: Node, { spec }: PersistentVolume): boolean {
-  return spec.nodeAffinity?.required?.nodeSelectorTerms.some((term) => nodeMatchesTerm(node, term)) ?? true;
+export function nodeMatchesVolume(node: Node, volume: PersistentVolume): boolean {
+  const matches = volume.spec.nodeAffinity?.required?.nodeSelectorTerms.some((term) => nodeMatchesTerm(node, term));
+  // A node writes its own hostname label, and could draw the pods of another node's local-path volume to itself.
+  return matches === undefined || (matches && (localPathOf(volume)?.node ?? node.metadata.name) === node.metadata.name);
 }
+
+/** Whether the class may have volumes on the node. */
+export const allowsNode = ({ allowedTopologies: terms = [] }: StorageClass, node: Node | undefined): boolean =>
+  terms.length === 0 ||
+  terms.some((term) =>
+    term.matchLabelExpressions?.every(({ key, values }) =>
+      values.some((value) => value === own(node?.metadata.labels, key)),
+    ),
+  );
 
 export const requestOf = ({ spec }: PersistentVolumeClaim): Quantity =>
   parseQuantity(spec.resources?.requests?.['storage'] ?? '0');

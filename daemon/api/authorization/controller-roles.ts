@@ -180,6 +180,7 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
       rule('', ['nodes'], ['list', 'patch', 'watch']),
       // Balsa's too.
       rule('', ['configmaps'], ['get'], ['local-path-config']),
+      rule('authorization.k8s.io', ['subjectaccessreviews'], ['create']),
       rule('', ['events'], ['watch']),
       ...events,
     ],

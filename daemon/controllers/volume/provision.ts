@@ -15,7 +15,13 @@ import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../apima
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import { classOf, noProvisioner, selectedNode, storageProvisioner } from '../../apimachinery/volume-match.ts';
+import {
+  allowsNode,
+  classOf,
+  noProvisioner,
+  selectedNode,
+  storageProvisioner,
+} from '../../apimachinery/volume-match.ts';
 import { withOperation } from '../../client/volume-operations.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
@@ -34,7 +40,7 @@ export async function provision(
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
   }
-  const provisioner = provisionerFor(context, claim, storageClass);
+  const provisioner = await provisionerFor(context, claim, storageClass);
   if (provisioner.startsWith('kubernetes.io/')) {
     const instead =
       provisioner === noProvisioner ? 'create a PersistentVolume for the claim' : 'use the class of a CSI driver';
@@ -93,6 +99,10 @@ async function provisionLocalPath(
       'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
+  // The claim's user can select a node, as the scheduler does.
+  const selected = claim.metadata.annotations?.[selectedNode];
+  if (selected !== undefined && !allowsNode(storageClass, node))
+    return reschedule(context, claim, `the selected node is not in the allowedTopologies of ${classOf(claim)}`);
   const refusal = whySizeIsRefused(storageClass, node);
   if (refusal !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);

@@ -3,6 +3,7 @@ import t from 'tap';
 import {
   configmaps,
   deployments,
+  nodes,
   persistentvolumeclaims,
   persistentvolumes,
   storageclasses,
@@ -85,4 +86,35 @@ t.test('local-path-config chooses the directory', async (t) => {
   await cluster.client.delete(deployments, { namespace: 'storage', name: 'too-late' });
   t.same(await claim('other', 'plain', 'b'), [balsa, '/default'], 'not where k3s-uninstall.sh deletes');
   t.same(await claim('nowhere', 'plain', 'diskless'), [balsa, undefined]);
+});
+
+t.test("a user's Deployment that looks like the provisioner takes no claim", async (t) => {
+  const { cluster, claim } = await start(t);
+  cluster.client.review = async (_, review) => {
+    const { user, resourceAttributes } = review.spec;
+    t.same(resourceAttributes, { verb: 'create', resource: 'persistentvolumes' });
+    return { ...review, status: { allowed: user === 'system:serviceaccount:storage:default' } };
+  };
+  await cluster.client.create(deployments, { ...provisioner(''), metadata: { namespace: 'team', name: 'fake' } });
+  await cluster.advance(1);
+  t.same(await claim('first'), [balsa, '/default']);
+  await cluster.client.create(deployments, provisioner('real'));
+  await cluster.advance(1);
+  t.same(await claim('second'), [rancher, undefined]);
+});
+
+t.test("a node that the claim's user has selected must be in the class's allowedTopologies", async (t) => {
+  const { cluster, claim, events } = await start(t);
+  for (const name of ['a', 'b']) await cluster.client.create(nodes, { metadata: { name, labels: { disk: name } } });
+  await cluster.client.create(storageclasses, {
+    metadata: { name: 'on-a' },
+    provisioner: balsa,
+    volumeBindingMode: 'WaitForFirstConsumer',
+    allowedTopologies: [{ matchLabelExpressions: [{ key: 'disk', values: ['a'] }] }],
+  });
+  await cluster.advance(1);
+  t.same(await claim('allowed', 'on-a', 'a'), [balsa, '/default']);
+  t.same(await claim('elsewhere', 'on-a', 'b'), [balsa, undefined]);
+  t.same(await claim('unknown', 'on-a', 'c'), [balsa, undefined]);
+  t.match(await events(), /ProvisioningFailed .*not in the allowedTopologies of on-a/);
 });

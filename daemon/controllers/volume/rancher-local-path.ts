@@ -4,7 +4,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { classDirectoryOf, localPathProvisioner, rancherProvisioner } from '../../apimachinery/balsa/local-path.ts';
 import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { Container, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { configmaps, deployments } from '../../apimachinery/types/resources.ts';
+import { configmaps, deployments, subjectaccessreviews } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { selectedNode, storageProvisioner } from '../../apimachinery/volume-match.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -34,21 +34,38 @@ function runsRancherProvisioner({ image = '', command = [], args = [], env = [] 
 export const isRancherProvisioner = ({ spec }: Deployment): boolean =>
   spec?.template?.spec?.containers?.some(runsRancherProvisioner) ?? false;
 
+/** Any user can write a Deployment that looks like the provisioner. Only an administrator can let it create volumes. */
+async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec }: Deployment): Promise<boolean> {
+  const account = `${metadata.namespace}:${spec.template.spec?.serviceAccountName || 'default'}`;
+  const { status } = await client.review(subjectaccessreviews, {
+    apiVersion: 'authorization.k8s.io/v1',
+    kind: 'SubjectAccessReview',
+    metadata: {},
+    spec: {
+      user: `system:serviceaccount:${account}`,
+      groups: ['system:serviceaccounts', `system:serviceaccounts:${metadata.namespace}`, 'system:authenticated'],
+      resourceAttributes: { verb: 'create', resource: 'persistentvolumes' },
+    },
+  });
+  return status?.allowed === true;
+}
+
 const standsIn = ({ settings }: ControllerContext): boolean => settings.k3sNames === true && !settings.withoutLocalPath;
 
 /**
  * Returns the provisioner that gets a claim. A provisioner acts only on claims that are annotated with its name, and a claim that
  * Balsa has got stays Balsa's, so no claim has two.
  */
-export function provisionerFor(
+export async function provisionerFor(
   context: ControllerContext,
   claim: PersistentVolumeClaim,
   { provisioner }: StorageClass,
-): string {
+): Promise<string> {
   if (provisioner !== rancherProvisioner || !standsIn(context)) return provisioner;
-  const isTaken = claim.metadata.annotations?.[storageProvisioner] === localPathProvisioner;
-  const isInstalled = context.informer(deployments).lister.list().some(isRancherProvisioner);
-  return isInstalled && !isTaken ? provisioner : localPathProvisioner;
+  if (claim.metadata.annotations?.[storageProvisioner] === localPathProvisioner) return localPathProvisioner;
+  for (const deployment of context.informer(deployments).lister.list().filter(isRancherProvisioner))
+    if (await mayCreateVolumes(context, deployment)) return provisioner;
+  return localPathProvisioner;
 }
 
 /** Returns a sentence to append to the event of a claim that waits for `provisioner`, or ''. */

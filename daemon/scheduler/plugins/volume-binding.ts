@@ -5,6 +5,7 @@ import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import {
+  allowsNode,
   availableVolumes,
   classOf,
   isBound,
@@ -110,15 +111,7 @@ function whyNotProvisioned(cycle: Cycle, claim: PersistentVolumeClaim, node: Nod
   if (storageClass === undefined || storageClass.provisioner === noProvisioner) {
     return bindConflict;
   }
-  const terms = storageClass.allowedTopologies ?? [];
-  const isAllowed =
-    terms.length === 0 ||
-    terms.some((term) =>
-      term.matchLabelExpressions?.every(({ key, values }) => values.some((value) => value === node.label(key))),
-    );
-  if (!isAllowed) {
-    return bindConflict;
-  }
+  if (!allowsNode(storageClass, node.node)) return bindConflict;
   return hasSpace(cycle, claim, storageClass, node) ? undefined : notEnoughSpace;
 }
 
