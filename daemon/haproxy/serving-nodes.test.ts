@@ -1,5 +1,5 @@
 import t from 'tap';
-import { servingNodes } from './serving-nodes.ts';
+import { reportAnnotation, servingNodes } from './serving-nodes.ts';
 
 t.test('an external address replaces only the internal one of its IP family', async (t) => {
   const addresses = [
@@ -9,4 +9,11 @@ t.test('an external address replaces only the internal one of its IP family', as
   ];
   const node = { metadata: { name: 'a' }, status: { addresses, conditions: [{ type: 'Ready', status: 'True' }] } };
   t.strictSame(servingNodes([node]), [{ name: 'a', addresses: ['192.0.2.1', 'fd00::1'] }]);
+});
+
+t.test("a node's report yields only ports, because they go into an EndpointSlice that all nodes share", async (t) => {
+  const report = { ports: { ingress: [80, 0, 70_000, 1.5, '443', null, {}] } };
+  const metadata = { name: 'a', annotations: { [reportAnnotation]: JSON.stringify(report) } };
+  const node = { metadata, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
+  t.strictSame(servingNodes([node])[0].report.ports, { ingress: [80] });
 });

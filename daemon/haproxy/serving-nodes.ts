@@ -1,4 +1,5 @@
 import { isConditionTrue } from '../apimachinery/conditions.ts';
+import { validPort } from '../apimachinery/name-syntax.ts';
 import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 
@@ -48,7 +49,9 @@ function reportOf(text: string): NodeReport {
       text,
     ) as NodeReport;
     return {
-      ports: Object.fromEntries(Object.entries(ports).map(([source, served]) => [source, list(served)])),
+      ports: Object.fromEntries(
+        Object.entries(ports).map(([source, served]) => [source, list(served).filter(validPort)]),
+      ),
       ...(ingressPorts && { ingressPorts }),
       ...(sockets && { sockets: list(sockets) }),
       unavailable: list(unavailable),
