@@ -42,13 +42,23 @@ export function undoBackups(control: ControlClient): UndoBackups {
   };
 }
 
-/** The volume's newest backup, or else the one that it was filled from. */
+const isForeign = (origin: string): boolean => origin === 'earlier namespace' || origin === 'other cluster';
+
+/** The shortest ID that the provisioner takes. */
+const minIdLength = 8;
+
+/**
+ * The volume's newest backup, or else the one that it was filled from. An administrator also sees the backups of earlier namespaces
+ * of that name, and the claim's user may have written any volume and any ID into it.
+ */
 export async function lastBackupOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
   const { namespace = '', name = '' } = claim.metadata;
   const all = (await backups?.list(namespace, name)) ?? [];
-  const source = backupNamedBy(claim);
-  const ofVolume = all.filter(({ volume }) => volume === claim.spec.volumeName);
-  return newestOwn(ofVolume) ?? all.find(({ id }) => source !== undefined && id.startsWith(source));
+  const source = backupNamedBy(claim) ?? '';
+  const { volumeName } = claim.spec;
+  const hadVolume = claim.status?.phase === 'Bound' || volumeName === `pvc-${claim.metadata.uid}`;
+  const ofVolume = all.filter(({ volume, origin }) => volume === volumeName && (hadVolume || !isForeign(origin)));
+  return newestOwn(ofVolume) ?? all.find(({ id }) => source.length >= minIdLength && id.startsWith(source));
 }
 
 /** Without `backup`, a claim that was filled from one asks for an empty volume. */

@@ -1,6 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import { backupNamedBy, backupSource } from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import {
+  backupNamedBy,
+  backupSource,
+  sourceBackupAnnotation,
+} from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
 import { planClaim } from './claims.ts';
 
@@ -57,4 +61,20 @@ t.test("a claim takes no volume that is another's, is being deleted, or cannot b
   );
   const { object, steps } = await planWith(volume('Retain'));
   t.same([object.spec.volumeName, steps[0].wanted.spec.claimRef], ['v', metadata], 'a retained one is reserved');
+});
+
+t.test("what a user writes into a claim does not get it an earlier namespace's backup", async (t) => {
+  const backup = { ...backupOf('0123abcd99'), origin: 'earlier namespace' };
+  const api = { get: () => Promise.reject({ code: status.NOT_FOUND }), backups: { list: async () => [backup] } };
+  const backupFor = async (volumeName: string, phase: string, more = {}, uid = '2') => {
+    const metadata = { namespace: 'shop', name: 'data', uid, annotations: { [boundByController]: 'yes', ...more } };
+    const claim = { metadata, spec: { volumeName }, status: { phase } };
+    return (await planClaim(api, claim, claim)).backup;
+  };
+  t.equal(await backupFor('pvc-1', 'Pending'), undefined);
+  t.equal(await backupFor('pvc-1', 'Lost'), undefined);
+  for (const id of ['', '0']) t.equal(await backupFor('pvc-2', 'Bound', { [sourceBackupAnnotation]: id }), undefined);
+  t.equal(await backupFor('pvc-1', 'Bound'), backup, 'a claim that had the volume comes back with its namespace');
+  t.equal(await backupFor('pvc-1', 'Lost', {}, '1'), backup);
+  t.equal(await backupFor('pvc-2', 'Bound', { [sourceBackupAnnotation]: '0123abcd' }), backup);
 });

@@ -18,6 +18,8 @@ t.test('a volume that may be in use is not removed', async (t) => {
   const claim = { metadata: { namespace: 'team', name: 'db' }, spec: { volumeName: 'pvc-1' } };
   const rescue = { metadata: { name: 'rescue' }, spec: { local: { path: `${row.path}/data` } } };
   await t.rejects(orderRemoval(listing([claim]), row, [volume]), /belongs to the claim team.db/);
+  const pending = { metadata: { ...claim.metadata, uid: '1' }, spec: {} };
+  await t.rejects(orderRemoval(listing([pending]), { ...row, status: 'Orphaned' }, []), /belongs to the claim team.db/);
   await t.rejects(orderRemoval(listing(new Error('forbidden')), row, [volume]), /forbidden/);
   await t.rejects(orderRemoval(listing([]), row, [volume, rescue]), /rescue uses the directory/);
   await t.rejects(orderRemoval(listing([]), { ...row, status: 'Available' }, [volume]), /only a Released/);

@@ -22,7 +22,8 @@ import { waitForNode } from './wait-for-node.ts';
 export async function orderRemoval(client: ControlClient, row: VolumeRow, volumes: readonly PersistentVolume[]) {
   const { volume: name, path } = row;
   const claims = await list<PersistentVolumeClaim>(client, { resource: 'persistentvolumeclaims', allNamespaces: true });
-  const claim = claims.find(({ spec }) => spec.volumeName === name)?.metadata;
+  // A node can report a directory for a claim that has no volume yet, and the claim would be bound to the order.
+  const claim = claims.find(({ metadata, spec }) => (spec.volumeName || `pvc-${metadata.uid}`) === name)?.metadata;
   if (claim !== undefined)
     throw new Error(`${name} belongs to the claim ${claim.namespace}/${claim.name}: delete that first`);
   const other = volumes.find((volume) => volume.metadata.name !== name && usesDirectory(volume, path));
