@@ -12,6 +12,8 @@ const line = (text: string): string =>
   escaped(
     text.length > maxLineLength ? `${text.slice(0, maxLineLength - tailLength)} ... ${text.slice(-tailLength)}` : text,
   );
+/** A step may hold a command with quoted words. A long one ends before them: if it lost a quote, the rest would be shell code. */
+const step = (text: string): string => line(text.length > maxLineLength ? text.replace(/ '.*/s, ' ...') : text);
 const printableName = (name: ObjectName): ObjectName => ({ ...name, name: escaped(name.name) });
 
 function printable({ id, severity, warns, summary, evidence, next, command, objects, path }: Cause): ShownCause {
@@ -24,7 +26,7 @@ function printable({ id, severity, warns, summary, evidence, next, command, obje
     ...(warns && { warns }),
     summary: line(summary),
     evidence: [...lines.slice(0, maxEvidenceLines).map(line), ...more],
-    ...(next === undefined ? {} : { next: line(next) }),
+    ...(next === undefined ? {} : { next: step(next) }),
     ...(offered === undefined ? {} : { command: escaped(offered) }),
     objects: objects.map(printableName),
     path: path.map(printableName),

@@ -1,13 +1,29 @@
 import { isIP } from 'node:net';
+import { podCidrsOf } from '../../../daemon/apimachinery/node-addresses.ts';
 import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { cidrsContain } from '../../../daemon/lib/ip.ts';
 import { type Finding, warning } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import { createCommand, inTurn, patchCommand } from '../remedies.ts';
 import type { Check } from '../walk.ts';
 import { editCommand } from '../words.ts';
 import { addressesOfName } from './host-name.ts';
 
-function isAddress(service: Service, address: string): Finding {
+/** Whether the address is a node's or a pod's. */
+const isInCluster = (address: string, facts: Facts): boolean =>
+  (facts.list(nodes, { quiet: true }) ?? []).some(
+    (node) => cidrsContain(podCidrsOf(node), address) || node.status?.addresses?.some((one) => one.address === address),
+  );
+
+function isAddress(service: Service, address: string, facts: Facts): Finding {
+  const found = {
+    id: 'ExternalName',
+    severity: 'fault',
+    summary: `its externalName ${address} is an address, which DNS takes for a name, so pods cannot resolve it`,
+  } as const;
+  // The role edit may not write endpoints, because the Ingress proxy passes NetworkPolicies on its way to them.
+  if (isInCluster(address, facts)) return { ...found, next: 'name the Service of that pod or node instead' };
   const { name = '' } = service.metadata;
   const slice = {
     apiVersion: 'discovery.k8s.io/v1',
@@ -23,10 +39,8 @@ function isAddress(service: Service, address: string): Finding {
   };
   const headless = { spec: { type: 'ClusterIP', clusterIP: 'None', externalName: null, selector: null } };
   return {
-    id: 'ExternalName',
-    severity: 'fault',
-    summary: `its externalName ${address} is an address, which DNS takes for a name, so pods cannot resolve it`,
-    next: 'make it a headless Service with that address as its endpoint',
+    ...found,
+    next: 'if this namespace may publish that address, make it the endpoint of a headless Service',
     command: inTurn(createCommand(service, slice), patchCommand(service, headless)),
   };
 }
@@ -34,7 +48,7 @@ function isAddress(service: Service, address: string): Finding {
 export const checkExternalName: Check<Service> = (service, { facts, follow }) => {
   if (service.spec.type !== 'ExternalName') return undefined;
   const target = service.spec.externalName?.replace(/\.$/, '') ?? '';
-  if (isIP(target)) return isAddress(service, target);
+  if (isIP(target)) return isAddress(service, target, facts);
   if (!facts.thorough) return undefined;
   const [name = '', namespace = service.metadata.namespace, svc = 'svc', ...domain] = target.split('.');
   const isFull = domain.join('.') === 'cluster.local';

@@ -30,10 +30,16 @@ function misfit(volume: PersistentVolume, claim: Claim): string | undefined {
 }
 
 function retained(volume: PersistentVolume, { metadata: { namespace, name } }: Claim): Finding {
-  return {
+  const found = {
     id: 'VolumeReleased',
     severity: 'fault',
     summary: `PersistentVolume ${volume.metadata.name} fits it, but its claimRef still names the deleted claim ${holderOf(volume)}`,
+  } as const;
+  // Any user can write a claim that fits, or names, another namespace's volume.
+  if (volume.spec.claimRef?.namespace !== namespace)
+    return { ...found, next: "it holds another namespace's data: create a volume for this claim" };
+  return {
+    ...found,
     next: "if this claim may have that one's data, reserve the volume for it",
     // Without any claimRef, another claim could take the data first.
     command: patchCommand(volume, { spec: { claimRef: { namespace, name, uid: null, resourceVersion: null } } }),
@@ -56,8 +62,9 @@ export const checkCandidates: Check<Claim> = (claim, { facts }) => {
   const released = fitting.filter(
     ({ spec, status }) => status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Retain',
   );
+  const ofNamespace = released.filter(({ spec }) => spec.claimRef?.namespace === claim.metadata.namespace);
   const own =
-    released.find((volume) => holderOf(volume) === `${claim.metadata.namespace}/${claim.metadata.name}`) ?? released[0];
+    ofNamespace.find(({ spec }) => spec.claimRef?.name === claim.metadata.name) ?? ofNamespace[0] ?? released[0];
   if (own !== undefined) return retained(own, claim);
   const { accessModes, resources } = claim.spec;
   return {

@@ -669,12 +669,12 @@ export const broken: Record<string, Setup> = {
   'retained-volume-by-name': {
     ask: 'pod/db',
     objects: [
-      retained('named', 'default'),
+      retained('named', 'retained-volume-by-name'),
       claim('new', { storageClassName: 'named', volumeName: 'named' }),
       demoPod('db', using('new')),
     ],
     causes: ['VolumeReleased'],
-    says: /deleted claim default\/data/,
+    says: /deleted claim retained-volume-by-name\/data/,
   },
   'missing-volume': {
     ask: 'pod/db',
