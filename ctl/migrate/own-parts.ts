@@ -1,5 +1,6 @@
 // The built-in parts that must be off, because the cluster brings a program of its own for that job.
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Part } from '../../daemon/config/parts.ts';
 import type { Fates } from './fates.ts';
 import { isBundledChart } from './traefik-need.ts';
@@ -24,7 +25,12 @@ const signs: readonly (readonly [Part, (object: KubernetesObject) => boolean])[]
 ];
 
 export function ownPartsOf({ objects }: Fates): OwnPart[] {
-  const moving = objects.filter(({ fate }) => fate.is === 'moves').map(({ object }) => object);
+  // Any user can name a DaemonSet like a network's agent. A real one runs where pods may use the host's network.
+  const onHostNetwork = objects.filter(({ object }) => object.kind === 'Pod' && (object as Pod).spec.hostNetwork);
+  const trusted = new Set([undefined, 'kube-system', ...onHostNetwork.map(({ object }) => object.metadata?.namespace)]);
+  const moving = objects
+    .filter(({ fate, object }) => fate.is === 'moves' && trusted.has(object.metadata?.namespace))
+    .map(({ object }) => object);
   const hadBundledTraefik = objects.some(({ object }) => isBundledChart(object));
   // An Ingress that the cluster's own controller does not serve was not published.
   const ingress = ['ingress', ({ kind }: KubernetesObject) => kind === 'IngressClass' && !hadBundledTraefik] as const;

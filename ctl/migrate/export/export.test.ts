@@ -31,9 +31,9 @@ t.test('the file is private and exact, and replaces only an export of the same c
 t.test('address ranges come from objects, flags, or the addresses in use', async (t) => {
   const service = (key, clusterIP, nodePort?) =>
     object('v1', 'Service', key, { spec: { clusterIP, ports: [{ nodePort }] } });
-  const node = (args, podCIDRs) =>
+  const node = (args, podCIDRs, labels: object = { 'node-role.kubernetes.io/control-plane': 'true' }) =>
     object('v1', 'Node', 'a', {
-      metadata: { annotations: { 'k3s.io/node-args': JSON.stringify(args) } },
+      metadata: { labels, annotations: { 'k3s.io/node-args': JSON.stringify(args) } },
       spec: { podCIDRs },
     });
   t.same(exportOf([node(['server'], ['10.42.0.0/24']), service('kube-system/kube-dns', '10.43.0.10')]).settings, {
@@ -57,6 +57,8 @@ t.test('address ranges come from objects, flags, or the addresses in use', async
     podCidr: '10.8.0.0/16,fd00::/56',
     nodePortRange: '80-9000',
   });
+  const agent = node([...args, '--cluster-domain', 'a; b', '--service-node-port-range', '1-65535'], [], {});
+  t.same(exportOf([agent]).settings, exportOf([node(['server'], [])]).settings, 'an agent chooses no setting');
   const unknown = [
     service('default/kubernetes', '172.20.0.1'),
     service('a/b', '172.20.9.7', 8080),

@@ -1,4 +1,5 @@
 // What a cluster's objects tell about its distribution and its address ranges.
+import { isServerRole } from '../../../daemon/apimachinery/node-roles.ts';
 import type { Node, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, nodes, pods, servicecidrs, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { cidrCovers, cidrsContain, formatIp, isIpv6, parseIp } from '../../../daemon/lib/ip.ts';
@@ -34,12 +35,17 @@ export function distributionOf(objects: Objects, version: string): Distribution 
   return objectsOf(objects, configmaps).some(inKubeSystem('kubeadm-config')) ? 'kubeadm' : 'Kubernetes';
 }
 
-/** The values of a flag of k3s, or of the control plane's static pods, joined by commas. */
+/** A node cannot give itself these labels. */
+const isServer = ({ metadata }: Node): boolean => Object.keys(metadata.labels ?? {}).some(isServerRole);
+
+/** The values of a flag of k3s, or of the control plane's static pods, joined by commas. An agent can write both, so only servers count. */
 function flagValue(objects: Objects, ...names: string[]): string | undefined {
+  const servers = objectsOf(objects, nodes).filter(isServer);
   const commandLines = [
-    ...objectsOf(objects, nodes).map(k3sArgsOf),
+    ...servers.map(k3sArgsOf),
     ...objectsOf(objects, pods)
       .filter(({ metadata }) => metadata.namespace === 'kube-system' && metadata.labels?.['tier'] === 'control-plane')
+      .filter(({ spec }) => servers.some(({ metadata }) => metadata.name === spec.nodeName))
       .map(({ spec }) => spec.containers[0]?.command ?? []),
   ];
   const valuesIn = (args: readonly string[]): string[] =>

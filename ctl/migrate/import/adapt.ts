@@ -168,8 +168,9 @@ export function adapter(
   successors: ReadonlyMap<string, string>,
   notes: Notes,
 ): (type: ResourceType, object: KubernetesObject) => void {
+  // A user's DaemonSet speaks for no Service of another namespace.
   const serviceOf = ({ metadata: { namespace, labels = {} } }: DaemonSet): string =>
-    `${labels['svccontroller.k3s.cattle.io/svcnamespace'] ?? namespace}/${labels['svccontroller.k3s.cattle.io/svcname']}`;
+    `${(namespace === 'kube-system' && labels['svccontroller.k3s.cattle.io/svcnamespace']) || namespace}/${labels['svccontroller.k3s.cattle.io/svcname']}`;
   const context: Context = {
     exported,
     successors,

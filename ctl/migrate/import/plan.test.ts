@@ -179,3 +179,15 @@ t.test('the real Traefik is chosen only for objects that need it', async (t) => 
     { name: 'ingress-controller', value: 'traefik' },
   ]);
 });
+
+t.test("a user's DaemonSet does not take the address of another namespace's Service", async (t) => {
+  const status = { loadBalancer: { ingress: [{ ip: '192.0.2.9' }] } };
+  const labels = { 'svccontroller.k3s.cattle.io/svcnamespace': 'shop', 'svccontroller.k3s.cattle.io/svcname': 'web' };
+  const statusWith = (key: string) =>
+    plan([
+      object('v1', 'Service', 'shop/web', { spec: { type: 'LoadBalancer' }, status }),
+      object('apps/v1', 'DaemonSet', key, { metadata: { labels } }),
+    ]).stored['Service shop/web'].status;
+  t.strictSame(statusWith('kube-system/svclb-web'), { loadBalancer: {} });
+  t.strictSame(statusWith('team/svclb-web'), status);
+});
