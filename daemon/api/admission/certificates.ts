@@ -1,12 +1,12 @@
-// Needed by @peculiar/x509's dependency injection before it is loaded.
+import {
+  CertificateRequestError,
+  readCertificateRequest,
+  type Subject,
+} from '../../apimachinery/certificate-request.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { refusal } from './admission.ts';
-import 'reflect-metadata';
-import * as x509 from '@peculiar/x509';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
-import { errorMessage } from '../../lib/errors.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
-import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 
 const resources = ['certificatesigningrequests.certificates.k8s.io'];
 const clientSigner = 'kubernetes.io/kube-apiserver-client';
@@ -65,13 +65,12 @@ export const certificateSigning = (authorizer: () => AuthorizerChain): Admission
   },
 });
 
-/** The values of one attribute of the subject that a certificate is asked for. */
-export function subjectField(request: AdmissionRequest, name: 'CN' | 'O'): readonly string[] {
-  const pem = Buffer.from((request.object as CertificateSigningRequest).spec.request, 'base64').toString('utf8');
+/** The subject that the certificate would have. */
+export function requestedSubject(request: AdmissionRequest): Subject {
   try {
-    return new x509.Pkcs10CertificateRequest(pem).subjectName.getField(name);
+    return readCertificateRequest((request.object as CertificateSigningRequest).spec.request ?? '').subject;
   } catch (error) {
-    throw refusal(request, `unable to parse csr: ${errorMessage(error)}`);
+    throw error instanceof CertificateRequestError ? refusal(request, `unable to parse csr: ${error.message}`) : error;
   }
 }
 
@@ -83,7 +82,7 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
   validate(request) {
     const { spec } = request.object as CertificateSigningRequest;
     if (spec.signerName !== clientSigner) return;
-    if (!subjectField(request, 'O').includes(privilegedGroup)) return;
+    if (!requestedSubject(request).organizations.includes(privilegedGroup)) return;
     throw refusal(request, `use of ${clientSigner} signer with ${privilegedGroup} group is not allowed`);
   },
 };

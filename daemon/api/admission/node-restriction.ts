@@ -15,7 +15,7 @@ import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
-import { subjectField } from './certificates.ts';
+import { requestedSubject } from './certificates.ts';
 
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
@@ -96,7 +96,7 @@ const kubeletSigners = ['kubernetes.io/kubelet-serving', 'kubernetes.io/kube-api
 function checkSigningRequest(request: AdmissionRequest, node: string): void {
   if (request.operation !== 'CREATE') return;
   if (!kubeletSigners.includes((request.object as CertificateSigningRequest).spec.signerName)) return;
-  if (equalJson(subjectField(request, 'CN'), [`system:node:${node}`])) return;
+  if (requestedSubject(request).commonNames[0] === `system:node:${node}`) return;
   throw refusal(request, `can only create a node CSR with CN=system:node:${node}`);
 }
 

@@ -116,8 +116,8 @@ t.test('requests are approved, signed or failed', async (t) => {
 });
 
 t.test('the rules of the signers of kubelets', async (t) => {
-  const request = (overrides: object) =>
-    ({ commonName: 'system:node:a', organizations: ['system:nodes'], names: [], ...overrides }) as never;
+  const request = ({ commonName = 'system:node:a', organizations = ['system:nodes'], names = [] as object[] }) =>
+    ({ subject: { commonNames: [commonName], organizations }, names }) as never;
   const client = ['client auth', 'digital signature'];
   const serving = ['server auth', 'digital signature', 'key encipherment'];
   const { [signers.kubeletClient]: forClient, [signers.kubeletServing]: forServing } = signerRules;

@@ -1,19 +1,20 @@
+import type { CertificateRequest } from '../../apimachinery/certificate-request.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { certificatesigningrequests, subjectaccessreviews } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { hasCondition, type ParsedRequest, parseRequest, signerRules, signers } from './request.ts';
+import { hasCondition, judgeRequest, signers } from './request.ts';
 
 /** Requests that are approved without anyone asked, for those who may create such a subresource. */
 const recognizers: readonly {
   readonly subresource: string;
-  readonly recognizes: (request: CertificateSigningRequest, parsed: ParsedRequest) => boolean;
+  readonly recognizes: (request: CertificateSigningRequest, parsed: CertificateRequest) => boolean;
   readonly message: string;
 }[] = [
   {
     subresource: 'selfnodeclient',
-    recognizes: ({ spec }, parsed) => spec.username === parsed.commonName,
+    recognizes: ({ spec }, parsed) => spec.username === parsed.subject.commonNames[0],
     message: 'Auto approving self kubelet client certificate after SubjectAccessReview.',
   },
   {
@@ -28,8 +29,8 @@ export function startCertificateApproving(context: ControllerContext, workers: n
   const queue = context.reconciler('certificate_approving', workers, async (name) => {
     const request = informer.lister.get(name);
     if (request === undefined || !isUndecided(request)) return;
-    const parsed = parseRequest(request);
-    if (signerRules[signers.kubeletClient](parsed, request.spec.usages ?? []) !== undefined) return;
+    const parsed = judgeRequest(request);
+    if (parsed === undefined || 'problem' in parsed) return;
     const candidates = recognizers.filter(({ recognizes }) => recognizes(request, parsed));
     for (const { subresource, message } of candidates) {
       if (!(await mayCreate(request, subresource))) continue;

@@ -2,7 +2,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import { certificatesigningrequests } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { hasCondition, parseRequest, type SignerName, signerRules } from './request.ts';
+import { hasCondition, judgeRequest } from './request.ts';
 import { signRequest } from './sign.ts';
 
 /** Gives approved requests of Kubernetes' own signers their certificate; one that breaks its signer's rules fails. */
@@ -12,22 +12,20 @@ export function startCertificateSigning(context: ControllerContext, workers: num
   const queue = context.reconciler('certificate_signing', workers, async (name) => {
     const request = informer.lister.get(name);
     if (request === undefined || !awaitsSigning(request)) return;
-    const { signerName, usages = [], expirationSeconds } = request.spec;
-    const rule = signerRules[signerName as SignerName];
-    if (rule === undefined) return;
-    const parsed = parseRequest(request);
-    const problem = rule(parsed, usages);
+    const { usages = [], expirationSeconds } = request.spec;
+    const judged = judgeRequest(request);
+    if (judged === undefined) return;
     const now = context.now();
     let status: CertificateSigningRequest['status'];
-    if (problem === undefined) {
-      const certificate = await signRequest(signingCa, parsed, usages, expirationSeconds, now);
+    if (!('problem' in judged)) {
+      const certificate = await signRequest(signingCa, judged, usages, expirationSeconds, now);
       status = { ...request.status, certificate: Buffer.from(certificate).toString('base64') };
     } else {
       const failed = {
         type: 'Failed',
         status: 'True',
         reason: 'SignerValidationFailure',
-        message: problem,
+        message: judged.problem,
         lastUpdateTime: formatTime(now),
       };
       status = { ...request.status, conditions: [...(request.status?.conditions ?? []), failed] };

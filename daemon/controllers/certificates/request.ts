@@ -1,7 +1,10 @@
-// Needed by @peculiar/x509's dependency injection before it is loaded.
-import 'reflect-metadata';
-import * as x509 from '@peculiar/x509';
+import {
+  type CertificateRequest,
+  CertificateRequestError,
+  readCertificateRequest,
+} from '../../apimachinery/certificate-request.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 
 export const signers = {
   apiClient: 'kubernetes.io/kube-apiserver-client',
@@ -14,28 +17,30 @@ export type SignerName = (typeof signers)[keyof typeof signers];
 const nodeGroup = 'system:nodes';
 const nodeUser = 'system:node:';
 
-/** A PKCS#10 request as signers judge it. */
-export interface ParsedRequest {
-  readonly pkcs10: x509.Pkcs10CertificateRequest;
-  readonly commonName: string;
-  readonly organizations: readonly string[];
-  readonly names: readonly { readonly type: string; readonly value: string }[];
+/** Returns the request as it would be signed, or why its signer refuses it. Undefined: the signer is not one of Kubernetes' own. */
+export function judgeRequest({
+  spec,
+}: CertificateSigningRequest): CertificateRequest | { readonly problem: string } | undefined {
+  const rule = own(signerRules, spec.signerName);
+  if (rule === undefined) return undefined;
+  try {
+    const request = withOwnUnit(readCertificateRequest(spec.request));
+    const problem = rule(request, spec.usages ?? []);
+    return problem === undefined ? request : { problem };
+  } catch (error) {
+    if (!(error instanceof CertificateRequestError)) throw error;
+    return { problem: error.message };
+  }
 }
 
-/** Throws when `spec.request` is no PKCS#10 request in PEM. */
-export function parseRequest(request: CertificateSigningRequest): ParsedRequest {
-  const pkcs10 = new x509.Pkcs10CertificateRequest(Buffer.from(request.spec.request, 'base64').toString('utf8'));
-  const names = pkcs10.extensions
-    .filter((extension) => extension instanceof x509.SubjectAlternativeNameExtension)
-    .flatMap((extension) => extension.names.items.map(({ type, value }) => ({ type, value })))
-    // Other types of names pass no signer's rules and no approver sees them, so they are not signed.
-    .filter((name) => nameProblems.some(({ type }) => type === name.type));
-  return {
-    pkcs10,
-    commonName: pkcs10.subjectName.getField('CN').at(-1) ?? '',
-    organizations: pkcs10.subjectName.getField('O'),
-    names,
-  };
+/** The organizational unit names the node that holds a certificate, so a node's certificate may name no other. */
+function withOwnUnit(request: CertificateRequest): CertificateRequest {
+  const {
+    commonNames: [user = ''],
+    units,
+  } = request.subject;
+  if (!user.startsWith(nodeUser)) return request;
+  return { ...request, subject: { ...request.subject, units: units.filter((unit) => nodeUser + unit === user) } };
 }
 
 export function hasCondition(request: CertificateSigningRequest, type: string): boolean {
@@ -51,7 +56,7 @@ const nameProblems: readonly { readonly type: string; readonly problem: string }
   { type: 'url', problem: 'URI subjectAltNames are not allowed' },
 ];
 
-function forbiddenName({ names }: ParsedRequest, allowed: readonly string[] = []): string | undefined {
+function forbiddenName({ names }: CertificateRequest, allowed: readonly string[] = []): string | undefined {
   return nameProblems.find(({ type }) => !allowed.includes(type) && names.some((name) => name.type === type))?.problem;
 }
 
@@ -66,14 +71,14 @@ function usageProblem(usages: readonly string[], purpose: string): string | unde
     : `usages did not match [${required.join(' ')}]`;
 }
 
-function nodeProblem({ commonName, organizations }: ParsedRequest): string | undefined {
+function nodeProblem({ subject: { commonNames, organizations } }: CertificateRequest): string | undefined {
   if (organizations.length !== 1 || organizations[0] !== nodeGroup) return 'subject organization is not system:nodes';
-  return commonName.startsWith(nodeUser) ? undefined : 'subject common name does not begin with system:node:';
+  return commonNames[0]?.startsWith(nodeUser) ? undefined : 'subject common name does not begin with system:node:';
 }
 
 /** Why a signer does not sign a request; undefined: it does. Kubernetes' rules for its own signers. */
 export const signerRules: Readonly<
-  Record<SignerName, (request: ParsedRequest, usages: readonly string[]) => string | undefined>
+  Record<SignerName, (request: CertificateRequest, usages: readonly string[]) => string | undefined>
 > = {
   [signers.apiClient]: (_request, usages) => {
     const other = usages.find((usage) => !['digital signature', 'key encipherment', 'client auth'].includes(usage));

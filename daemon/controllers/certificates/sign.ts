@@ -2,8 +2,8 @@
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
+import { type CertificateRequest, type Subject, subjectAttributes } from '../../apimachinery/certificate-request.ts';
 import { authorityKeyIdentifier, type KeyPair } from '../../transport/tls/certificate.ts';
-import type { ParsedRequest } from './request.ts';
 
 // Node's WebCrypto is the standard one; its types differ from the DOM's only in name.
 x509.cryptoProvider.set('default', webcrypto as never);
@@ -28,18 +28,26 @@ const extendedUsages: Readonly<Record<string, x509.ExtendedKeyUsage>> = {
   'server auth': x509.ExtendedKeyUsage.serverAuth,
 };
 
+/** Values state their string type: the library would read quotes, backslashes and a leading `#` in a plain one as syntax. */
+function nameOf(subject: Subject): x509.Name {
+  const typed = (text: string) =>
+    x509.Name.isPrintableString(text) ? { printableString: text } : { utf8String: text };
+  return new x509.Name(
+    subjectAttributes.flatMap(([field, arc]) => subject[field].map((text) => ({ [`2.5.4.${arc}`]: [typed(text)] }))),
+  );
+}
+
 /**
  * A certificate, PEM, for subject, names and key of a request, for a year or what the request asks if that is less, and never
- * beyond the CA's own end. Throws when the request is not signed by its own key.
+ * beyond the CA's own end.
  */
 export async function signRequest(
   ca: KeyPair,
-  { pkcs10, names }: ParsedRequest,
+  { subject, names, publicKey }: CertificateRequest,
   usages: readonly string[],
   expirationSeconds: number | undefined,
   now: Date,
 ): Promise<string> {
-  if (!(await pkcs10.verify())) throw new Error('the certificate request is not signed by its own key');
   const issuer = new x509.X509Certificate(ca.cert);
   const algorithm = { ...issuer.publicKey.algorithm, hash: 'SHA-256' };
   const key = createPrivateKey(ca.key).export({ type: 'pkcs8', format: 'der' });
@@ -54,12 +62,12 @@ export async function signRequest(
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serial.toString('hex'),
-    subject: pkcs10.subjectName,
+    subject: nameOf(subject),
     issuer: issuer.subjectName,
     notBefore: new Date(now.getTime() - backdateMs),
     notAfter: new Date(notAfter),
     signingAlgorithm: algorithm,
-    publicKey: pkcs10.publicKey,
+    publicKey: new Uint8Array(publicKey.export({ type: 'spki', format: 'der' })),
     signingKey: signingKey as never,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
+import { CertificateRequestError, readCertificateRequest } from '../../../apimachinery/certificate-request.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
 import type { CertificateSigningRequest } from '../../../apimachinery/types/certificates-v1.ts';
 import { duplicate, type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
 import { unifiedDiff } from '../unified-diff.ts';
-import { pkcs10Problem } from './pkcs10.ts';
 
 type Condition = NonNullable<NonNullable<CertificateSigningRequest['status']>['conditions']>[number];
 
@@ -69,8 +69,12 @@ function validateLabelsOf(name: string, check: typeof dns1123Label, errors: Erro
 }
 
 export function validateCertificateRequest({ spec }: CertificateSigningRequest, errors: Errors): void {
-  const problem = pkcs10Problem(Buffer.from(spec.request ?? '', 'base64').toString('latin1'));
-  if (problem !== undefined) invalid(errors, 'spec.request', spec.request || null, problem);
+  try {
+    readCertificateRequest(spec.request ?? '');
+  } catch (error) {
+    if (!(error instanceof CertificateRequestError)) throw error;
+    invalid(errors, 'spec.request', spec.request || null, error.message);
+  }
   const { usages = [] } = spec;
   if (usages.length === 0) required(errors, 'spec.usages');
   for (const [index, usage] of usages.entries()) {
@@ -148,7 +152,7 @@ function validateChange(
   old: CertificateSigningRequest,
   errors: Errors,
 ): void {
-  validateCertificateRequest(request, errors);
+  // No update changes the spec. A request that an earlier release accepted can thus still be denied or failed.
   validateRequestConditions(conditionsOf(request), conditionsOf(old), errors);
   const [certificate, before] = [request.status?.certificate ?? '', old.status?.certificate ?? ''];
   if (certificate !== '' && certificate !== before) {
