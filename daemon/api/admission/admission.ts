@@ -47,6 +47,12 @@ export interface AdmissionRequest {
   readonly options?: object | undefined;
 }
 
+/** An update or a deletion, as far as it is known before its body is read. */
+export interface StoredTarget extends Pick<AdmissionRequest, 'row' | 'name' | 'identity'> {
+  readonly operation: 'UPDATE' | 'DELETE';
+  readonly old: KubernetesObject;
+}
+
 /** The 403 of a plug-in. An object that has no name yet goes by the start of the one it would get. */
 export function refusal(
   { row, name, object }: Pick<AdmissionRequest, 'row' | 'name' | 'object'>,
@@ -72,6 +78,11 @@ export interface AdmissionPlugin {
    */
   readonly admit?: (request: AdmissionRequest, again: boolean) => unknown;
   readonly validate?: (request: AdmissionRequest) => void | Promise<void>;
+  /**
+   * Refuses an update or a deletion by the stored object alone, before the request is applied to it. The error of a patch and
+   * the answer to a repeated deletion show that object, and neither waits for `admit`.
+   */
+  readonly screen?: (request: StoredTarget) => void;
 }
 
 /** The plug-ins that have a part in one step of a request. */
@@ -114,10 +125,16 @@ async function take({ timing, parts }: Step, request: AdmissionRequest): Promise
 /** The plug-ins in their order. */
 export class AdmissionChain {
   readonly #plugins: readonly AdmissionPlugin[];
+  readonly #screening: readonly AdmissionPlugin[];
   readonly #selected = new WeakMap<ResourceDescriptor, Map<string, Selected>>();
 
   constructor(plugins: readonly AdmissionPlugin[]) {
     this.#plugins = plugins;
+    this.#screening = plugins.filter(({ screen }) => screen !== undefined);
+  }
+
+  screen(request: StoredTarget): void {
+    for (const { screen } of this.#screening) screen!(request);
   }
 
   admit(request: AdmissionRequest): Promise<void> {

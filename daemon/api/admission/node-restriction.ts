@@ -6,18 +6,16 @@ import {
 } from '../../apimachinery/balsa/local-path.ts';
 import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { apiReferenceOf, isMirrorPod, mirrorAnnotation } from '../../apimachinery/mirror-pod.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
-import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';
-import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal, type StoredTarget } from './admission.ts';
 import { requestedSubject } from './certificates.ts';
-
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 /** A kubelet writes its own node, its own lease, and pods bound to it; nothing of other nodes. */
 export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
@@ -35,11 +33,13 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       'persistentvolumes',
       'certificatesigningrequests.certificates.k8s.io',
     ],
+    screen: requireOwn,
     admit(request) {
       const node = nodeNameOf(request.identity);
       if (node === undefined) return;
+      if (node === '') throw refusal(request, `could not determine node from user "${request.identity.name}"`);
       const { resource } = request.row.handle;
-      if (resource === 'nodes') checkNode(request, node);
+      if (resource === 'nodes') checkNode(request, node, registry());
       else if (resource === 'leases') checkLease(request, node);
       else if (resource === 'csinodes') checkCsiNode(request, node);
       else if (resource === 'resourceslices') checkResourceSlice(request, node);
@@ -47,8 +47,29 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       else if (resource === 'persistentvolumeclaims') checkClaim(request, node);
       else if (resource === 'persistentvolumes') checkVolume(request, node);
       else if (resource === 'certificatesigningrequests') checkSigningRequest(request, node);
+      checkFinalizers(request, node);
     },
   };
+}
+
+/** The Node authorizer lets a node address any pod's status and deletion, and any Node. */
+function requireOwn({ identity, row, name, old, operation }: StoredTarget): void {
+  const node = nodeNameOf(identity);
+  if (node === undefined || row.handle.group !== '') return;
+  const refuse = (why: string) => forbidden(row.handle, name, `node ${JSON.stringify(node)} ${why}`);
+  if (row.handle.resource === 'nodes' && name !== node)
+    throw refuse(`is not allowed to modify node ${JSON.stringify(name)}`);
+  if (row.handle.resource === 'pods' && (old as Pod).spec?.nodeName !== node) {
+    const what = operation === 'DELETE' ? 'delete pods' : 'update pod status for pods';
+    throw refuse(`can only ${what} with spec.nodeName set to itself`);
+  }
+}
+
+/** No kubelet uses finalizers. With one, a node could outlast its removal, or keep a namespace from being deleted. */
+function checkFinalizers(request: AdmissionRequest, node: string): void {
+  const { object, old } = request;
+  if (object === undefined || equalJson(object.metadata?.finalizers ?? [], old?.metadata?.finalizers ?? [])) return;
+  throw refusal(request, `node "${node}" is not allowed to modify finalizers`);
 }
 
 const ofResizing: ReadonlySet<string> = new Set([
@@ -127,7 +148,9 @@ function checkResourceSlice({ row, name, object, old, operation }: AdmissionRequ
   throw forbidden(row.handle, name || (slice.metadata?.name ?? ''), why);
 }
 
-function checkNode({ row, name, object, old, operation }: AdmissionRequest, node: string): void {
+const hostnameLabel = 'kubernetes.io/hostname';
+
+function checkNode({ row, name, object, old, operation }: AdmissionRequest, node: string, registry: Registry): void {
   const target = operation === 'CREATE' ? (object?.metadata?.name ?? name) : name;
   const refuse = (why: string) =>
     forbidden(row.handle, target || (object?.metadata?.generateName ?? ''), `node ${JSON.stringify(node)} ${why}`);
@@ -135,6 +158,12 @@ function checkNode({ row, name, object, old, operation }: AdmissionRequest, node
   if (operation === 'DELETE') return;
   const next = object as Node;
   const before = old as Node | undefined;
+  if (next.spec?.configSource !== undefined && !equalJson(next.spec.configSource, before?.spec?.configSource)) {
+    const what = before
+      ? 'update configSource to a new non-nil configSource'
+      : 'create pods with a non-nil configSource';
+    throw refuse(`is not allowed to ${what}`);
+  }
   if (operation === 'UPDATE' && !equalJson(next.spec?.taints ?? [], before?.spec?.taints ?? [])) {
     throw refuse('is not allowed to modify taints');
   }
@@ -149,6 +178,11 @@ function checkNode({ row, name, object, old, operation }: AdmissionRequest, node
   const oldLabels = before?.metadata?.labels ?? {};
   for (const key of new Set([...Object.keys(labels), ...Object.keys(oldLabels)])) {
     if (labels[key] !== oldLabels[key] && isReservedNodeLabel(key)) changed.add(key);
+  }
+  // Pods and local volumes are pinned to a node by this label.
+  const hostname = labels[hostnameLabel] ?? node;
+  if (hostname !== node && hostname !== oldLabels[hostnameLabel] && registry.objects.cached(row, hostname)) {
+    throw refuse(`is not allowed to set ${hostnameLabel} to the name of another node`);
   }
   if (changed.size === 0) return;
   const list = [...changed].sort().join(', ');
@@ -176,28 +210,25 @@ function wrongInMirror(pod: Pod, node: string, registry: Registry): string | und
   const uid = registry.objects.cached(nodes, node)?.object.metadata?.uid;
   if (uid === undefined) throw notFound(nodes.handle, node);
   if (owner.uid !== uid) return `node ${node} UID mismatch: expected ${owner.uid} got ${uid}`;
-  if (spec.serviceAccountName) return `node ${quoted} can not create pods that reference a service account`;
-  if (spec.resourceClaims !== undefined) return `node ${quoted} can not create pods that reference resourceclaims`;
-  const referred = referencesOf(pod).find((reference) => !reference.startsWith('pods '));
-  return referred && `node ${quoted} can not create pods that reference ${referred.slice(0, referred.indexOf(' '))}`;
+  const referred = apiReferenceOf(pod);
+  return referred && `node ${quoted} can not create pods that reference ${referred}`;
 }
 
-function checkPod(
-  { row, namespace, name, object, old, operation, subresource }: AdmissionRequest,
-  node: string,
-  registry: Registry,
-): void {
+function checkPod(request: AdmissionRequest, node: string, registry: Registry): void {
+  const { row, namespace, name, object, old, operation, subresource } = request;
   const pod = object as Pod | undefined;
   const refuse = (why: string) => forbidden(row.handle, name || (pod?.metadata?.name ?? ''), why);
-  if (operation === 'CREATE' && subresource === 'eviction') {
+  if (!['', 'status', 'eviction'].includes(subresource)) {
+    throw refuse(`unexpected pod subresource "${subresource}", only 'status' and 'eviction' are allowed`);
+  }
+  if (subresource === 'eviction') {
     const evicted = registry.objects.cached(row, `${namespace}/${name}`)?.object as Pod | undefined;
     if (evicted === undefined) throw notFound(row.handle, name);
     if (evicted.spec.nodeName === node) return;
     throw refuse(`node ${node} can only evict pods with spec.nodeName set to itself`);
   }
   if (operation === 'CREATE') {
-    const mirror = pod?.metadata?.annotations?.[mirrorAnnotation] !== undefined;
-    if (!mirror)
+    if (!isMirrorPod(pod!))
       throw refuse(
         `pod does not have ${JSON.stringify(mirrorAnnotation)} annotation, node ${JSON.stringify(node)} can only create mirror pods`,
       );
@@ -205,19 +236,18 @@ function checkPod(
     if (wrong !== undefined) throw refuse(wrong);
     return;
   }
-  const existing = (old ?? registry.objects.cached(row, `${namespace}/${name}`)?.object) as Pod | undefined;
-  if (existing !== undefined && existing.spec?.nodeName !== node) {
-    const what = operation === 'DELETE' ? 'delete pods' : 'update pod status for pods';
-    throw refuse(`node ${JSON.stringify(node)} can only ${what} with spec.nodeName set to itself`);
+  // Again, for a pod that cannot be read, which is deleted without screening.
+  if (operation === 'DELETE') {
+    requireOwn({ ...request, operation, old: old! });
+    return;
   }
-  if (
-    operation === 'UPDATE' &&
-    subresource === 'status' &&
-    !equalJson(pod?.metadata?.labels ?? {}, existing?.metadata?.labels ?? {})
-  ) {
+  if (subresource === '') {
+    throw refuse(`unexpected operation "${operation}", node "${node}" can only create and delete mirror pods`);
+  }
+  const existing = old as Pod;
+  if (!equalJson(pod?.metadata?.labels ?? {}, existing.metadata?.labels ?? {})) {
     throw refuse(`node ${JSON.stringify(node)} cannot update labels through pod status`);
   }
-  if (subresource !== 'status') return;
   // The node may read the claims that these name. The spelling is upstream's.
   if (!equalJson(pod?.status?.resourceClaimStatuses ?? [], existing?.status?.resourceClaimStatuses ?? [])) {
     throw refuse(`node ${JSON.stringify(node)} cannot update resource claim statues`);

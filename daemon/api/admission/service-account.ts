@@ -1,12 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { goQuoted } from '../../apimachinery/go-value.ts';
+import { isMirrorPod, refersToSecrets } from '../../apimachinery/mirror-pod.ts';
 import { pathSegment } from '../../apimachinery/name-syntax.ts';
 import type { Pod, ServiceAccount, Volume } from '../../apimachinery/types/core-v1.ts';
 import { randomSuffix } from '../registry/generated-name.ts';
 import type { Registry } from '../registry/registry.ts';
-import { forbidden } from '../status-errors.ts';
-import type { AdmissionPlugin } from './admission.ts';
-import { refusal } from './admission.ts';
+import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 
 const mountPath = '/var/run/secrets/kubernetes.io/serviceaccount';
 const volumePrefix = 'kube-api-access-';
@@ -14,7 +13,6 @@ const volumePrefix = 'kube-api-access-';
 const tokenSeconds = 3607;
 const retries = 10;
 const retryMs = 100;
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 /** The volume with a pod's credentials: a short-lived token, the cluster's CA and the namespace. */
 function tokenVolume(name: string): Volume {
@@ -41,47 +39,61 @@ export function serviceAccountAdmission(registry: () => Registry): AdmissionPlug
     name: 'ServiceAccount',
     operations: ['CREATE'],
     resources: ['pods'],
-    async admit({ row, namespace, name, object }) {
-      const pod = object as Pod;
+    async admit(request) {
+      const pod = request.object as Pod;
       const spec = pod.spec;
       if (spec === undefined) return;
-      if (pod.metadata?.annotations?.[mirrorAnnotation] !== undefined) {
-        if (spec.serviceAccountName) {
-          throw forbidden(row.handle, name, 'a mirror pod may not reference service accounts');
-        }
-        return;
-      }
+      if (isMirrorPod(pod)) return checkMirror(request);
       spec.serviceAccountName ||= 'default';
       (spec as { serviceAccount?: string }).serviceAccount = spec.serviceAccountName;
-      const accounts = registry().require('', 'v1', 'serviceaccounts');
-      const key = `${namespace}/${spec.serviceAccountName}`;
-      const find = async () => registry().objects.cached(accounts, key) ?? registry().objects.current(accounts, key);
-      let found = await find();
-      // A new namespace gets its `default` account a moment after it has been made.
-      for (let i = 0; found === undefined && spec.serviceAccountName === 'default' && i < retries; i++) {
-        await setTimeout(retryMs);
-        found = await find();
-      }
-      if (found === undefined) {
-        const problems = pathSegment(spec.serviceAccountName!);
-        const shown = goQuoted(spec.serviceAccountName!);
-        const why =
-          problems.length > 0
-            ? `invalid resource name ${shown}: [${problems.join(' ')}]`
-            : `serviceaccount ${shown} not found`;
-        throw refusal(
-          { row, name, object },
-          `error looking up service account ${namespace}/${spec.serviceAccountName}: ${why}`,
-        );
-      }
-      const account = found.object as ServiceAccount;
+      const account = await requireAccount(registry(), request, spec.serviceAccountName);
       if ((spec.imagePullSecrets ?? []).length === 0 && (account.imagePullSecrets ?? []).length > 0) {
         spec.imagePullSecrets = account.imagePullSecrets!.map(({ name: secret }) => ({ name: secret }));
       }
       const mounts = spec.automountServiceAccountToken ?? account.automountServiceAccountToken ?? true;
       if (mounts) mountToken(pod);
     },
+    // A webhook may have changed the pod since.
+    async validate(request) {
+      const pod = request.object as Pod;
+      if (isMirrorPod(pod)) return checkMirror(request);
+      const { serviceAccountName } = pod.spec;
+      if (!serviceAccountName) {
+        throw refusal(request, `no service account specified for pod ${request.namespace}/${request.name}`);
+      }
+      await requireAccount(registry(), request, serviceAccountName);
+    },
   };
+}
+
+/** A mirror pod has no service account, whose list of Secrets could limit it. */
+function checkMirror(request: AdmissionRequest): void {
+  const pod = request.object as Pod;
+  const refuse = (what: string) => refusal(request, `a mirror pod may not ${what}`);
+  if (pod.spec.serviceAccountName) throw refuse('reference service accounts');
+  if (refersToSecrets(pod)) throw refuse('reference secrets');
+  if (pod.spec.volumes?.some(({ projected }) => projected?.sources?.some((source) => source.serviceAccountToken))) {
+    throw refuse('use ServiceAccountToken volume projections');
+  }
+}
+
+async function requireAccount(registry: Registry, request: AdmissionRequest, name: string): Promise<ServiceAccount> {
+  const accounts = registry.require('', 'v1', 'serviceaccounts');
+  const key = `${request.namespace}/${name}`;
+  const find = async () => registry.objects.cached(accounts, key) ?? registry.objects.current(accounts, key);
+  let found = await find();
+  // A new namespace gets its `default` account a moment after it has been made.
+  for (let i = 0; found === undefined && name === 'default' && i < retries; i++) {
+    await setTimeout(retryMs);
+    found = await find();
+  }
+  if (found !== undefined) return found.object as ServiceAccount;
+  const problems = pathSegment(name);
+  const why =
+    problems.length > 0
+      ? `invalid resource name ${goQuoted(name)}: [${problems.join(' ')}]`
+      : `serviceaccount ${goQuoted(name)} not found`;
+  throw refusal(request, `error looking up service account ${key}: ${why}`);
 }
 
 function mountToken(pod: Pod): void {

@@ -1,5 +1,6 @@
 import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
+import { isMirrorPod } from '../../apimachinery/mirror-pod.ts';
 import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
@@ -103,7 +104,7 @@ export class NodeReferences {
     for (const event of events) {
       const old = event.previous?.object as Pod | undefined;
       const pod = event.type === 'DELETED' ? undefined : (event.object.object as Pod);
-      if (old !== undefined && pod !== undefined && hasSameReferences(pod, old)) continue;
+      if (old && pod && hasSameReferences(pod, old) && isMirrorPod(pod) === isMirrorPod(old)) continue;
       for (const counts of new Set([this.#latest, this.#byNode])) {
         if (old !== undefined) count(counts, old, -1);
         if (pod !== undefined) count(counts, pod, 1);
@@ -120,7 +121,8 @@ function count(counts: Counts, pod: Pod, by: 1 | -1): void {
     references = new Map();
     counts.set(node, references);
   }
-  for (const reference of referencesOf(pod)) {
+  // The node wrote its mirror pods, so they give it nothing but themselves.
+  for (const reference of referencesOf(isMirrorPod(pod) ? ({ metadata: pod.metadata } as Pod) : pod)) {
     const holders = (references.get(reference) ?? 0) + by;
     if (holders === 0) references.delete(reference);
     else references.set(reference, holders);

@@ -101,6 +101,7 @@ const checks: Readonly<Record<string, Check>> = {
       : refuse(`can only access leases in the "${leaseNamespace}" system namespace`),
   'csinodes.storage.k8s.io': ownName('CSINode', 'CSINode'),
   'resourceslices.resource.k8s.io': ({ node, verb, resource }) => {
+    if (resource.subresource !== '') return refuse('cannot authorize ResourceSlice subresources');
     if (verb === 'create') return undefined;
     if (['get', 'update', 'patch', 'delete'].includes(verb)) return 'related';
     if (selectedValue(resource.fieldSelector, 'spec.nodeName') === node) return undefined;
@@ -125,6 +126,8 @@ export class NodeAuthorizer implements Authorizer {
   authorize(attributes: Attributes): Decision | undefined {
     const node = nodeNameOf(attributes.identity);
     if (node === undefined) return undefined;
+    // An empty name would select the pods that have no node.
+    if (node === '') return denied(`unknown node for user ${JSON.stringify(attributes.identity.name)}`);
     const { resource, verb } = attributes;
     if (resource !== undefined) {
       const { group, resource: plural, namespace, name } = resource;

@@ -74,6 +74,8 @@ export class Deletion {
       }
       const view = await viewOf(current, row);
       const old = view.borrow();
+      if (marked === undefined)
+        this.#admission.screen({ operation: 'DELETE', row, name, identity: write.identity, old });
       // The mark has changed the version that was asked for.
       if (marked === undefined) checkPreconditions(row, name, old, options.preconditions);
       // Someone else has removed the marked object, and this is its successor.

@@ -70,6 +70,7 @@ export class Update {
       let prepared: { next: KubernetesObject; held: Reservation | undefined } | undefined;
       try {
         const old = view.borrow();
+        this.#parts.admission.screen({ operation: 'UPDATE', row, name, identity: write.identity, old });
         prepared = await this.#prepareUpdate(target, old, await compute(old), write);
       } catch (error) {
         // A refusal counts only if it was about the newest state.

@@ -2,6 +2,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { TokenRequest, TokenReview } from '../../apimachinery/types/authentication-v1.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod, ServiceAccount } from '../../apimachinery/types/core-v1.ts';
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import type { BearerTokens } from '../authentication/bearer-token.ts';
 import type { BoundObject, ServiceAccountTokens } from '../authentication/service-account-token.ts';
 import { nodeNameOf } from '../authorization/node.ts';
@@ -14,7 +15,7 @@ const authentication = { group: 'authentication.k8s.io', version: 'v1' };
 const minSeconds = 600;
 const maxSeconds = 2 ** 32;
 const defaultSeconds = 3600;
-/** What a pod's projected volume asks for; such tokens live a year so that old clients that never re-read them go on. */
+/** What a pod's projected volume asks for. Such tokens, if they are for the API alone, live a year so that old clients that never re-read them go on. */
 const extendedFrom = 3607;
 const extendedSeconds = 365 * 24 * 3600;
 
@@ -43,6 +44,11 @@ async function issue(
       { type: 'FieldValueInvalid', field: 'metadata.name', detail },
     ]);
   }
+  const accountUid = request.metadata?.uid;
+  if (accountUid && accountUid !== account.metadata.uid) {
+    const why = `the UID in the token request (${accountUid}) does not match the UID of the service account (${account.metadata.uid})`;
+    throw conflict({ group: authentication.group, resource: 'TokenRequest' }, name, why);
+  }
   const seconds = request.spec?.expirationSeconds ?? defaultSeconds;
   const wrongExpiry = (why: string) =>
     invalid({ group: authentication.group, kind: 'TokenRequest' }, '', [
@@ -64,7 +70,7 @@ async function issue(
   let node: { name: string; uid: string } | undefined;
   if (reference !== undefined) {
     const kind = reference.kind as keyof typeof boundResources;
-    const resource = boundResources[kind];
+    const resource = /^[^/]+\//.test(reference.apiVersion ?? '') ? undefined : own(boundResources, kind);
     if (resource === undefined) {
       throw badRequest(
         `cannot bind token to object of type ${reference.apiVersion?.includes('/') ? '' : '/'}${reference.apiVersion ?? ''}, Kind=${reference.kind ?? ''}`,
@@ -83,7 +89,7 @@ async function issue(
     bound = { kind, name: reference.name ?? '', uid };
     if (kind === 'Pod') {
       const pod = stored.object as Pod;
-      if ((pod.spec?.serviceAccountName || 'default') !== name) {
+      if (pod.spec?.serviceAccountName !== name) {
         throw badRequest(
           `cannot bind token for serviceaccount ${JSON.stringify(name)} to pod running with different serviceaccount name.`,
         );
@@ -110,7 +116,7 @@ async function issue(
   }
   if (account.metadata?.uid === undefined) throw notFound(row.handle, name);
   const extended =
-    seconds === extendedFrom && bound?.kind === 'Pod' && apiAudiences.some((audience) => audiences.includes(audience));
+    seconds === extendedFrom && bound?.kind === 'Pod' && audiences.every((audience) => apiAudiences.includes(audience));
   const { token, expiresAt, credentialId } = await tokens.sign({
     namespace,
     name,
