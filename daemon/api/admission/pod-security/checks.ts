@@ -181,7 +181,6 @@ function privileged({ containers }: Subject): Violation | undefined {
 }
 
 function procMount(subject: Subject): Violation | undefined {
-  if (hasOwnUsers(subject)) return undefined;
   const bad = subject.containers.filter(
     ({ securityContext }) => (securityContext?.procMount ?? 'Default') !== 'Default',
   );
@@ -212,6 +211,21 @@ function seLinux(subject: Subject): Violation | undefined {
   return {
     reason: 'seLinuxOptions',
     detail: `${bad.join(' and ')} set forbidden securityContext.seLinuxOptions: ${data.join('; ')}`,
+  };
+}
+
+/** Standards before 1.19 know seccomp only by its annotations. */
+function seccompAnnotations({ annotations, containers }: Subject): Violation | undefined {
+  const keys = containers.map(({ name }) => `container.seccomp.security.alpha.kubernetes.io/${name}`);
+  const bad = sorted(
+    ['seccomp.security.alpha.kubernetes.io/pod', ...keys]
+      .filter((key) => !/^((runtime|docker)\/default$|localhost\/)/.test(annotations[key] ?? 'runtime/default'))
+      .map((key) => `${key}=${JSON.stringify(annotations[key])}`),
+  );
+  if (bad.length === 0) return undefined;
+  return {
+    reason: 'seccompProfile',
+    detail: `forbidden ${plural('annotation', 'annotations', bad.length)} ${bad.join(', ')}`,
   };
 }
 
@@ -337,13 +351,24 @@ const checks: readonly Check[] = [
   { level: 'baseline', since: 0, check: hostPorts },
   { level: 'baseline', since: 34, check: probeHosts },
   { level: 'baseline', since: 0, check: privileged },
-  { level: 'baseline', since: 0, check: procMount },
+  {
+    level: 'baseline',
+    replacedSince: 35,
+    since: 0,
+    check: (subject) => (hasOwnUsers(subject) ? undefined : procMount(subject)),
+  },
   { level: 'baseline', since: 0, check: seLinux },
-  { level: 'baseline', replacedSince: 19, since: 19, check: badSeccomp },
+  {
+    level: 'baseline',
+    replacedSince: 19,
+    since: 0,
+    check: (subject) => (subject.minor < 19 ? seccompAnnotations : badSeccomp)(subject),
+  },
   { level: 'baseline', since: 0, check: sysctls },
   { level: 'baseline', since: 0, check: windowsHostProcess },
   { level: 'restricted', since: 8, check: privilegeEscalation },
   { level: 'restricted', since: 22, check: restrictedCapabilities },
+  { level: 'restricted', since: 35, check: procMount },
   { level: 'restricted', since: 0, check: restrictedVolumes },
   { level: 'restricted', since: 0, check: runAsNonRoot },
   { level: 'restricted', since: 23, check: runAsUser },

@@ -4,6 +4,8 @@ import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
 import { violations } from './checks.ts';
+import { noPodSecurityConfig } from './configuration.ts';
+import { podSecurity } from './pod-security.ts';
 import { describeLevel, latest, policyOf } from './policy.ts';
 
 const prefix = 'pod-security.kubernetes.io/';
@@ -96,6 +98,58 @@ t.test('rules', async (t) => {
   t.same(of('baseline', plain, latest, { 'container.apparmor.security.beta.kubernetes.io/c': 'unconfined' }), [
     'forbidden AppArmor profile (container.apparmor.security.beta.kubernetes.io/c="unconfined")',
   ]);
+});
+
+t.test('each rule holds from its version on, for every sort of container', async (t) => {
+  const [container] = hardened.containers;
+  const withContext = (more: object, list = 'containers', pod: object = {}): PodSpec => ({
+    ...hardened,
+    ...pod,
+    [list]: [{ ...container, securityContext: { ...container!.securityContext, ...more } }],
+  });
+  const breaks = (level: 'baseline' | 'restricted', minor: number, spec: PodSpec, annotations = {}) =>
+    violations({ level, minor }, { annotations }, spec).map(({ reason }) => reason);
+  const rules: [level: 'baseline' | 'restricted', since: number, context: object, reason: string][] = [
+    ['baseline', 0, { privileged: true }, 'privileged'],
+    ['baseline', 0, { procMount: 'Unmasked' }, 'procMount'],
+    ['baseline', 0, { appArmorProfile: { type: 'Unconfined' } }, 'forbidden AppArmor profile'],
+    ['baseline', 0, { seLinuxOptions: { role: 'r' } }, 'seLinuxOptions'],
+    ['baseline', 0, { windowsOptions: { hostProcess: true } }, 'hostProcess'],
+    ['baseline', 19, { seccompProfile: { type: 'Unconfined' } }, 'seccompProfile'],
+    ['restricted', 0, { runAsNonRoot: false }, 'runAsNonRoot != true'],
+    ['restricted', 8, { allowPrivilegeEscalation: true }, 'allowPrivilegeEscalation != false'],
+    ['restricted', 22, { capabilities: { drop: ['ALL'], add: ['CHOWN'] } }, 'unrestricted capabilities'],
+    ['restricted', 23, { runAsUser: 0 }, 'runAsUser=0'],
+  ];
+  for (const [level, since, context, reason] of rules) {
+    for (const list of ['initContainers', 'containers', 'ephemeralContainers']) {
+      const found = [since - 1, since, latest].map((minor) => breaks(level, minor, withContext(context, list)));
+      t.same(found, [[], [reason], [reason]], `${reason} in ${list}`);
+    }
+  }
+  const ownUsers = withContext({ procMount: 'Unmasked', runAsUser: 0 }, 'containers', { hostUsers: false });
+  t.same(breaks('baseline', 34, ownUsers), ['procMount']);
+  t.same(breaks('baseline', 35, ownUsers), []);
+  t.same(breaks('restricted', 34, ownUsers), ['procMount', 'runAsUser=0']);
+  t.same(
+    breaks('restricted', 35, ownUsers),
+    ['procMount'],
+    'a user namespace does not unmask /proc of a restricted pod',
+  );
+  for (const key of ['seccomp.security.alpha.kubernetes.io/pod', 'container.seccomp.security.alpha.kubernetes.io/c']) {
+    t.same(breaks('baseline', 18, plain, { [key]: 'unconfined' }), ['seccompProfile'], key);
+    t.same(breaks('baseline', 18, plain, { [key]: 'localhost/a' }), []);
+    t.same(breaks('baseline', 19, plain, { [key]: 'unconfined' }), []);
+  }
+});
+
+t.test("a namespace that this server's cache lacks is enforced all the same", async (t) => {
+  const object = { metadata: { labels: { [`${prefix}enforce`]: 'baseline' } } };
+  const registry = { require: () => ({}), objects: { cached: () => undefined, current: async () => ({ object }) } };
+  const { validate } = podSecurity(() => registry as never, noPodSecurityConfig);
+  const row = { handle: { group: '', resource: 'pods' } };
+  const request = { operation: 'CREATE', row, namespace: 'new', subresource: '', object: pod('p', { hostPID: true }) };
+  await t.rejects(async () => validate!(request as never), /violates PodSecurity "baseline:latest"/);
 });
 
 t.test('namespaces enforce and warn', async (t) => {

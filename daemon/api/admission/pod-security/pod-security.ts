@@ -38,15 +38,17 @@ const maxPodsToCheck = 3000;
  * pods is warned about, and the labels themselves are checked.
  */
 export function podSecurity(registry: () => Registry, config: PodSecurityConfig): AdmissionPlugin {
-  const namespacePolicy = (name: string): Policy => {
+  const namespacePolicy = async (name: string): Promise<Policy> => {
     const row = registry().require('', 'v1', 'namespaces');
-    return policyOf(registry().objects.cached(row, name)?.object.metadata?.labels, config.defaults);
+    // This server's cache may not have a new namespace yet, which must not count as one without labels.
+    const found = registry().objects.cached(row, name) ?? (await registry().objects.current(row, name));
+    return policyOf(found?.object.metadata?.labels, config.defaults);
   };
   return {
     name: 'PodSecurity',
     operations: ['CREATE', 'UPDATE'],
     resources: ['pods', 'namespaces', ...Object.keys(templates)],
-    validate(request) {
+    async validate(request) {
       const { row, object, subresource, namespace } = request;
       const { group, resource } = row.handle;
       if (group === '' && resource === 'namespaces') {
@@ -55,7 +57,7 @@ export function podSecurity(registry: () => Registry, config: PodSecurityConfig)
       }
       if (resource === 'pods') {
         if (!evaluatedSubresources.has(subresource) || isExempt(request, (object as Pod).spec, config)) return;
-        const policy = namespacePolicy(namespace);
+        const policy = await namespacePolicy(namespace);
         // Where all is allowed, the record of any write says so.
         const isOpen = [policy.enforce, policy.audit, policy.warn].every(({ level }) => level === 'privileged');
         if (isOpen || isSignificant(request)) checkPod(request, policy);
@@ -64,7 +66,7 @@ export function podSecurity(registry: () => Registry, config: PodSecurityConfig)
       if (subresource !== '') return;
       const template = templates[group === '' ? resource : `${resource}.${group}`]!(object!);
       if (template?.spec === undefined || isExempt(request, template.spec, config)) return;
-      const { audit, warn } = namespacePolicy(namespace);
+      const { audit, warn } = await namespacePolicy(namespace);
       auditOf(request, audit, template.metadata, template.spec);
       warnOf(request, warn, template.metadata, template.spec);
     },
