@@ -1,4 +1,5 @@
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
+import { badRequest } from '../status-errors.ts';
 import type { Attributes } from './authorizer.ts';
 
 /** Whether one RBAC rule lets a request through (`rbac.RuleAllows`). */
@@ -28,49 +29,72 @@ function resourceMatches(resources: readonly string[], resource: string, subreso
   return false;
 }
 
-/** Whether the rules `owned` together allow everything that `wanted` does (`validation.Covers`). Returns what is missing. */
+/** Whether an owned rule includes one value of a list of a wanted rule. Undefined stands for all names. */
+type Includes = (owner: PolicyRule, value: string | undefined) => boolean;
+
+const listed =
+  (list: 'verbs' | 'apiGroups'): Includes =>
+  (owner, value) =>
+    (owner[list] ?? []).some((entry) => entry === '*' || entry === value);
+
+const includes = {
+  verbs: listed('verbs'),
+  apiGroups: listed('apiGroups'),
+  resources: ({ resources = [] }, value = '') => {
+    const ofAny = value.includes('/') ? `*${value.slice(value.indexOf('/'))}` : '*';
+    return resources.some((entry) => entry === '*' || entry === value || entry === ofAny);
+  },
+  resourceNames: ({ resourceNames = [] }, value) =>
+    resourceNames.length === 0 || (value !== undefined && resourceNames.includes(value)),
+  nonResourceURLs: ({ nonResourceURLs = [] }, value = '') =>
+    nonResourceURLs.some((pattern) => pathMatches(pattern, value)),
+} satisfies Record<keyof PolicyRule, Includes>;
+
+/** A rule grants the product of its lists, so a few kilobytes can stand for billions of permissions. */
+const maxComparisons = 20_000_000;
+/** What visiting a value costs besides its comparisons. */
+const stepComparisons = 50;
+/** A missing permission is kept and printed: each of its characters counts as so many comparisons. */
+const comparisonsPerCharacter = 10;
+
+/**
+ * Whether the rules `owned` together allow everything that `wanted` does (`validation.Covers`). Returns what is missing, as rules of one
+ * verb, group, resource and name each. Fails with 400 when there are too many.
+ */
 export function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]): PolicyRule[] {
   const missing: PolicyRule[] = [];
-  for (const rule of wanted) {
-    for (const part of breakdown(rule)) {
-      if (!owned.some((candidate) => covers(candidate, part))) missing.push(part);
+  let comparisons = 0;
+  const spend = (count: number): void => {
+    comparisons += count;
+    if (comparisons <= maxComparisons) return;
+    throw badRequest(
+      'the role has too many combinations of groups, resources, names and verbs to compare: split it up',
+    );
+  };
+  const visit = (
+    rule: PolicyRule,
+    [list, ...rest]: (keyof PolicyRule)[],
+    owners: readonly PolicyRule[],
+    part: PolicyRule,
+  ): void => {
+    if (list === undefined) {
+      if (owners.length > 0) return;
+      spend(JSON.stringify(part).length * comparisonsPerCharacter);
+      missing.push(part);
+      return;
     }
+    const values = list === 'resourceNames' && !rule[list]?.length ? [undefined] : (rule[list] ?? []);
+    for (const value of values) {
+      spend(
+        owners.reduce((sum, owner) => sum + 1 + (owner[list]?.length ?? 0), stepComparisons + (value?.length ?? 0)),
+      );
+      const left = owners.filter((owner) => includes[list](owner, value));
+      visit(rule, rest, left, value === undefined ? part : { ...part, [list]: [value] });
+    }
+  };
+  for (const rule of wanted) {
+    visit(rule, ['apiGroups', 'resources', 'verbs', 'resourceNames'], owned, { verbs: [] });
+    visit(rule, ['nonResourceURLs', 'verbs'], owned, { verbs: [] });
   }
   return missing;
-}
-
-/** A rule as rules of one verb, group, resource and name each. */
-function breakdown(rule: PolicyRule): PolicyRule[] {
-  const parts: PolicyRule[] = [];
-  for (const verb of rule.verbs) {
-    for (const group of rule.apiGroups ?? []) {
-      for (const resource of rule.resources ?? []) {
-        const names: (string | undefined)[] = rule.resourceNames?.length ? rule.resourceNames : [undefined];
-        for (const name of names) {
-          parts.push({
-            verbs: [verb],
-            apiGroups: [group],
-            resources: [resource],
-            ...(name === undefined ? {} : { resourceNames: [name] }),
-          });
-        }
-      }
-    }
-    for (const url of rule.nonResourceURLs ?? []) parts.push({ verbs: [verb], nonResourceURLs: [url] });
-  }
-  return parts;
-}
-
-function covers(owner: PolicyRule, part: PolicyRule): boolean {
-  const has = (list: readonly string[] | undefined, value: string) =>
-    list?.includes('*') || list?.includes(value) || false;
-  if (!has(owner.verbs, part.verbs[0]!)) return false;
-  const url = part.nonResourceURLs?.[0];
-  if (url !== undefined) return (owner.nonResourceURLs ?? []).some((pattern) => pathMatches(pattern, url));
-  if (!has(owner.apiGroups, part.apiGroups![0]!)) return false;
-  const [resource, subresource = ''] = part.resources![0]!.split('/', 2) as [string, string?];
-  if (!resourceMatches(owner.resources ?? [], resource, subresource)) return false;
-  const names = owner.resourceNames ?? [];
-  if (names.length === 0) return true;
-  return part.resourceNames !== undefined && names.includes(part.resourceNames[0]!);
 }
