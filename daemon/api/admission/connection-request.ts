@@ -1,7 +1,8 @@
+import { unescape as unescaped } from 'node:querystring';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { own } from '../../lib/own-keys.ts';
 import { notesOn } from '../audit/notes.ts';
-import { isTrue, type RequestInfo } from '../filters/request-info.ts';
+import { isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from './admission.ts';
@@ -9,13 +10,18 @@ import type { AdmissionRequest } from './admission.ts';
 const optionsOf: Readonly<Record<string, string>> = { exec: 'Exec', attach: 'Attach', portforward: 'PortForward' };
 
 /** The query of a connection as an object: `PodExecOptions`, `ServiceProxyOptions`... */
-function connectionOptions(kind: string, subresource: string, { query, path }: RequestInfo): KubernetesObject {
+function connectionOptions(
+  kind: string,
+  { subresource, rest }: ResourceRequest,
+  { query }: RequestInfo,
+): KubernetesObject {
   const options: Record<string, unknown> = {
     apiVersion: 'v1',
     kind: `${kind}${own(optionsOf, subresource) ?? 'Proxy'}Options`,
   };
-  if (subresource === 'proxy') options['path'] = /\/proxy(\/.*)?$/.exec(path)?.[1] ?? '';
-  else if (subresource === 'portforward') options['ports'] = query.getAll('ports').map(Number);
+  if (subresource === 'proxy') options['path'] = unescaped(rest);
+  else if (subresource === 'portforward')
+    options['ports'] = query.getAll('ports').flatMap((list) => list.split(',').map(Number));
   else {
     for (const name of ['stdin', 'stdout', 'stderr', 'tty']) if (isTrue(query.get(name))) options[name] = true;
     const container = query.get('container');
@@ -31,7 +37,7 @@ export function connectionRequest(
   row: ResourceDescriptor,
 ): AdmissionRequest {
   const { subresource, namespace, name } = request;
-  const object = connectionOptions(row.handle.kind, subresource, info);
+  const object = connectionOptions(row.handle.kind, request, info);
   return {
     operation: 'CONNECT',
     row,
