@@ -28,7 +28,7 @@ export interface AuditLog {
 }
 
 export interface AuditedRequest {
-  impersonates(identity: Identity): void;
+  impersonates(identity: Identity, constraint?: string): void;
   /** The response is complete. */
   end(): void;
 }
@@ -146,8 +146,9 @@ class AuditRecord implements AuditedRequest {
     };
   }
 
-  impersonates(identity: Identity): void {
+  impersonates(identity: Identity, constraint?: string): void {
     this.#fixed['impersonatedUser'] = userOf(identity);
+    if (constraint !== undefined) this.#fixed['authenticationMetadata'] = { impersonationConstraint: constraint };
   }
 
   end(): void {

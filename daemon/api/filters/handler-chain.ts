@@ -10,7 +10,7 @@ import { StoreError } from '../../store/store.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
 import { noteDecision } from '../audit/notes.ts';
 import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
-import { impersonate } from '../authentication/impersonation.ts';
+import { type Impersonated, impersonate } from '../authentication/impersonation.ts';
 import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } from '../authorization/authorizer.ts';
 import { readByteText } from '../codec/byte-text.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
@@ -138,11 +138,11 @@ export class HandlerChain {
     attempts.authentication[caller === undefined ? 'error' : 'success']++;
     const audited = known(caller);
     if (caller === undefined) throw unauthorized();
-    const identity =
+    const { identity, constraint }: Impersonated =
       exchange.headers['impersonate-user'] === undefined && !asksForImpersonation(exchange)
-        ? caller
-        : await impersonate(caller, credentials, authorizer);
-    if (identity !== caller) audited?.impersonates(identity);
+        ? { identity: caller }
+        : await impersonate(impersonatedRequest(caller, info), credentials, authorizer);
+    if (identity !== caller) audited?.impersonates(identity, constraint);
     // A node that waits to resume such a watch has outdated rules, and resuming costs less than a get.
     const resumesView = info.verb === 'watch' && asksForViewFrames({ exchange, info });
     const leave = resumesView || isConnection(info) ? undefined : await this.#seat(exchange, info, identity);
@@ -233,6 +233,12 @@ function attributesOf(identity: Identity, info: RequestInfo): Attributes {
   return resource === undefined
     ? { identity, verb: info.verb, path: unescaped(info.path) }
     : { identity, verb: info.verb, resource };
+}
+
+/** The WebSocket form of exec, attach and port-forward is a GET that needs the verb `create`, also from a constrained caller. */
+function impersonatedRequest(caller: Identity, info: RequestInfo): Attributes {
+  const runsCommands = ['exec', 'attach', 'portforward'].includes(info.resource?.subresource ?? '');
+  return { ...attributesOf(caller, info), ...(runsCommands && { verb: 'create' }) };
 }
 
 export function credentialsOf(exchange: Exchange): Credentials {
