@@ -26,6 +26,8 @@ export interface RequestNotes {
 /** One write on its way into the store. */
 export interface AdmissionRequest {
   readonly operation: AdmissionOperation;
+  /** Set when an UPDATE is a patch or an apply. */
+  readonly verb?: 'patch' | undefined;
   readonly row: ResourceDescriptor;
   readonly namespace: string;
   readonly name: string;

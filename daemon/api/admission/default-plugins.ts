@@ -7,6 +7,7 @@ import type { AdmissionPlugin } from './admission.ts';
 import type { AdmissionConfig } from './admission-config.ts';
 import { alwaysPullImages } from './always-pull-images.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
+import { claimStatusAccess } from './claim-status-access.ts';
 import { refuseTerminating } from './custom-resource-definitions.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultServiceAccountToken } from './default-service-account-token.ts';
@@ -25,6 +26,7 @@ import { nodeRestriction } from './node-restriction.ts';
 import { ownerReferencesPermission } from './owner-references.ts';
 import { noPodSecurityConfig } from './pod-security/configuration.ts';
 import { podSecurity } from './pod-security/pod-security.ts';
+import { policyParamsAccess } from './policy-params-access.ts';
 import { priority, priorityClasses } from './priority.ts';
 import { rbacEscalation } from './rbac-escalation.ts';
 import { resourceQuota } from './resource-quota.ts';
@@ -104,7 +106,9 @@ export function defaultPlugins({
     topologyLabels(registry),
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
+    policyParamsAccess(registry, authorizer),
     deviceAdminAccess(registry),
+    claimStatusAccess(authorizer),
     ...(hasHelmController ? [helmChartAdoption(registry)] : []),
     helmChartAccess(registry, authorizer),
     helmInputs(registry, authorizer),

@@ -383,6 +383,7 @@ export const clusterRoles: readonly DefaultRole[] = [
       rule('resource.k8s.io', ['deviceclasses'], read),
       rule('resource.k8s.io', ['resourceclaims'], [...read, 'create', 'delete', 'patch', 'update']),
       rule('resource.k8s.io', ['resourceclaims/status'], [...read, 'patch', 'update']),
+      rule('resource.k8s.io', ['resourceclaims/binding'], ['patch', 'update']),
       rule('resource.k8s.io', ['resourceslices', 'devicetaintrules'], read),
       rule('scheduling.k8s.io', ['podgroups', 'workloads'], read),
     ],

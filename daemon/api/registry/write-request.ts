@@ -21,6 +21,8 @@ export interface WriteRequest {
   readonly notes?: RequestNotes;
   /** `Apply`: the managed fields are written already, and no resource version is needed. */
   readonly operation?: 'Update' | 'Apply';
+  /** Set for a patch or an apply, which RBAC tells apart from an update. */
+  readonly verb?: 'patch';
   /** Admission has been asked about the request that this write is a part of. */
   readonly isAdmitted?: boolean;
   /** What a request to a subresource changes by the way belongs to no manager. */
@@ -88,10 +90,11 @@ export function admissionOf(
   { row, namespace, name, subresource }: UpdateTarget,
   object: KubernetesObject,
   old: KubernetesObject | undefined,
-  { identity, dryRun, warn, notes, options }: WriteRequest,
+  { identity, dryRun, warn, notes, options, verb }: WriteRequest,
 ): AdmissionRequest {
   return {
     operation,
+    verb,
     row,
     namespace,
     name,

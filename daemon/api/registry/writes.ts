@@ -144,7 +144,7 @@ export class Writes {
         setNamespace(row, next, target.namespace);
         return next;
       },
-      write,
+      { ...write, verb: 'patch' },
     );
   }
 }
