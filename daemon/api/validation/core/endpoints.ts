@@ -9,7 +9,7 @@ import {
 } from '../../../apimachinery/name-syntax.ts';
 import type { Endpoints } from '../../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../../apimachinery/types/discovery-v1.ts';
-import { isIpv6 } from '../../../lib/ip.ts';
+import { IpRange, isIpv6, parseIp } from '../../../lib/ip.ts';
 import { ipErrors } from '../addresses.ts';
 import {
   duplicate,
@@ -60,16 +60,24 @@ export function validateEndpoints({ subsets = [] }: Endpoints, errors: Errors): 
   }
 }
 
-/** Traffic of services must not be led to the node itself. */
-export function validateEndpointIp(ip: string, field: string, errors: Errors): void {
-  if (ip === '0.0.0.0' || ip === '::') invalid(errors, field, ip, `may not be unspecified (${ip})`);
-  else if (ip.startsWith('127.') || ip === '::1') {
-    invalid(errors, field, ip, 'may not be in the loopback range (127.0.0.0/8, ::1/128)');
-  } else if (ip.startsWith('169.254.') || /^fe[89ab]/i.test(ip)) {
-    invalid(errors, field, ip, 'may not be in the link-local range (169.254.0.0/16, fe80::/10)');
-  } else if (/^224\.0\.0\./.test(ip) || /^ff02:/i.test(ip)) {
-    invalid(errors, field, ip, 'may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)');
-  }
+/** Ranges that lead to the node itself or to its link, by the words of their refusal. */
+const specialRanges = Object.entries({
+  'in the loopback range (127.0.0.0/8, ::1/128)': ['127.0.0.0/8', '::1/128'],
+  'in the link-local range (169.254.0.0/16, fe80::/10)': ['169.254.0.0/16', 'fe80::/10'],
+  // The third digit of an IPv6 multicast address holds flags, and the fourth its scope.
+  'in the link-local multicast range (224.0.0.0/24, ff02::/10)': [
+    '224.0.0.0/24',
+    ...[...'0123456789abcdef'].map((flags) => `ff${flags}2::/16`),
+  ],
+}).flatMap(([words, cidrs]) => cidrs.map((cidr) => ({ words, range: new IpRange(cidr) })));
+
+/** Traffic of services must not be led to the node itself. Addresses are compared by value, because IPv6 has many spellings of each. */
+export function validateEndpointIp(text: string, field: string, errors: Errors): void {
+  const ip = parseIp(text);
+  if (ip === undefined) return;
+  const words =
+    ip.value === 0n ? `unspecified (${text})` : specialRanges.find(({ range }) => range.contains(ip))?.words;
+  if (words !== undefined) invalid(errors, field, text, `may not be ${words}`);
 }
 
 const addressTypes = ['FQDN', 'IPv4', 'IPv6'];
