@@ -1,5 +1,6 @@
 import { clientAuthRules } from './client-auth.ts';
 import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, pemFile, word } from './encoding.ts';
+import { requestLoopRules, streamLoopRules } from './loops.ts';
 import { retryRules } from './retries.ts';
 import type { Action, BasicAuth, Cors, ExternalAuth, HeaderChange, Protocol, RateLimit, Upstream } from './routing.ts';
 import { type Step, stepRules } from './script.ts';
@@ -49,6 +50,7 @@ const statusTexts: Readonly<Record<number, string>> = {
   429: 'too many requests',
   500: 'internal server error',
   503: 'service unavailable',
+  508: 'loop detected',
 };
 
 export const answer = (status: number): string =>
@@ -102,7 +104,8 @@ export class Backends {
   /** The backend that passes a connection's bytes on as they are, whatever the upstream's protocol. */
   streamNameOf(to: Upstream): string {
     const name = `${checked(to.id, /^[\w.:-]{1,400}$/, 'Service')}.stream`;
-    this.backends.set(name, { lines: ['mode tcp', 'retry-on conn-failure'], upstream: { ...to, protocol: 'http' } });
+    const lines = ['mode tcp', 'retry-on conn-failure', ...(to.external ? streamLoopRules : [])];
+    this.backends.set(name, { lines, upstream: { ...to, protocol: 'http' } });
     return name;
   }
 
@@ -117,6 +120,7 @@ export class Backends {
     const id = checked(to.id, /^[\w.:-]{1,400}$/, 'Service');
     const variant = `${lines.join('\n')}${serverOptions(to, this.files)}`;
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
+    if (to.external) lines.unshift(...requestLoopRules(answer(508)));
     lines.push(...retryRules);
     this.backends.set(name, { lines, upstream: to });
     if (maxBodyBytes !== undefined) {

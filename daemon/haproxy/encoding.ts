@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { bytesToNumber, formatIp, parsePrefix } from '../lib/ip.ts';
+import { hopsHeader } from './loops.ts';
 import { InvalidValue, type Socket, type Template, type TemplatePart, type Variable } from './routing.ts';
 
 /** One word of a configuration line, whatever it holds. */
@@ -39,7 +40,7 @@ export const fieldName = (text: string): string => checked(text, /^\w[\w.~-]{0,2
 
 /** The name of a header that a route may change. Those that frame a message would let it corrupt the connection. */
 export function changeableHeader(name: string): string {
-  if (/^(content-length|transfer-encoding)$/i.test(name))
+  if (/^(content-length|transfer-encoding)$/i.test(name) || name.toLowerCase().replaceAll('_', '-') === hopsHeader)
     throw new InvalidValue(`the header ${name} cannot be changed`);
   return fieldName(name);
 }

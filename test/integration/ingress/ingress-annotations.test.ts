@@ -18,6 +18,7 @@ import {
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { stopHaproxy } from '../../../daemon/haproxy/haproxy.ts';
+import { runtimeCommand } from '../../../daemon/haproxy/stats-socket.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { ask, base64, dnsAddress, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
 
@@ -191,6 +192,28 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match((await ask('outside.test')).seen, { by: 'b', headers: { host: 'outside.example' } });
     t.equal(await by('local.test'), 503);
     t.match(await lab.event('local', 'NameNotResolved'), /loopback/);
+  });
+
+  await t.test('a route that leads back to the proxy ends, and leaves room for the others', async (t) => {
+    await admin.create(services, {
+      metadata: { namespace: 'default', name: 'self' },
+      spec: { type: 'ExternalName', externalName: nodeAddress },
+    });
+    const clear = (...names) => ({
+      'configuration-snippet': names.map((name) => `proxy_set_header ${name} "";`).join(''),
+    });
+    await create('chained', { 'upstream-vhost': 'plain.test' }, { service: 'self' });
+    await create('loop', clear('X-Balsa-Hops'), { service: 'self' });
+    await create('asks', { 'auth-url': `http://${nodeAddress}/`, 'auth-snippet': 'proxy_set_header Host back.test;' });
+    await create('back', { 'upstream-vhost': 'asks.test', ...clear('X-Sent-From') }, { service: 'self' });
+    await create('tls-loop', { 'ssl-passthrough': true }, { service: 'self', port: 443 });
+    await applied();
+    t.equal(await by('chained.test'), 'a');
+    t.equal(await by('loop.test'), 508);
+    t.equal(await by('asks.test'), 500);
+    await t.rejects(ask('tls-loop.test', { tls: true, servername: 'tls-loop.test' }), { code: 'ECONNRESET' });
+    const statistics = await runtimeCommand(join(lab.directory, 'ingress/haproxy.sock'), ['show info']);
+    t.ok(Number(/^CumConns: (\d+)/m.exec(statistics)?.[1]) < 2000, 'HAProxy has 10,000 connections for all');
   });
 
   await t.test('redirects and rewrites', async (t) => {
