@@ -51,7 +51,10 @@ export interface LabelOptions extends Pick<ClusterLabel, 'schedule'> {
 
 const currentFormat = 1;
 
-/** Throws SnapshotFileError for a label that this version would misread. */
+const isBelowDirectory = (path: unknown): boolean =>
+  typeof path === 'string' && path.split('/').every((part) => !['', '.', '..'].includes(part));
+
+/** Throws SnapshotFileError for a label that this version would misread, or whose keys a restore would write elsewhere on the host. */
 export function parseLabel(text: string | undefined): ClusterLabel | undefined {
   if (text === undefined) return undefined;
   const label = JSON.parse(text) as ClusterLabel;
@@ -59,6 +62,11 @@ export function parseLabel(text: string | undefined): ClusterLabel | undefined {
     throw new SnapshotFileError(
       `the snapshot is of balsad ${label.version}, in format ${label.format}: use that version`,
     );
+  for (const { path } of label.keys ?? [])
+    if (!isBelowDirectory(path))
+      throw new SnapshotFileError(
+        `the snapshot's key ${JSON.stringify(path)} is not below the PKI directory: the file was altered, so use another`,
+      );
   return label;
 }
 
