@@ -108,7 +108,8 @@ function createHttp1(options: ListenerOptions): HttpServer {
     options.onExchange(new Http1Exchange(request, response, head));
   });
   http1.on('clientError', (error: NodeJS.ErrnoException, socket) => {
-    logger.debug({ err: error }, 'malformed request');
+    // The error itself holds the request's bytes, with its token.
+    logger.debug({ code: error.code, reason: error.message }, 'malformed request');
     if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') socket.destroy();
     if (!socket.writable) return;
     const tooLarge = error.code === 'HPE_HEADER_OVERFLOW';
