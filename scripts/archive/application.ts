@@ -29,6 +29,7 @@ const templates: readonly { from: string; to: string; replace: Record<string, st
     executable: true,
   },
   { from: 'deploy/archive/balsactl', to: 'bin/balsactl', replace: {}, executable: true },
+  { from: 'deploy/archive/criu', to: 'bin/criu', replace: {}, executable: true },
   { from: 'deploy/archive/upgrade', to: 'libexec/upgrade', replace: {} },
   { from: 'deploy/archive/iptables', to: 'libexec/iptables', replace: {}, executable: true },
 ];
@@ -45,7 +46,11 @@ export function addApplication(stage: string): void {
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
   for (const name of ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md'])
     cpSync(join(projectRoot, name), join(stage, name), { recursive: true });
+  addTemplates(stage);
+}
 
+/** Writes the launchers, the scripts and the unit into `stage`. */
+export function addTemplates(stage: string): void {
   for (const { from, to, replace, executable } of templates) {
     let text = readFileSync(join(projectRoot, from), 'utf8');
     for (const [old, replacement] of Object.entries(replace)) {
