@@ -181,6 +181,11 @@ t.test('what may guard access and is not understood closes the route, and all el
     [`${nginx}/auth-tls-secret`, 'other/ca', 'RouteClosed'],
     [`${nginx}/auth-tls-secret`, 'shop/missing', 'RouteClosed'],
     [`${nginx}/proxy-ssl-secret`, 'other/ca', 'RouteClosed'],
+    [`${nginx}/auth-secret`, '../../other/users', 'RouteClosed'],
+    [`${nginx}/auth-proxy-set-headers`, 'shop/headers', 'RouteClosed'],
+    [`${nginx}/mirror-target`, 'http://localhost/', 'UnsupportedAnnotation'],
+    [`${nginx}/mirror-host`, 'localhost', 'UnsupportedAnnotation'],
+    [`${nginx}/custom-http-errors`, '401,403', 'UnsupportedAnnotation'],
     [`${nginx}/proxy-ssl-verify`, 'on', 'InvalidAnnotation'],
     [`${nginx}/proxy-ssl-verify`, 'false', 'InvalidAnnotation'],
     [`${nginx}/proxy-ssl-verify`, 'yes', 'RouteClosed'],
@@ -214,6 +219,23 @@ t.test('what may guard access and is not understood closes the route, and all el
     );
     t.same(tableOf(routing), { 'prefix x/': reason === 'RouteClosed' ? 403 : 'shop_a_80' });
   }
+});
+
+t.test("basic authentication reads the Secret of the Ingress's own namespace", async (t) => {
+  const usersOf = (name: string): Secret => ({ metadata: {}, data: { auth: btoa(`${name}:{PLAIN}x`) } });
+  const secrets = { 'shop/a-b': usersOf('own'), 'shop-a/b': usersOf('other') };
+  const nginx = 'nginx.ingress.kubernetes.io';
+  const actionFor = (name: string) =>
+    route([annotated({ [`${nginx}/auth-type`]: 'basic', [`${nginx}/auth-secret`]: name })], {}, secrets).routes[0]
+      .action;
+  for (const name of ['a-b', 'shop/a-b'])
+    t.equal(
+      actionFor(name)
+        .basicAuth.users.map(([user]) => user)
+        .join(),
+      'own',
+    );
+  for (const name of ['shop-a/b', 'shop/../shop-a/b']) t.equal(actionFor(name).to, 403, name);
 });
 
 t.test('a port that looks like TLS and gets none is reported', async (t) => {

@@ -112,6 +112,25 @@ t.test('rolling back numbers the old revision anew; OnDelete waits for the user'
   await cluster.stop();
 });
 
+t.test('a forged revision makes no pod in another namespace', async (t) => {
+  const cluster = await started(1);
+  await cluster.converge();
+  await change(cluster, {
+    template: podTemplate(labels, 'db:2'),
+    updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 1 } },
+  });
+  const old = (await cluster.all(controllerrevisions)).find(({ revision }) => revision === 1);
+  const metadata = { namespace: 'other', labels };
+  const data = { metadata, spec: { template: { ...podTemplate(labels, 'forged'), metadata } } };
+  await cluster.client.update(controllerrevisions, { ...old, data });
+  await cluster.settle();
+  await cluster.client.delete(pods, { namespace: 'default', name: 'db-0' }, { gracePeriodSeconds: 0 });
+  await cluster.converge();
+  t.same(await images(cluster), { 'db-0': 'forged' });
+  t.same(await cluster.names(pods), ['default/db-0']);
+  await cluster.stop();
+});
+
 t.test('claims are made before the pod and stay after it, unless they are to go', async (t) => {
   const volumeClaimTemplates = [
     {
