@@ -131,6 +131,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.match(await world.request('192.0.2.1', 18_080), { name: 'bn-a' }, 'host port');
       t.match(await node.request('127.0.0.1', 18_080), { name: 'bn-a' }, 'host port on localhost');
       t.match(run('ip', '-n', 'bn-a', 'link', 'show', 'eth0'), /mtu 1400/);
+      const link = /dev (\S+)/.exec(run('ip', 'route', 'get', a.ip))?.[1];
+      t.equal(readFileSync(`/proc/sys/net/ipv6/conf/${link}/accept_ra`, 'utf8'), '0\n', 'a pod is never a router');
       cni(confDir, 'DEL', 'bn-b');
       t.notOk((await a.agent.request(b.ip, 8080, { timeout: 300 })).name);
     },

@@ -6,7 +6,7 @@ import { PolicyTable } from '../../../../daemon/network/policy/policy-table.ts';
 import type { RuleBackend, ServiceRules } from '../../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../../daemon/proxy/stale-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
-import { enoughToMeetAll, Lab, nodeIp, outsideIp, run } from './lab.ts';
+import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, run } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
@@ -131,6 +131,19 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
     if (seesLocalhost) t.same(await lab.node.whoAnswers('127.0.0.1', 30080), all);
     t.same(await pod1!.whoAnswers(nodeIp, 30080), all);
     t.not((await lab.outside.request(nodeIp, 30080)).client, outsideIp);
+  });
+
+  await t.test("a neighbour does not reach the node's loopback addresses", async (t) => {
+    const address = '127.0.0.99';
+    const inOutside = (command: string) => run('ip', 'netns', 'exec', 'bn-outside', 'sh', '-c', command);
+    inOutside('echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet');
+    inOutside(`ip route replace ${address} via ${nodeIp} src ${outsideIp} table local`);
+    const agent = await Agent.start('local');
+    t.teardown(() => agent.stop());
+    await agent.listen(9099, 'TCP', address);
+    await apply(web);
+    t.has(await lab.node.request(address, 9099), { name: 'local' });
+    t.same(await lab.outside.request(address, 9099, { timeout: 300 }), { error: 'timeout' });
   });
 
   await t.test('changes of endpoints take effect with the next connection', async (t) => {
