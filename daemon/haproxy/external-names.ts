@@ -3,6 +3,7 @@ import { BlockList, isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { Mutex } from '../lib/mutex.ts';
 import { guarded } from '../lib/uncaught-errors.ts';
 
 const refreshMs = 30_000;
@@ -38,6 +39,8 @@ interface Entry {
 export class ExternalNames {
   readonly #options: ExternalNamesOptions;
   readonly #entries = new Map<string, Entry>();
+  /** All of balsad shares two threads for the host's resolver, and users can name domains that never answer. */
+  readonly #hostLookups = new Mutex();
 
   constructor(options: ExternalNamesOptions) {
     this.#options = options;
@@ -91,7 +94,7 @@ export class ExternalNames {
     const fullName = name.endsWith('.svc') ? `${name}.${clusterDomain}` : name;
     const answers = await Promise.allSettled([resolver.resolve4(fullName), resolver.resolve6(fullName)]);
     for (const answer of answers) if (answer.status === 'fulfilled' && answer.value.length > 0) return answer.value;
-    const found = await lookup(name, { all: true });
+    const found = await this.#hostLookups.run(() => (this.#entries.has(name) ? lookup(name, { all: true }) : []));
     const ipv4 = found.filter(({ family }) => family === 4);
     return (ipv4.length > 0 ? ipv4 : found).map(({ address }) => address);
   }
