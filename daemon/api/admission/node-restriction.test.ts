@@ -173,6 +173,11 @@ t.test("no answer shows a node another node's pod or Node", async (t) => {
   for (const [situation, { code, text }] of Object.entries(answers)) {
     t.same([code, text.includes('marker')], [403, false], situation);
   }
+  t.equal(
+    (await node.delete(other, { preconditions: { uid: 'earlier' } })).code,
+    409,
+    'its own pod of that name is gone',
+  );
 });
 
 t.test('a mirror pod that an earlier release accepted gives its node nothing', async (t) => {

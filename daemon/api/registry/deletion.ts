@@ -74,12 +74,12 @@ export class Deletion {
       }
       const view = await viewOf(current, row);
       const old = view.borrow();
-      if (marked === undefined)
-        this.#admission.screen({ operation: 'DELETE', row, name, identity: write.identity, old });
       // The mark has changed the version that was asked for.
       if (marked === undefined) checkPreconditions(row, name, old, options.preconditions);
       // Someone else has removed the marked object, and this is its successor.
       else if (old.metadata?.uid !== marked.object.metadata?.uid) return this.#gone(row, marked);
+      // After the preconditions: a kubelet learns by a conflict that its pod has a successor on another node.
+      this.#admission.screen({ operation: 'DELETE', row, name, identity: write.identity, old });
       const plan = planDeletion(row, old, options);
       if (plan === 'pending') return { object: view, gone: false };
       const admission = {
