@@ -2,6 +2,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { PodLifecycleEvents } from '../pods/lifecycle-events.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isMirror } from '../static-pods/manifest.ts';
+import { deleteAllMirrors } from '../static-pods/orphan-mirrors.ts';
 import { StaticPods } from '../static-pods/static-pods.ts';
 
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
@@ -79,6 +80,8 @@ export async function watchApiPods(
   sources.staticPods?.mirror();
   // A pod that the checkpoint lacks is not known to be deleted.
   if (options.offline !== undefined) return;
+  if (sources.staticPods === undefined && options.simulation === undefined)
+    onStop(deleteAllMirrors(options.client, podInformer, options.logger));
   sources.isSynced = true;
   adoptOrphans(sources, workers);
 }

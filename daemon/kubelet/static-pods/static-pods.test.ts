@@ -201,3 +201,12 @@ t.test('no annotation makes a pod of the API static', async (t) => {
   await node.create('large', {}, { resources }, { annotations });
   t.equal((await node.inPhase('large', 'Failed')).status?.reason, 'OutOfcpu', 'it preempts no pod');
 });
+
+t.test('a mirror that a user has made is deleted, also on a node without manifests', async (t) => {
+  const node = await startHollowNode(t);
+  await node.run('plain');
+  await node.create('fake', {}, {}, { annotations: { 'kubernetes.io/config.mirror': 'any' } });
+  await until(async () => (await node.client.list(pods, {})).items.length === 1);
+  t.equal(node.containerOf('fake'), undefined);
+  t.equal((await node.inPhase('plain', 'Running')).metadata.deletionTimestamp, undefined);
+});

@@ -1,5 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
-import { keyOf, splitKey } from '../../apimachinery/object-key.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -11,6 +10,7 @@ import type { PodWorkers } from '../pods/pod-workers.ts';
 import type { StatusManager } from '../status/status-manager.ts';
 import { isMirror, type ManifestReader, mirrorAnnotation } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
+import { deleteMirror } from './orphan-mirrors.ts';
 import { isStatic } from './static-mark.ts';
 
 /** How often it is asked whether the last containers of a pod have ended. */
@@ -119,7 +119,7 @@ export class StaticPods {
     const present = informer.lister.get(key);
     if (wanted !== undefined && this.mirrorOf(wanted) !== undefined) return status.renew(uidOf(wanted));
     // Another's pod of that name is not ours to delete: creation says that it is there.
-    if (present !== undefined && isMirror(present)) return this.#delete(present);
+    if (present !== undefined && isMirror(present)) return deleteMirror(this.#options.client, present);
     if (wanted !== undefined) {
       const absent = performance.now() - (this.#deleted.get(key) ?? Number.NEGATIVE_INFINITY);
       if (absent < absenceMs) return this.#queue.addAfter(key, absenceMs - absent);
@@ -136,15 +136,5 @@ export class StaticPods {
     const annotations = { ...metadata.annotations, [mirrorAnnotation]: hash };
     const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid, controller: true }];
     await client.create(pods, { ...pod, metadata: { ...metadata, namespace, annotations, ownerReferences } });
-  }
-
-  async #delete(mirror: Pod): Promise<void> {
-    const { namespace = '', name } = splitKey(keyOf(mirror));
-    try {
-      const preconditions = { uid: uidOf(mirror) };
-      await this.#options.client.delete(pods, { namespace, name }, { gracePeriodSeconds: 0, preconditions });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
-    }
   }
 }
