@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import type { ConnectionOptions } from 'node:tls';
 import { type ApiError, apiError, type StatusReason, statusReasons } from '../apimachinery/api-error.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -18,6 +19,7 @@ export interface HttpsClientOptions {
     /** PEM of the client's certificate and key; or else a token. */
     readonly cert?: string;
     readonly key?: string;
+    readonly checkServerIdentity?: ConnectionOptions['checkServerIdentity'];
   };
   /** A bearer token, or what gives the current one. */
   readonly token?: string | (() => string);

@@ -25,6 +25,7 @@ import type { ServingOptions } from '../kubelet/server/server.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import { ipamDirOf, networkName } from '../network/cni-config.ts';
+import { checkApiServerIdentity } from '../transport/tls/api-server-identity.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import type { Renewals } from '../transport/tls/renewals.ts';
@@ -160,7 +161,12 @@ export function remoteAccess(
   const logger = log('client');
   const choice = chooseServer(context);
   const clientWith = (pair: KeyPair, ping: PingTimes = rarePing): HttpsClient => {
-    const tls = live({ ca: () => pki.ca, cert: () => pair.cert, key: () => pair.key });
+    const tls = live({
+      ca: () => pki.ca,
+      cert: () => pair.cert,
+      key: () => pair.key,
+      checkServerIdentity: () => checkApiServerIdentity,
+    });
     const client = createHttpsClient({
       servers: choice,
       ping,

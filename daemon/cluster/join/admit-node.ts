@@ -4,10 +4,11 @@ import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import type { JoinAgentRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionLockout } from '../../apimachinery/balsa/network-encryption.ts';
+import { externalAddressesOn } from '../../apimachinery/balsa/server-addresses.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { nodes } from '../../apimachinery/types/resources.ts';
+import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
 import { readEncryptionSetting } from '../../client/encryption-setting.ts';
 import { isDisabled } from '../../config/parts.ts';
 import { hostOf } from '../../lib/host-port.ts';
@@ -130,7 +131,21 @@ export async function agentAddress(context: JoinContext, nodeIp: string, certifi
   for (const { name, peerUrls } of await context.store.store.members())
     if (name !== '' && peerUrls.some((url) => canonicalAddress(hostOf(url)) === address))
       throw takenBy(name, `the address ${address} is that of the server ${name}`);
+  if (address !== certified) await refuseExternalAddress(context, address);
   return address;
+}
+
+/** Clients reach a server at its `--node-external-ip` too, and believe every certificate of the CA for it. */
+async function refuseExternalAddress({ client }: JoinContext, address: string): Promise<void> {
+  const { items } = await client.list(endpointslices, { namespace: 'default' });
+  for (const [server, external = ''] of externalAddressesOn(items)
+    .split(',')
+    .map((pair) => pair.split('=')))
+    if (canonicalAddress(external) === address)
+      throw new Refusal(
+        status.ALREADY_EXISTS,
+        `the address ${address} is the --node-external-ip of the server at ${server}: say your own with --node-ip`,
+      );
 }
 
 /** The address in its canonical form. Refuses what is no address, or is in this server's certificates. */

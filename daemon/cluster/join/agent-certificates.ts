@@ -1,4 +1,5 @@
 import { createSign, createVerify, type X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type {
   Certificate,
@@ -55,7 +56,8 @@ export async function signCertificates(
       const leaf = {
         commonName: row.commonName(node.name),
         organizations: row.organizations,
-        names: row.serves ? [node.name, node.ip] : [],
+        // A name that is an address would be certified as one, without the checks of the node's own.
+        names: row.serves ? [...(isIP(node.name) === 0 ? [node.name] : []), node.ip] : [],
         usages: row.serves ? (['server', 'client'] as const) : (['client'] as const),
         node: node.name,
         days,

@@ -65,7 +65,7 @@ export function followServers(options: FollowOptions): { stop(): Promise<void> }
   let last = { step: '', expectsNextUntil: 0 };
   const pause = (ms: number): Promise<unknown> => delay(ms, undefined, { signal, ref: false }).catch(() => undefined);
   const apply = async (): Promise<void> => {
-    const items = [...slices.values()];
+    const items = [...slices.values()].filter(({ metadata }) => metadata?.name === 'kubernetes');
     const step = items.map(({ metadata }) => metadata?.annotations?.[caStepAnnotation]).find(Boolean) ?? '';
     if (step !== last.step) {
       const isLast = step === '' || phaseOf(step) === 'forget';

@@ -7,6 +7,7 @@ import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
+import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
 import type { ServerChoice } from '../join/server-choice.ts';
@@ -108,7 +109,11 @@ export class AgentTunnels {
     // A server of a release without tunnels takes the last, instead of counting a failed handshake.
     const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns, 'http/1.1'] };
     try {
-      const socket = await dialTls(options, connectTimeoutMs, dialing.signal);
+      const socket = await dialTls(
+        { ...options, checkServerIdentity: checkApiServerIdentity },
+        connectTimeoutMs,
+        dialing.signal,
+      );
       if (dialing.signal.aborted) return socket.destroySoon();
       this.#notePolling(server, socket.alpnProtocol !== tunnelAlpn);
       if (tunnelAlpns.includes(socket.alpnProtocol || '')) return this.#serve(server, socket);
