@@ -26,6 +26,7 @@ import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
+import { eitherOf } from '../transport/tls/renewals.ts';
 import { apiOptionsOf } from './api-options.ts';
 import { administrator } from './identities.ts';
 import { writeK3sKubeconfig } from './k3s-files.ts';
@@ -62,7 +63,7 @@ export async function startApi(
       key: () => pki.leaves.apiserver.key,
       clientCa: () => ca.cert,
       requestHeaderCa: () => pki.cas['front-proxy-ca'].cert,
-      renewals: () => renewals,
+      renewals: () => eitherOf(renewals, removedNodes.changes),
       isRevoked: () => removedNodes.isRevoked,
     }),
     serviceAccount: live<ApiServerOptions['serviceAccount']>({

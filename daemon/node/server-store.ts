@@ -23,6 +23,7 @@ import { DivergedMemberError } from '../store/embedded/diverged-member.ts';
 import { type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
+import { eitherOf } from '../transport/tls/renewals.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 /** How long a start waits to hear from the other servers that this one was removed. */
@@ -91,12 +92,7 @@ async function startEmbedded(
       key: () => pair.key,
       ca: () => pki.cas['etcd/ca'].cert,
       revocations: () => removedNodes.revocations,
-      renewals: () => (listener) => {
-        const unfollow = [renewals(listener), removedNodes.changes(listener)];
-        return () => {
-          for (const stop of unfollow) stop();
-        };
-      },
+      renewals: () => eitherOf(renewals, removedNodes.changes),
     });
   const running = await startEmbeddedStore({
     dataDir: join(config.dataDir, 'store'),

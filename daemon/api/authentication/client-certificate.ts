@@ -7,6 +7,7 @@ import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
 import { peerChainOf } from '../../transport/tls/peer-chain.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
 import { commonNameOf, holderOf, valuesOf } from '../../transport/tls/subject.ts';
 import {
   type Authenticated,
@@ -46,6 +47,8 @@ export class ClientCertificateAuthenticator implements Authenticator {
   readonly #trust: ClientTrust;
   #cas: { readonly pem: string; readonly certificates: readonly X509Certificate[] };
   readonly #shown = new WeakMap<TLSSocket, ShownCertificate>();
+  /** The open connections with a node's certificate, once `disconnectRevoked` has been called. */
+  #ofNodes: Set<TLSSocket> | undefined;
 
   constructor(trust: ClientTrust) {
     this.#trust = trust;
@@ -58,11 +61,22 @@ export class ClientCertificateAuthenticator implements Authenticator {
     if (known === undefined) {
       known = this.#read(socket);
       this.#shown.set(socket, known);
+      if (this.#ofNodes !== undefined && known.node !== undefined && !socket.destroyed)
+        this.#ofNodes.add(socket.once('close', () => this.#ofNodes?.delete(socket)));
     }
     if (typeof known.identity !== 'object') return known.identity;
     const now = Date.now();
     remaining.observe((known.validTo - now) / 1000);
     return !isWithin(known.chain, now) || this.#trust.isRevoked?.(known) === true ? 'invalid' : known.identity;
+  }
+
+  /** Ends a removed node's connections at each of `changes`: its watches would go on for weeks. Returns the function that stops this. */
+  disconnectRevoked(changes: Renewals): () => void {
+    const sockets = new Set<TLSSocket>();
+    this.#ofNodes = sockets;
+    return changes(() => {
+      for (const socket of sockets) if (this.#trust.isRevoked?.(this.#shown.get(socket)!)) socket.destroy();
+    });
   }
 
   #read(socket: TLSSocket): ShownCertificate {

@@ -4,7 +4,7 @@ import { networkViewType } from '../../apimachinery/network-view/frames.ts';
 import { clusterrolebindings, configmaps, pods, roles, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { certificate, newCa } from '../testing/certificates.ts';
+import { certificate, newCa, servingCertificate } from '../testing/certificates.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -13,7 +13,18 @@ const namespace = 'default';
 const authority = newCa('test');
 const administrator = { name: 'admin', groups: ['system:masters'] };
 const history = { directory: t.testdir(), retentionMs: 3_600_000, maxBytes: '16Mi' };
-const server = await startTestingServer({ authority, settings: { history } });
+const removed = new Set<string>();
+const listeners = new Set<() => void>();
+const tls = {
+  ...servingCertificate(authority, 'IP:127.0.0.1'),
+  clientCa: authority.cert,
+  isRevoked: ({ node }) => removed.has(node),
+  renewals: (listener) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  },
+};
+const server = await startTestingServer({ authority, settings: { history, tls } });
 t.teardown(() => server.stop());
 const admin = server.api.clientFor(administrator);
 
@@ -177,6 +188,18 @@ t.test("the roles of a certificate's subject do not apply to an agent", async (t
   const user = connect(agentSubjects.coredns);
   await until(async () => (await create(user)) === 201);
   for (const [name, http] of all) t.equal(await create(http), 403, name);
+});
+
+t.test("a removed node's watches end, also with a certificate from a CertificateSigningRequest", async (t) => {
+  const http = connect({ name: 'system:node:other', groups: ['system:nodes'] });
+  const watch = http.watch('/api/v1/namespaces/default/pods?watch=true&fieldSelector=metadata.name=db');
+  t.equal((await watch.next()).value.type, 'ADDED');
+  removed.add('other');
+  for (const listener of listeners) listener();
+  await admin.patch(pods, { namespace, name: 'db' }, { metadata: { labels: { app: 'new' } } }, { type: 'merge' });
+  await t.rejects(watch.next(), /other side closed|ECONNRESET/);
+  t.equal((await http.get(db)).code, 401);
+  t.equal((await network.get('/api/v1/namespaces')).code, 200, 'another node');
 });
 
 t.test("a server takes the right to create Services out of an earlier release's role", async (t) => {

@@ -58,6 +58,8 @@ export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, 
     audiences,
     logger,
   );
+  const certificates = new ClientCertificateAuthenticator(options.tls);
+  if (options.tls.renewals !== undefined) onStop(certificates.disconnectRevoked(options.tls.renewals));
   const authenticators = authenticatorsOf(
     access,
     config,
@@ -65,7 +67,7 @@ export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, 
       ...(options.tls.requestHeaderCa === undefined
         ? []
         : [new RequestHeaderAuthenticator(options.tls, options.tls.requestHeaderNames ?? [frontProxyName])]),
-      new ClientCertificateAuthenticator(options.tls),
+      certificates,
     ],
     bearers,
   );

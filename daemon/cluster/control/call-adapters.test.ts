@@ -25,3 +25,20 @@ t.test('a connection from before a rotation gets no further reply, and makes no 
   t.match(errors, [{ code: status.UNAUTHENTICATED }]);
   t.throws(() => callerOf(call), /the CAs were rotated/);
 });
+
+t.test("a removed node's watch gets no further reply", async (t) => {
+  const sslPeerCertificate = { subject: { O: 'system:nodes', CN: 'system:node:n2' } };
+  const call = Object.assign(new PassThrough({ objectMode: true }), { getAuthContext: () => ({ sslPeerCertificate }) });
+  const errors: Error[] = [];
+  call.on('error', (error) => errors.push(error));
+  const removed = new Set<string>();
+  const isRevoked = ({ node }) => removed.has(node);
+  const { streaming } = callAdapters({ as: () => ({}) }, { clientCa: '' }, isRevoked, createLogger('test', 'silent'));
+  await streaming(async function* () {
+    yield 'before';
+    removed.add('n2');
+    yield 'after';
+  })(call);
+  t.same([call.read(), call.read()], ['before', null]);
+  t.match(errors[0], { code: status.UNAUTHENTICATED, details: /n2 was removed/ });
+});

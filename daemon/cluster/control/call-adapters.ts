@@ -15,7 +15,7 @@ import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { GrpcError } from '../../transport/grpc/status.ts';
 import { certificatesOf, hasDroppedCa, isSignedBy } from '../../transport/tls/bundle.ts';
-import type { ClientTrust } from '../../transport/tls/client-trust.ts';
+import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
 import { commonNameOf, holderOf, valuesOf } from '../../transport/tls/subject.ts';
 import { grpcStatusOf } from './grpc-status.ts';
 import type { createRestCallers, RestCaller } from './rest-caller.ts';
@@ -46,14 +46,16 @@ interface AuthenticatedCall {
 
 const unauthorized = (message: string) => new ApiError({ code: 401, reason: 'Unauthorized', message, metadata: {} });
 
+function heldCertificate(call: unknown): HeldCertificate {
+  const { subject, valid_from: validFrom = '' } = (call as AuthenticatedCall).getAuthContext().sslPeerCertificate ?? {};
+  return { node: holderOf(subject), validFrom: Date.parse(validFrom) };
+}
+
 /** The caller is the subject of its certificate, as the Kubernetes API reads it. */
-function callerIdentity(call: AuthenticatedCall, isRevoked: ClientTrust['isRevoked']): Identity {
-  const { subject, valid_from: validFrom = '' } = call.getAuthContext().sslPeerCertificate ?? {};
+function callerIdentity(call: AuthenticatedCall): Identity {
+  const { subject } = call.getAuthContext().sslPeerCertificate ?? {};
   const name = commonNameOf(subject);
   if (name === undefined) throw unauthorized('the client certificate names no user');
-  const node = holderOf(subject);
-  if (isRevoked?.({ node, validFrom: Date.parse(validFrom) }) === true)
-    throw unauthorized(`the node ${node} was removed from the cluster`);
   const user = userOfCertificate({ name, groups: valuesOf(subject?.O) }, valuesOf(subject?.OU));
   return { ...user, groups: [...user.groups, 'system:authenticated'] };
 }
@@ -68,12 +70,16 @@ export function callAdapters(
   logger: Logger,
 ) {
   const firstCas = tls.clientCa;
+  const refuseRevoked = (held: HeldCertificate): void => {
+    if (isRevoked?.(held) === true) throw unauthorized(`the node ${held.node} was removed from the cluster`);
+  };
   const callerOf = (call: unknown): Identity => {
     const { raw } = (call as AuthenticatedCall).getAuthContext().sslPeerCertificate ?? {};
     // TLS checked the certificate when the connection began, which may have been before a rotation.
     if (raw !== undefined && hasDroppedCa(firstCas, tls.clientCa) && !isSignedBy(certificatesOf(tls.clientCa), raw))
       throw unauthorized('the CAs were rotated: copy admin.kubeconfig again, or get a new certificate');
-    return callerIdentity(call as AuthenticatedCall, isRevoked);
+    refuseRevoked(heldCertificate(call));
+    return callerIdentity(call as AuthenticatedCall);
   };
 
   const unary =
@@ -107,8 +113,10 @@ export function callAdapters(
       const ended = new AbortController();
       guardListeners(logger, call).on('cancelled', () => ended.abort());
       try {
+        const held = heldCertificate(call);
         for await (const reply of handle(callers.as(callerOf(call)), call.request, ended.signal)) {
-          // A watch must not outlive its certificate's CA.
+          // A watch must not outlive its node, or its certificate's CA.
+          if (!outlivesCertificate) refuseRevoked(held);
           if (!outlivesCertificate && checkedWith !== tls.clientCa) callerOf(call);
           checkedWith = tls.clientCa;
           await writeReply(call, reply);

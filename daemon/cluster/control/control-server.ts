@@ -262,8 +262,9 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
   const { callerOf, unary, administrative, streaming, duplex } = adapters;
   const nodes: NodesServer = {
     remove: (call) =>
-      streaming<RemoveNodeRequest, RemoveNodeStep>((_, request) =>
-        removeNode(removalOf(options), callerOf(call), request),
+      streaming<RemoveNodeRequest, RemoveNodeStep>(
+        (_, request) => removeNode(removalOf(options), callerOf(call), request),
+        { outlivesCertificate: true },
       )(call),
     drain: administrative('drain nodes', async ({ node, seconds }: DrainNodeRequest) => ({
       left: [...(await drain(removalOf(options).client, node, seconds))],

@@ -3,6 +3,7 @@ import type { NodeVolume, RemoveNodeRequest, RemoveNodeStep } from '../../../pro
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -56,6 +57,11 @@ async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void>
   await store.store.range({ key: Buffer.from('/') });
 }
 
+/** Twice, because an agent can renew its certificates until the first revocation is stored. */
+async function revoke(client: ApiClient, name: string): Promise<void> {
+  for (let round = 0; round < 2; round++) await retryOnSlowStore(() => revokeCertificatesOf(client, name));
+}
+
 function strandingRefusal(name: string, node: Node | undefined, volumes: readonly NodeVolume[]): Error {
   const rescue =
     node !== undefined && isNodeReady(node)
@@ -76,7 +82,11 @@ export async function* removeNode(
   const members = await store.store.members();
   const member = members.find((candidate) => candidate.name === name);
   admit(caller, name, member !== undefined);
-  if (node === undefined && member === undefined) throw apiError('NotFound', `nodes ${JSON.stringify(name)} not found`);
+  if (node === undefined && member === undefined) {
+    // After `kubectl delete node`, the machine still has its certificates.
+    if (dns1123Subdomain(name).length === 0) await revoke(client, name);
+    throw apiError('NotFound', `nodes ${JSON.stringify(name)} not found`);
+  }
   if (member !== undefined && !members.some(({ id, isLearner }) => id !== member.id && !isLearner))
     throw apiError('BadRequest', `${name} is the only server: the cluster would end with it`);
   if (name === ownName) throw apiError('BadRequest', `${name} cannot remove itself: ask another server with --server`);
@@ -98,7 +108,7 @@ export async function* removeNode(
         : 'it is no member of the store any more',
     };
   }
-  await retryOnSlowStore(() => revokeCertificatesOf(client, name));
+  await revoke(client, name);
   yield { text: 'its certificates are refused' };
   for (let check = 0; check < checks && (await nodeObject(client, name)) !== undefined; check++) {
     await retryOnSlowStore(() => client.delete(nodes, { name })).catch((error: unknown) => {

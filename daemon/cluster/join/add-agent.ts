@@ -15,7 +15,7 @@ import { hasReached } from '../../transport/tls/rotation-step.ts';
 import { confirmStep } from '../pki/rotation-record.ts';
 import { admitNode, agentAddress } from './admit-node.ts';
 import { signCertificates, textOf } from './agent-certificates.ts';
-import { authenticateAgent } from './authenticate-node.ts';
+import { authenticateAgent, requireNotRemoved } from './authenticate-node.ts';
 import type { JoinContext } from './join-context.ts';
 import { clusterSettings } from './join-settings.ts';
 import { canonicalAddress } from './node-addresses.ts';
@@ -54,7 +54,9 @@ export async function renewAgent(
     { node: name, address: ip },
     moves ? 'a node has a new address' : 'a node renews its certificates',
   );
-  return issueCertificates(context, { name, ip }, requests);
+  const reply = await issueCertificates(context, { name, ip }, requests);
+  await requireNotRemoved(context, name, certificate);
+  return reply;
 }
 
 export async function confirmRotationStep(

@@ -11,6 +11,7 @@ import { succeeds } from '../backup/former-servers.ts';
 import { isExternal } from '../cluster-store.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { lifetimeOf } from '../pki/pki.ts';
+import { isRevokedInStore } from '../pki/removed-nodes.ts';
 import { serverNamed } from './admit-node.ts';
 import { isProof, nodeOf } from './agent-certificates.ts';
 import type { JoinContext } from './join-context.ts';
@@ -20,6 +21,7 @@ import { Refusal } from './refusal.ts';
 import { replacedReason } from './replaced-store.ts';
 
 const joinAgain = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
+const removedRefusal = (node: string): Refusal => joinAgain(`the node ${node} was removed from the cluster`);
 
 /**
  * Admits who holds the certificate of a node that still belongs to the cluster, and has signed `text` with its key. For this, and
@@ -32,9 +34,15 @@ export async function authenticateAgent(
   signature: Buffer,
 ): Promise<{ name: string; ip: string }> {
   const { node, held } = identifyNode(context, certificate, text, signature);
-  if (isRemoved(context, held)) throw joinAgain(`the node ${node.name} was removed from the cluster`);
+  if (isRemoved(context, held)) throw removedRefusal(node.name);
   if ((await serverNamed(context, node.name)) !== undefined) throw joinAgain(`the name ${node.name} is a server's`);
   return node;
+}
+
+/** Refuses a node that was removed while its renewal was in flight: the new certificates are dated after the removal. */
+export async function requireNotRemoved({ client }: JoinContext, node: string, certificate: string): Promise<void> {
+  const validFrom = Date.parse(new X509Certificate(certificate).validFrom);
+  if (await isRevokedInStore(client, node, validFrom)) throw removedRefusal(node);
 }
 
 function isRemoved(context: JoinContext, held: X509Certificate): boolean {

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
+import { externalAddressesAnnotation } from '../../apimachinery/balsa/server-addresses.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
-import { configmaps, nodes, secrets } from '../../apimachinery/types/resources.ts';
+import { configmaps, endpointslices, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
@@ -15,12 +16,14 @@ import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { version } from '../../lib/version.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
+import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import { createCa, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
-import { loadOrCreatePki } from '../pki/pki.ts';
+import { loadOrCreatePki, readPair } from '../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { nextKey, noKeys } from '../secrets-encryption/key-set.ts';
 import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
+import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer, parseJoinAddress } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
@@ -251,6 +254,9 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
       subresource: 'status',
     },
   );
+  const annotations = { [externalAddressesAnnotation]: '10.9.8.9=203.0.113.9' };
+  const metadata = { namespace: 'default', name: 'kubernetes', annotations };
+  await client.create(endpointslices, { metadata, addressType: 'IPv4', endpoints: [] });
   const wrongHash = token.replace(/[0-9a-f]{64}$/, hash);
   const cases: readonly [ReturnType<typeof attempt>, RegExp][] = [
     [attempt('n1', '10.9.8.4', token), /the name n1 is a server's/],
@@ -262,6 +268,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     [attempt('n4', '10.9.8.3', token), /the address 10\.9\.8\.3 is that of the node n3.*balsactl node remove n3/],
     [attempt('n4', '::ffff:10.9.8.3', token), /is that of the node n3/],
     [attempt('n4', '10.9.8.9', token), /the address 10\.9\.8\.9 is that of the server n9.*balsactl node remove n9/],
+    [attempt('n4', '203.0.113.9', token), /is the --node-external-ip of the server at 10\.9\.8\.9/],
     [attempt('n3', '10.9.8.3', token), /a node n3 is in the cluster and Ready.*balsactl node remove n3/],
     [attempt('n4', '10.9.8.4', token, '--role', 'server'), /this token is for an agent/],
     [attempt('n4', '10.9.8.4', token.replace('abc123', 'abc124')), /not known or has expired/],
@@ -273,6 +280,24 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     t.throws(() => readdirSync(join(refused, 'pki')), { code: 'ENOENT' });
   }
 
+  const namedLikeServer = attempt('10.9.8.1', '10.9.8.6', token);
+  await namedLikeServer.join();
+  const serving = new X509Certificate(readPair(join(namedLikeServer.dataDir, 'pki'), 'kubelet')!.cert);
+  t.equal(serving.subjectAltName, 'IP Address:10.9.8.6', 'a name is not certified as an address');
+  t.match(checkApiServerIdentity('10.9.8.6', serving.toLegacyObject()), { message: /is no API server/ });
+  const ofApi = new X509Certificate(pki.leaves.apiserver.cert).toLegacyObject();
+  t.equal(checkApiServerIdentity('10.9.8.1', ofApi), undefined);
+  t.match(checkApiServerIdentity('10.9.8.6', ofApi), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+
+  const stolen = attempt('n6', '10.9.8.16', token);
+  await stolen.join();
+  const target = { servers: ['https://127.0.0.1:1'], joinPort: server.port };
+  const renewing = await openAgentPki({ dataDir: stolen.dataDir, nodeName: 'n6', ...target, logger });
+  t.teardown(() => renewing.stop());
+  await informers.stop();
+  await revokeCertificatesOf(client, 'n6');
+  await t.rejects(renewing.renew(late), /n6 was removed/, 'before this server has heard of the removal');
+
   const warnings = t.capture(logger, 'warn');
   await attempt('n4', '10.50.0.7', token).join();
   t.match(JSON.stringify(warnings.args()), 'is in the pod range 10.50.0.0/24 of the node n3');
@@ -281,6 +306,17 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   await client.create(nodes, { metadata: { name: 'n5' }, spec: { podCIDR: '10.50.5.0/24' } });
   await attempt('n5', '10.50.5.7', token).join();
   t.match(JSON.stringify(warnings.args()), /"token":"abc123".*takes over the name/, 'a reinstall, in its own range');
+});
+
+t.test("a slice that only has the label of the API's Service names no server", async (t) => {
+  const slice = (name: string, address: string) => ({
+    metadata: { name, labels: { 'kubernetes.io/service-name': 'kubernetes' } },
+    addressType: 'IPv4',
+    endpoints: [{ addresses: [address] }],
+  });
+  t.strictSame(apiServersOf([slice('kubernetes', '10.9.8.1'), slice('kubernetes-x7k2p', '10.42.0.5')]), [
+    'https://10.9.8.1:6443',
+  ]);
 });
 
 t.test('a node is told when its clock is wrong', async (t) => {

@@ -1,12 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { own } from '../../lib/own-keys.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
 import type { HeldCertificate } from '../../transport/tls/client-trust.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
@@ -101,6 +102,12 @@ export class RemovedNodes {
   }
 }
 
+/** As `RemovedNodes.isRevoked`, but from the store: a server's own list lags behind. */
+export async function isRevokedInStore(client: ApiClient, node: string, validFrom: number): Promise<boolean> {
+  const removedAt = own((await unlessNotFound(client.get(configmaps, key)))?.data, node);
+  return removedAt !== undefined && validFrom <= Date.parse(removedAt) - backdateMs;
+}
+
 /** Makes every certificate worthless that the node was given until now. */
 export async function revokeCertificatesOf(client: ApiClient, node: string, now = new Date()): Promise<void> {
   for (let attempt = 1; ; attempt++) {
@@ -114,12 +121,7 @@ export async function revokeCertificatesOf(client: ApiClient, node: string, now 
 }
 
 async function record(client: ApiClient, node: string, now: Date): Promise<void> {
-  let known: ConfigMap | undefined;
-  try {
-    known = await client.get(configmaps, key);
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-  }
+  const known = await unlessNotFound(client.get(configmaps, key));
   const recent = Object.entries(known?.data ?? {}).filter(([, at]) => Date.parse(at) > now.getTime() - forgetMs);
   const data = { ...Object.fromEntries(recent), [node]: formatTime(now) };
   if (known === undefined) await client.create(configmaps, { metadata: { ...key }, data });

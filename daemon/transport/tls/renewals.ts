@@ -4,6 +4,16 @@ import { certificatesOf, hasDroppedCa, isSignedBy } from './bundle.ts';
 /** Calls back whenever certificates have been replaced; returns what ends that. */
 export type Renewals = (listener: () => void) => () => void;
 
+/** Calls back whenever one of the two does. */
+export const eitherOf =
+  (first: Renewals, second: Renewals): Renewals =>
+  (listener) => {
+    const unfollow = [first(listener), second(listener)];
+    return () => {
+      for (const each of unfollow) each();
+    };
+  };
+
 /**
  * Lets a TLS port show and believe what `context` says after each renewal. Open connections stay, unless a CA was dropped:
  * then those end whose client certificate is from none of the remaining CAs.

@@ -1,7 +1,8 @@
 import type { TLSSocket } from 'node:tls';
+import { holderOf } from './subject.ts';
 
 /**
- * Holders (the organizational unit of their certificates) that are trusted no more, each with a time in milliseconds since 1970:
+ * Holders (see `holderOf`) that are trusted no more, each with a time in milliseconds since 1970:
  * certificates that became valid until then are refused, however long they would last. Plain data: it crosses threads.
  */
 export type Revocations = ReadonlyMap<string, number>;
@@ -10,5 +11,6 @@ export type Revocations = ReadonlyMap<string, number>;
 export function isClientRevoked(socket: TLSSocket, revocations: Revocations | undefined): boolean {
   if (revocations === undefined || revocations.size === 0) return false;
   const { subject, valid_from: validFrom } = socket.getPeerCertificate() ?? {};
-  return [subject?.OU ?? []].flat().some((holder) => Date.parse(validFrom) <= (revocations.get(holder) ?? -Infinity));
+  const holder = holderOf(subject);
+  return holder !== undefined && Date.parse(validFrom) <= (revocations.get(holder) ?? -Infinity);
 }

@@ -97,7 +97,6 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Nodes/Drain', admits: administrator, request: node },
   { method: 'Nodes/ListVolumes', admits: administrator, request: node },
   { method: 'Nodes/Remove of another node', admits: administrator, request: node },
-  { method: 'Nodes/Remove of the agent', admits: ['agent', ...administrator], request: { node: agentName } },
   { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },
 
   { method: 'Volumes/GetOperation', admits: writers, request: claim },
@@ -129,6 +128,9 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Imports/Abort', admits: administrator },
 
   { method: 'Authorities/TakeStep', admits: administrator },
+  // It ends the agent's credentials.
+  { method: 'Nodes/Remove of the agent', admits: ['agent', ...administrator], request: { node: agentName } },
+  { method: 'Join/RenewAgent after the removal of an agent without a Node', admits: [], request: signed },
   // Stays last: it ends all of the credentials.
   { method: 'Authorities/Rotate', admits: administrator },
 ];
