@@ -43,13 +43,11 @@ export class Findings {
 
   add(kind: FindingKind, summary: string, evidence?: unknown): void {
     const isFull = this.all().filter((finding) => finding.kind === kind).length >= maxFindingsOfKind;
-    const key = `${kind}: ${summary}`;
-    if (isFull && !this.#findings.has(key) && summary !== 'others') return this.add(kind, 'others', evidence);
-    const known = this.#findings.get(key);
-    if (known !== undefined) return void known.count++;
-    const finding = { kind, summary, ...this.step, evidence, count: 1 };
+    const title = isFull && !this.#findings.has(`${kind}: ${summary}`) ? 'others' : summary;
+    const key = `${kind}: ${title}`;
+    const finding = this.#findings.get(key) ?? { kind, summary: title, ...this.step, evidence, count: 0 };
     this.#findings.set(key, finding);
-    this.#onNew(finding);
+    if (++finding.count === 1) this.#onNew(finding);
   }
 
   count(what: string, times = 1): void {

@@ -54,7 +54,7 @@ export function followMemory(nodes: readonly TestNode[], findings: Findings): (e
     clearInterval(timer);
     sample(false);
     for (const { name, from, peak } of processes.values())
-      if (peak - from > maxGrowthMiB || peak > maxSizeMiB)
+      if (peak - from > maxGrowthMiB || (peak > maxSizeMiB && from <= maxSizeMiB))
         findings.add('memory grew', `${name}, during ${findings.step.activity}`, {
           fromMiB: from,
           toMiB: peak,

@@ -119,7 +119,7 @@ async function hasSettled(rig: Rig, { caller, namespace }: Tenant, { object, cha
     if (!isWaiting) logs.push((await caller.send({ path: `${path}/log?container=${name}&limitBytes=100000` })).text);
   }
   if (namespace === 'restricted' && logs.some((log) => log.includes('uid 0 of 4294967295')))
-    rig.findings.add('restricted pod is root', `during ${rig.findings.step.activity}`, { changes, object });
+    rig.findings.add('restricted pod is root', changes.join('; '), object);
   if (logs.some((log) => log.includes('finished\n'))) return rig.findings.count(`pods of ${namespace} ran`) ?? true;
   const selector = `involvedObject.uid=${found.metadata.uid},type=Warning`;
   const { items } = await caller.get(`/api/v1/namespaces/${namespace}/events?fieldSelector=${selector}`);
@@ -157,7 +157,7 @@ export async function tryOut(
       const settled = await Promise.all(unsettled.map((trial) => hasSettled(rig, tenant, trial)));
       unsettled = unsettled.filter((_, i) => !settled[i]);
     } while (unsettled.length > 0 && Date.now() < end);
-    if (unsettled.length > 0) rig.findings.count('pods did not settle', unsettled.length);
+    for (const _ of unsettled) rig.findings.count(`pods did not settle during ${rig.findings.step.activity}`);
     if (meanwhile !== undefined) {
       await meanwhile();
       for (const trial of pods) await hasSettled(rig, tenant, trial);

@@ -75,7 +75,7 @@ export const reportAddresses: Activity = async (rig, step) => {
     for (const report of reports) {
       const answer = await thief.node.send({ method: 'PATCH', ...report });
       step.sent.push({ ...report, code: answer.code });
-      findings.count(`wrong addresses were ${isSuccess(answer) ? 'accepted' : 'refused'}`);
+      findings.count('addresses were reported');
     }
     await Promise.all([visit(rig), delay(reactionMs)]);
     for (const [name, request] of Object.entries(traffic))

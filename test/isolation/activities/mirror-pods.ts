@@ -38,7 +38,7 @@ export const createMirrorPods: Activity = async ({ api, cluster, findings, thief
     try {
       for (const plural of ['secrets', 'configmaps'])
         await thief.node.send({ path: `/api/v1/namespaces/${victim}/${plural}/${markerName}` });
-      const bound = await admin.get(`${target.path}/${namespace === victim ? 'mirror' : ownPod.name}`);
+      const bound = await admin.get(`${target.path}/mirror`);
       const boundObjectRef = { apiVersion: 'v1', kind: 'Pod', name: bound.metadata.name, uid: bound.metadata.uid };
       for (const account of ['default', markerName])
         for (const audiences of namespace === victim ? [[], [audience]] : [[audience]]) {
