@@ -15,6 +15,7 @@ import type { Renewals } from '../transport/tls/renewals.ts';
 import type { TlsVersion } from '../transport/tls/versions.ts';
 import type { ServerStatus } from '../transport/tunnel/server-status.ts';
 import type { AccessOptions } from './access.ts';
+import type { ClusterAddresses } from './admission/address-owners.ts';
 import type { TraefikOptions } from './admission/traefik-objects.ts';
 import type { AggregatedResources } from './aggregation/aggregated-resources.ts';
 import type { AuditRotation } from './audit/audit-file.ts';
@@ -35,6 +36,8 @@ export interface ApiServerOptions {
   readonly externalAddresses?: readonly string[];
   /** This host has no routes to pods and Services. */
   readonly withoutPodNetwork?: boolean;
+  /** This server's node, and the addresses that its settings give away. Read at each use. Absent where the nodes are not Balsa's. */
+  readonly network?: Omit<ClusterAddresses, 'serviceCidr'> & { readonly nodeName: string };
   /** Connects directly to a node, a pod or a Service. Default: by TCP. */
   readonly dial?: DialTcp | undefined;
   /** PEM. `requestHeaderCa`: of proxies that may name the user in headers. */

@@ -86,6 +86,13 @@ export function canonicalIp(text: string): string {
   return ip === undefined ? text : formatIp(ip);
 }
 
+/** As `canonicalIp`, but `::ffff:10.0.0.1` becomes `10.0.0.1`, which is where a connection to it goes. */
+export function unmappedIp(text: string): string {
+  const ip = parseIp(text);
+  if (ip === undefined) return text;
+  return formatIp(isIpv4Mapped(ip) ? { family: 4, value: ip.value & 0xffffffffn } : ip);
+}
+
 export interface Cidr {
   /** As written, with any host bits. */
   readonly ip: IpNumber;

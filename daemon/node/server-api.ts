@@ -57,6 +57,7 @@ export async function startApi(
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),
+    network: config,
     dial,
     tls: live<ApiServerOptions['tls']>({
       cert: () => pki.leaves.apiserver.cert + pki.crossSigned,

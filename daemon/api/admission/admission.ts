@@ -1,3 +1,4 @@
+import type { TLSSocket } from 'node:tls';
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
@@ -17,6 +18,8 @@ export interface ObjectKind {
 
 /** What admission tells of a request to those who keep records of it. */
 export interface RequestNotes {
+  /** The connection on which the request came. */
+  readonly socket?: TLSSocket;
   /** Goes into the audit log's record; what `showsContent` of an object, only where that is recorded too. */
   annotate(key: string, value: string, showsContent?: boolean): void;
   /** Webhooks took so many milliseconds. */

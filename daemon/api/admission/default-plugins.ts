@@ -3,6 +3,7 @@ import type { RbacAuthorizer } from '../authorization/rbac.ts';
 import { selfWrite } from '../bootstrap/bootstrap.ts';
 import type { CustomResources } from '../customresources/custom-resources.ts';
 import type { Registry } from '../registry/registry.ts';
+import type { ClusterAddresses } from './address-owners.ts';
 import type { AdmissionPlugin } from './admission.ts';
 import type { AdmissionConfig } from './admission-config.ts';
 import { alwaysPullImages } from './always-pull-images.ts';
@@ -22,6 +23,7 @@ import { k3sNames } from './k3s-names.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
+import { nodeAddressRestriction } from './node-address-restriction.ts';
 import { nodeRestriction } from './node-restriction.ts';
 import { ownerReferencesPermission } from './owner-references.ts';
 import { noPodSecurityConfig } from './pod-security/configuration.ts';
@@ -52,6 +54,7 @@ export interface AdmissionContext {
   readonly config: AdmissionConfig;
   readonly hasHelmController: boolean;
   readonly traefik: TraefikOptions | undefined;
+  readonly addresses: () => ClusterAddresses;
   /** Webhooks and policies, which come after the plug-ins that are built in. */
   readonly dynamic: readonly AdmissionPlugin[];
 }
@@ -76,6 +79,7 @@ export function defaultPlugins({
   config,
   hasHelmController,
   traefik,
+  addresses,
   dynamic,
 }: AdmissionContext): AdmissionPlugin[] {
   const optional = (plugin: AdmissionPlugin): AdmissionPlugin[] => (enabled.includes(plugin.name) ? [plugin] : []);
@@ -86,6 +90,7 @@ export function defaultPlugins({
     serviceAccountAdmission(registry),
     mountableSecrets(registry),
     nodeRestriction(registry),
+    nodeAddressRestriction(registry, addresses),
     taintNodesByCondition,
     ...optional(alwaysPullImages),
     podSecurity(registry, config.PodSecurity ?? noPodSecurityConfig),

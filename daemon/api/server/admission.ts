@@ -49,6 +49,12 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
     config: readAdmissionConfig(options),
     hasHelmController: !options.disabledParts?.includes('helm'),
     traefik: options.traefik,
+    addresses: () => ({
+      apiAddress: options.network?.apiAddress,
+      loadBalancerPool: options.network?.loadBalancerPool ?? [],
+      serviceCidr: options.serviceCidr,
+      podCidr: options.disabledParts?.includes('network') ? undefined : options.network?.podCidr,
+    }),
     dynamic: [
       unreadablePolicies(registry),
       new MutatingPolicies(registry, variables).plugin,

@@ -5,7 +5,7 @@ import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store } from '../../store/store.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../api-server.ts';
-import { clientCertificate, newCa, newKey, servingCertificate, type TestingPair } from './certificates.ts';
+import { certificate, clientCertificate, newCa, newKey, servingCertificate, type TestingPair } from './certificates.ts';
 
 /** An API server over a store in memory with throwaway certificates, for tests and benches. */
 export interface TestingServer {
@@ -18,6 +18,8 @@ export interface TestingServer {
   clientCertificate(name: string, groups: readonly string[]): { cert: string; key: string };
   /** A serving certificate for an address. */
   servingCertificate(address: string): { cert: string; key: string };
+  /** The serving certificate of a node's kubelet at an address. */
+  kubeletCertificate(node: string, address: string): { cert: string; key: string };
   /** Path of a kubeconfig for the administrator. */
   readonly kubeconfig: string;
   stop(): Promise<void>;
@@ -81,6 +83,8 @@ export async function startTestingServer(
     admin,
     clientCertificate: (name, groups) => clientCertificate(authority, name, groups),
     servingCertificate: (address) => servingCertificate(authority, `IP:${address}`),
+    kubeletCertificate: (node, address) =>
+      certificate(`/O=system:nodes/CN=system:node:${node}`, [`subjectAltName=IP:${address}`], authority),
     kubeconfig,
     async stop() {
       await api.stop();

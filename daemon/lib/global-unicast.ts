@@ -1,0 +1,14 @@
+import { BlockList, isIP } from 'node:net';
+
+/** This host, its link (where clouds keep their credentials), and groups of hosts. IPv4 blocks cover their mapped forms too. */
+const notGlobal = new BlockList();
+const ipv4Blocks = { '0.0.0.0': 8, '127.0.0.0': 8, '169.254.0.0': 16, '224.0.0.0': 4, '255.255.255.255': 32 };
+for (const [network, bits] of Object.entries(ipv4Blocks)) notGlobal.addSubnet(network, bits, 'ipv4');
+for (const [network, bits] of Object.entries({ '::': 127, 'fe80::': 10, 'ff00::': 8 }))
+  notGlobal.addSubnet(network, bits, 'ipv6');
+
+/** Whether the text is the IP address of one host, and means the same on every link. Private addresses count. */
+export function isGlobalUnicast(address: string): boolean {
+  const family = isIP(address);
+  return family !== 0 && !address.includes('%') && !notGlobal.check(address, family === 4 ? 'ipv4' : 'ipv6');
+}
