@@ -166,9 +166,9 @@ t.test('aggregated APIs', async (t) => {
         const stream = session.request({ ':method': method, ':path': echo }, { endStream: false });
         t.equal(await text(stream.end(forged)), expected, `${method} over HTTP/2`);
       }
-      t.equal(
+      t.match(
         await overHttp1('POST', { ...announced, connection: 'Upgrade', upgrade: 'other' }),
-        '',
+        'invalid upgrade response: status code 201',
         'nor is one waited for',
       );
     });

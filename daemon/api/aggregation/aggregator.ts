@@ -145,7 +145,7 @@ export class Aggregator {
       port: target.port,
       dialer: target.dialer,
       path: exchange.url,
-      refusesRedirects: true,
+      redirects: 'refused' as const,
       agent,
       headers: {
         ...identityHeaders(identity),

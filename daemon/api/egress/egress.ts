@@ -1,8 +1,9 @@
+import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
-import { isIpv6 } from '../../lib/ip.ts';
+import { isIpv6, unmappedIp } from '../../lib/ip.ts';
 import { type DialTcp, dialTcp } from '../../transport/dial.ts';
 import type { Dialer } from '../../transport/http/dialer.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
@@ -21,12 +22,17 @@ interface Destination extends TcpAddress {
 /** How many of a Service's endpoints one dial tries. */
 const maxEndpoints = 5;
 
-/** Nodes at different sites can have certificates for one address. */
-function checkKubelet(node: string, host: string, certificate: PeerCertificate): Error | undefined {
-  const shown = /^system:node:(.+)/.exec(commonNameOf(certificate.subject) ?? '')?.[1] ?? node;
-  if (shown === node) return checkServerIdentity(host, certificate);
-  return new Error(`the node ${shown} answers at ${host}, and ${node} has no tunnel to this server`);
+export interface EgressOptions {
+  readonly hasPodNetwork: boolean;
+  /** The name of this server's own node. Unset: nodes may share this host. */
+  readonly nodeName?: string | undefined;
+  readonly dial?: DialTcp | undefined;
 }
+
+const isOfThisHost = (ip: string): boolean =>
+  Object.values(networkInterfaces()).some((link) =>
+    link?.some(({ address }) => unmappedIp(address) === unmappedIp(ip)),
+  );
 
 /**
  * How this server connects to nodes, pods and Services: directly where that works, else through a node's tunnel. A tunnel
@@ -36,24 +42,41 @@ export class Egress {
   readonly tunnels: NodeTunnels;
   readonly #registry: Registry;
   readonly #hasPodNetwork: boolean;
+  readonly #nodeName: string | undefined;
   readonly #dialTcp: DialTcp;
   readonly #races = new Set<DialRace>();
 
-  constructor(registry: Registry, tunnels: NodeTunnels, hasPodNetwork: boolean, dial: DialTcp = dialTcp) {
+  constructor(registry: Registry, tunnels: NodeTunnels, { hasPodNetwork, nodeName, dial = dialTcp }: EgressOptions) {
     this.#registry = registry;
     this.tunnels = tunnels;
     this.#hasPodNetwork = hasPodNetwork;
+    this.#nodeName = nodeName;
     this.#dialTcp = dial;
   }
 
-  /** To an address of a node, or of one of its pods. */
-  toNode(node: string | undefined, { host, port }: TcpAddress): Dialer {
-    return { key: ` ${node}`, dial: (signal) => this.#dial({ host, port }, [{ node, host, port }], signal) };
+  /** To an address that a node reports for itself or a pod. Only this server's own node can lead to this host. */
+  toNode(node: string | undefined, address: TcpAddress): Dialer {
+    if (this.#nodeName === undefined || node === this.#nodeName) return this.#dialer(node, address);
+    return this.#dialer(node, address, async (target, signal) => {
+      if (isOfThisHost(target.host)) throw new Error(`address not allowed: ${target.host} is this server's`);
+      return this.#dialTcp(target, signal);
+    });
   }
 
+  /** To a node's kubelet, which gets requests in this server's name, and so must prove that it is that node. */
   toKubelet(node: string, address: TcpAddress): Dialer {
-    const check = (host: string, shown: PeerCertificate): Error | undefined => checkKubelet(node, host, shown);
-    return { ...this.toNode(node, address), tls: { checkServerIdentity: check } };
+    const check = (host: string, certificate: PeerCertificate): Error | undefined => {
+      const name = commonNameOf(certificate.subject) ?? '';
+      // The API and the control port have certificates of the same CA, and nodes at different sites can share an address.
+      if (name !== `system:node:${node}`) {
+        const shown = name.replace(/^system:node:/, 'the node ');
+        return new Error(`${shown} answers at ${host}, and ${node} has no tunnel to this server`);
+      }
+      if (this.tunnels.isRevoked(node, certificate))
+        return new Error(`a machine that was removed from the cluster answers at ${host}, and not the node ${node}`);
+      return checkServerIdentity(host, certificate);
+    };
+    return { ...this.#dialer(node, address), key: ` kubelet ${node}`, tls: { checkServerIdentity: check } };
   }
 
   /** To a port of a cluster IP. Undefined for a Service without one. */
@@ -61,7 +84,7 @@ export class Egress {
     const host = service.spec?.clusterIP || 'None';
     const chosen = service.spec?.ports?.find((one) => one.port === port && (one.protocol ?? 'TCP') === 'TCP');
     if (host === 'None') return undefined;
-    if (chosen === undefined) return this.toNode(undefined, { host, port });
+    if (chosen === undefined) return this.#dialer(undefined, { host, port });
     const dial = async (signal?: AbortSignal): Promise<Duplex> => {
       const endpoints = readyEndpoints(this.#registry, service, chosen)
         .filter((endpoint) => isIpv6(endpoint.host) === isIpv6(host))
@@ -69,7 +92,7 @@ export class Egress {
       // No service proxy is there to refuse the connection.
       if (endpoints.length === 0 && !this.#hasPodNetwork)
         throw new Error(`no endpoints available for service "${service.metadata.name}"`);
-      return this.#dial({ host, port }, endpoints, signal);
+      return this.#dial({ host, port }, endpoints, this.#dialTcp, signal);
     };
     return { key: '', dial };
   }
@@ -84,8 +107,17 @@ export class Egress {
     for (const race of this.#races) race.fail(new Error('the server is shutting down'));
   }
 
-  async #dial(address: TcpAddress, destinations: readonly Destination[], signal?: AbortSignal): Promise<Duplex> {
-    const race = new DialRace(this.#attempts(address, destinations), signal);
+  #dialer(node: string | undefined, { host, port }: TcpAddress, direct: DialTcp = this.#dialTcp): Dialer {
+    return { key: ` ${node}`, dial: (signal) => this.#dial({ host, port }, [{ node, host, port }], direct, signal) };
+  }
+
+  async #dial(
+    address: TcpAddress,
+    destinations: readonly Destination[],
+    direct: DialTcp,
+    signal?: AbortSignal,
+  ): Promise<Duplex> {
+    const race = new DialRace(this.#attempts(address, destinations, direct), signal);
     // After a restart of either side, or the loss of a NAT's mapping, the way opens while the dial waits.
     const unsubscribe = this.tunnels.onOpen((opened) => {
       const attempts = destinations.filter(({ node }) => node === opened).flatMap((one) => this.#tunnelTo(one) ?? []);
@@ -98,18 +130,17 @@ export class Egress {
     });
   }
 
-  #attempts(address: TcpAddress, destinations: readonly Destination[]): Attempt[] {
+  #attempts(address: TcpAddress, destinations: readonly Destination[], direct: DialTcp): Attempt[] {
+    const directlyTo =
+      (target: TcpAddress): Attempt =>
+      (signal) =>
+        direct(target, signal);
     const tunnelled = destinations.flatMap((one) => this.#tunnelTo(one) ?? []);
     const isBehindClusterIp = destinations.some(({ host }) => host !== address.host);
     const hasNoProxy = isBehindClusterIp && !this.#hasPodNetwork;
-    if (tunnelled.length === 0)
-      return [...(hasNoProxy ? destinations : []), address].map((one) => this.#directlyTo(one));
+    if (tunnelled.length === 0) return [...(hasNoProxy ? destinations : []), address].map(directlyTo);
     const isRouted = !hasNoProxy && destinations.every((one) => this.#isRouted(one));
-    return isRouted ? [this.#directlyTo(address), ...tunnelled] : tunnelled;
-  }
-
-  #directlyTo(address: TcpAddress): Attempt {
-    return (signal) => this.#dialTcp(address, signal);
+    return isRouted ? [directlyTo(address), ...tunnelled] : tunnelled;
   }
 
   #tunnelTo(destination: Destination): Attempt | undefined {

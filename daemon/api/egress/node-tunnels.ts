@@ -1,4 +1,4 @@
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
@@ -86,6 +86,11 @@ export class NodeTunnels {
     if (tunnel === undefined || this.#nodeOf(tunnel.socket) === node) return tunnel;
     tunnel.connection.close();
     return undefined;
+  }
+
+  /** Whether a certificate that a kubelet shows is one of a removed node. */
+  isRevoked(node: string, { valid_from: validFrom }: PeerCertificate): boolean {
+    return this.#trust.isRevoked?.({ node, validFrom: Date.parse(validFrom) }) ?? false;
   }
 
   /** Calls back when a node opens a tunnel. Returns the function that unsubscribes. */

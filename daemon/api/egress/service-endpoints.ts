@@ -1,12 +1,13 @@
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod, Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { TcpAddress } from '../../transport/tunnel/tunnel.ts';
 import type { Registry } from '../registry/registry.ts';
 
 export interface ServiceEndpoint extends TcpAddress {
-  /** Whether the pod that the endpoint refers to really has this address. */
+  /** Whether the endpoint refers to a pod of the Service's namespace that really has this address. */
   readonly isPod: boolean;
-  /** That pod's node. Unset for a pod of another namespace, since a tunnel passes its NetworkPolicies. */
+  /** That pod's node. A tunnel passes the pod's NetworkPolicies, so no other endpoint is reached through one. */
   readonly node: string | undefined;
 }
 
@@ -28,12 +29,12 @@ export function readyEndpoints(
       return (slice.endpoints ?? [])
         .filter(({ conditions }) => conditions?.ready !== false)
         .flatMap(({ addresses, targetRef: ref }) => {
-          const pod = registry.objects.cached(pods, `${ref?.namespace}/${ref?.name}`)?.object as Pod | undefined;
-          const ips = pod?.status?.podIPs?.map(({ ip }) => ip) ?? [];
-          const node = ref?.namespace === metadata.namespace ? pod?.spec?.nodeName : undefined;
+          const key = ref?.namespace === metadata.namespace ? `${ref?.namespace}/${ref?.name}` : '';
+          const pod = registry.objects.cached(pods, key)?.object as Pod | undefined;
+          const ips = pod === undefined || isPodTerminal(pod) ? [] : (pod.status?.podIPs ?? []);
           return addresses.map((host) => {
-            const isPod = ips.includes(host);
-            return { host, port, isPod, node: isPod ? node : undefined };
+            const isPod = ips.some(({ ip }) => ip === host);
+            return { host, port, isPod, node: isPod ? pod?.spec?.nodeName : undefined };
           });
         });
     });

@@ -11,7 +11,7 @@ import { startTestingServer } from '../testing/server.ts';
 /** A kubelet that says what it was asked, and echoes what comes through an upgraded connection. */
 const server = await startTestingServer();
 const http = new TestingHttp(server);
-const serving = server.servingCertificate('127.0.0.1');
+const serving = server.kubeletCertificate('n1', '127.0.0.1');
 const served = new WeakSet();
 const kubelet = createServer(
   { ...serving, ca: server.ca, requestCert: true, rejectUnauthorized: true },

@@ -1,37 +1,31 @@
+import { lookup } from 'node:dns/promises';
 import type { Agent } from 'node:https';
-import { BlockList, isIP } from 'node:net';
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import { isGlobalUnicast } from '../../lib/global-unicast.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import type { Egress } from '../egress/egress.ts';
 import { readyEndpoints } from '../egress/service-endpoints.ts';
 import { getText } from '../http/get-text.ts';
+import { goNetworkError } from '../http/network-error.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import { commonHeaders } from '../http/response.ts';
 import { chunksAsMessages, isWebSocketRequest, offeredProtocols, respondInMessages } from '../http/websocket.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest, internalError, invalid, noSuchResource, serviceUnavailable } from '../status-errors.ts';
-import { passThrough, passUpgrade, type Upstream } from './pass-through.ts';
+import { passLog, passThrough, passUpgrade, type Upstream } from './pass-through.ts';
 import { tunnelPortForward, tunnelProtocol } from './port-forward-tunnel.ts';
 import { channelProtocol, translateStreams } from './stream-translator.ts';
 
 const defaultKubeletPort = 10250;
 const logProtocols = ['binary.k8s.io', 'base64.binary.k8s.io'];
-
-/** This host, its link (where clouds keep their credentials), and groups of hosts. */
-const notGlobal = new BlockList();
-for (const [network, bits] of Object.entries({ '0.0.0.0': 32, '127.0.0.0': 8, '169.254.0.0': 16, '224.0.0.0': 4 }))
-  notGlobal.addSubnet(network, bits, 'ipv4');
-for (const [network, bits] of Object.entries({ '::': 127, 'fe80::': 10, 'ff00::': 8 }))
-  notGlobal.addSubnet(network, bits, 'ipv6');
-
-function isGlobalUnicast(address: string): boolean {
-  const family = isIP(address);
-  return family !== 0 && !notGlobal.check(address, family === 4 ? 'ipv4' : 'ipv6');
-}
+/** The headers by which a kubelet and a client agree on the protocol of a stream. */
+const streamHeaders =
+  /^(?:connection|upgrade|content-length|sec-websocket-.+|x-(?:accepted-)?stream-protocol-versions?)$/i;
 
 export interface KubeletClientOptions {
   readonly cert: string;
@@ -112,7 +106,7 @@ export class Connector {
     }
     if (isWebSocketRequest(exchange)) respondInMessages(exchange, logProtocols, chunksAsMessages);
     const path = `/containerLogs/${pathOf(pod)}/${container}${passed.size > 0 ? `?${passed}` : ''}`;
-    await passThrough(exchange, { ...upstream, path }, true);
+    await passLog(exchange, { ...upstream, path });
   }
 
   async #command(context: HandlerContext, what: 'exec' | 'attach'): Promise<void> {
@@ -140,7 +134,7 @@ export class Connector {
         tty: passed.has('tty'),
       });
     } else {
-      await passUpgrade(exchange, upstream);
+      await passUpgrade(exchange, { ...upstream, answerHeaders: streamHeaders });
     }
   }
 
@@ -163,7 +157,8 @@ export class Connector {
     const target = { ...upstream, path: `/portForward/${pathOf(pod)}${query}` };
     const { exchange } = context;
     const isTunnel = isWebSocketRequest(exchange) && offeredProtocols(exchange).includes(tunnelProtocol);
-    await (isTunnel ? tunnelPortForward(exchange, target) : passUpgrade(exchange, target));
+    if (isTunnel) await tunnelPortForward(exchange, target);
+    else await passUpgrade(exchange, { ...target, answerHeaders: streamHeaders });
   }
 
   /** The kubelet of a node: its internal address and the port that it says it serves on. */
@@ -174,8 +169,7 @@ export class Connector {
     if (host === undefined) {
       throw internalError(`no preferred addresses found; known addresses: []`);
     }
-    const port =
-      (node.status?.daemonEndpoints?.kubeletEndpoint as { Port?: number } | undefined)?.Port ?? defaultKubeletPort;
+    const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port || defaultKubeletPort;
     return {
       protocol: 'https',
       host,
@@ -187,10 +181,12 @@ export class Connector {
 
   async #nodeProxy(context: HandlerContext): Promise<void> {
     const { scheme, name, port } = splitProxyName(context.request.name);
-    const upstream = await this.#kubelet(name);
-    const foreign = port !== '' && Number(port) !== upstream.port;
-    const target = foreign ? this.#upstream(scheme, name, upstream.host, Number(port)) : upstream;
-    await this.#proxy(context, target);
+    const kubelet = await this.#kubelet(name);
+    const number = port === '' ? kubelet.port : portNumber(port, []);
+    // The kubelet proves by its certificate that it is this node, whatever its address. Another port proves nothing.
+    const target =
+      number === kubelet.port ? kubelet : this.#upstream(scheme, name, await globalIpOf(kubelet.host, number), number);
+    await this.#proxy(context, { ...target, redirects: 'within-place' });
   }
 
   async #podProxy(context: HandlerContext): Promise<void> {
@@ -198,6 +194,7 @@ export class Connector {
     const pod = await this.#pod(context, name);
     const host = pod.status?.podIP;
     if (!host || !isGlobalUnicast(host)) throw badRequest('address not allowed');
+    if (isPodTerminal(pod)) throw badRequest(`pod ${name} has ended, and another pod may have its address`);
     const declared = pod.spec?.containers.flatMap((container) => container.ports ?? []) ?? [];
     const number = port === '' ? (declared[0]?.containerPort ?? 80) : portNumber(port, declared);
     await this.#proxy(context, this.#upstream(scheme, pod.spec?.nodeName, host, number));
@@ -262,11 +259,22 @@ function addressOf(node: Node): string | undefined {
   const [internal] = internalIpsOf(node);
   if (internal !== undefined) return internal;
   const addresses = node.status?.addresses ?? [];
-  for (const type of ['Hostname', 'InternalDNS', 'ExternalDNS', 'ExternalIP']) {
+  for (const type of ['InternalIP', 'Hostname', 'InternalDNS', 'ExternalDNS', 'ExternalIP']) {
     const found = addresses.find((address) => address.type === type);
     if (found !== undefined) return found.address;
   }
   return undefined;
+}
+
+/** Resolves a node's host name once, so that the address that was checked is the one that is dialled. */
+async function globalIpOf(host: string, port: number): Promise<string> {
+  const found = await lookup(host, { all: true }).catch((error: Error) => {
+    throw badRequest(goNetworkError(error, host, port));
+  });
+  const [first] = found;
+  if (first === undefined || !found.every(({ address }) => isGlobalUnicast(address)))
+    throw badRequest('address not allowed');
+  return first.address;
 }
 
 /** The container that is meant; a pod with several has to be asked by name. */
@@ -314,7 +322,8 @@ function splitProxyName(text: string): { scheme: string; name: string; port: str
   const parts = text.split(':');
   if (parts.length === 1) return { scheme: '', name: text, port: '' };
   if (parts.length === 2) return { scheme: '', name: parts[0]!, port: parts[1]! };
-  if (parts.length === 3) return { scheme: parts[0]!, name: parts[1]!, port: parts[2]! };
+  if (parts.length === 3 && ['', 'http', 'https'].includes(parts[0]!))
+    return { scheme: parts[0]!, name: parts[1]!, port: parts[2]! };
   throw badRequest(`invalid proxy request ${JSON.stringify(text)}`);
 }
 

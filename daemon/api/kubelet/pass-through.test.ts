@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
@@ -42,6 +42,7 @@ t.test('an idle connection is dropped by the time that the server announces', as
 
 t.test('an upgrade takes a new connection, and verifies the server', async (t) => {
   const { upstream } = await afterOneRequest(t, 'timeout=100');
-  (await dialSpdy(upstream, 'v4.channel.k8s.io')).socket.resume();
-  await t.rejects(dialSpdy({ ...upstream, agent: liveAgent({}) }, 'v4.channel.k8s.io'), /certificate/);
+  const client = new EventEmitter();
+  (await dialSpdy(upstream, 'v4.channel.k8s.io', client)).socket.resume();
+  await t.rejects(dialSpdy({ ...upstream, agent: liveAgent({}) }, 'v4.channel.k8s.io', client), /certificate/);
 });

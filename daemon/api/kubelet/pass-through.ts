@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import { type ClientRequest, type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Agent } from 'node:https';
 import type { Duplex, Readable } from 'node:stream';
@@ -11,7 +12,7 @@ import type { Exchange } from '../http/exchange.ts';
 import { goNetworkError } from '../http/network-error.ts';
 import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
-import { type ProxiedPlace, proxiedUrl, withProxiedLinks } from './proxied-links.ts';
+import { type ProxiedPlace, proxiedUrl, redirectWithin, withProxiedLinks } from './proxied-links.ts';
 
 /** Where a request is passed on to. */
 export interface Upstream {
@@ -26,8 +27,10 @@ export interface Upstream {
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** Set where a person may look at what is there with a browser. */
   readonly place?: ProxiedPlace;
-  /** Set where clients would follow a redirect with their credentials (CVE-2022-3172). */
-  readonly refusesRedirects?: boolean;
+  /** Set where clients would follow a redirect with their credentials (CVE-2022-3172). Default: redirects are passed on. */
+  readonly redirects?: 'refused' | 'within-place';
+  /** Matches the names of the answer's headers that are passed on. Default: all. */
+  readonly answerHeaders?: RegExp;
 }
 
 /** Headers of one connection, not of the message (RFC 9110), and what says who the client is to us and no one else. */
@@ -105,38 +108,68 @@ async function refusalOf(response: IncomingMessage): Promise<Error> {
   const code = response.statusCode ?? 502;
   if (code === 400) return apiError('BadRequest', text);
   if (code === 404) return apiError('NotFound', `the server could not find the requested resource (${text})`);
-  return apiError('InternalError', `Internal error occurred: ${text}`);
+  return internalError(code < 400 ? `the kubelet answered ${code}; redirects forbidden` : text);
 }
 
-/**
- * Passes a plain request on and streams the answer back. Resolves when the answer is complete; with `refuse` it rejects with
- * an ApiError when the answer is a refusal, instead of passing that on as it is.
- */
-export function passThrough(exchange: Exchange, upstream: Upstream, refuse = false): Promise<void> {
+interface PlainRequest {
+  readonly headers: Record<string, string | string[]>;
+  readonly hasBody: boolean;
+  /** Resolves when the client has the whole answer. */
+  readonly answer: (response: IncomingMessage) => Promise<void>;
+  readonly failure: (why: string) => Error;
+}
+
+function send(exchange: Exchange, upstream: Upstream, plain: PlainRequest): Promise<void> {
   return new Promise((resolve, reject) => {
-    const body = framing(exchange);
-    const request = open(upstream, exchange.method, { ...forwarded(exchange, upstream), ...body });
+    const request = open(upstream, exchange.method, plain.headers);
     let mayRetry = exchange.method === 'GET' || exchange.method === 'HEAD';
     request.on('error', (error) => {
-      if (mayRetry && !exchange.isClosed && isStaleConnection(request, error))
-        resolve(passThrough(exchange, upstream, refuse));
-      else reject(reachError(upstream, error, refuse));
+      if (mayRetry && !exchange.isClosed && isStaleConnection(request, error)) resolve(send(exchange, upstream, plain));
+      else reject(plain.failure(goNetworkError(error, upstream.host, upstream.port)));
     });
+    const refuseSwitch = ({ socket }: IncomingMessage): void => {
+      socket.destroy();
+      reject(plain.failure('the backend switched protocols, which was not asked for'));
+    };
+    request.on('upgrade', refuseSwitch);
     request.on('response', (response) => {
       mayRetry = false;
-      const refused = refuse && (response.statusCode ?? 502) >= 400;
-      (refused ? refusalOf(response).then((error) => Promise.reject(error)) : relay(exchange, response, upstream)).then(
-        resolve,
-        reject,
-      );
+      if ((response.statusCode ?? 0) < 200) refuseSwitch(response);
+      else plain.answer(response).then(resolve, reject);
     });
     exchange.onClose(() => {
       request.destroy();
       resolve();
     });
-    if (body === undefined) request.end();
+    if (!plain.hasBody) request.end();
     else if (upstream.protocol === 'https') sendOverTls(exchange.bodyStream, request);
     else exchange.bodyStream.pipe(request);
+  });
+}
+
+/** Passes a plain request on and streams the answer back. Resolves when the answer is complete. */
+export function passThrough(exchange: Exchange, upstream: Upstream): Promise<void> {
+  const body = framing(exchange);
+  return send(exchange, upstream, {
+    headers: { ...forwarded(exchange, upstream), ...body },
+    hasBody: body !== undefined,
+    answer: (response) => relay(exchange, response, upstream),
+    failure: (why) => serviceUnavailable(`error trying to reach service: ${why}`),
+  });
+}
+
+/** Streams a container's log from its kubelet. No header passes either way, and any answer but the log becomes an ApiError. */
+export function passLog(exchange: Exchange, upstream: Upstream): Promise<void> {
+  const { protocol, host, port, path } = upstream;
+  return send(exchange, upstream, {
+    headers: {},
+    hasBody: false,
+    async answer(response) {
+      if ((response.statusCode ?? 502) > 206) throw await refusalOf(response);
+      await streamBody(exchange, 200, { 'content-type': 'text/plain' }, response);
+    },
+    failure: (why) =>
+      apiError('', `Get ${JSON.stringify(`${protocol}://${hostPort(host, port)}${path}`)}: ${why}`, {}, 500),
   });
 }
 
@@ -158,35 +191,45 @@ const crossOrigin: ReadonlySet<string> = new Set([
   'access-control-allow-origin',
 ]);
 
-async function relay(
-  exchange: Exchange,
-  response: IncomingMessage,
-  { place, refusesRedirects }: Upstream,
-): Promise<void> {
-  if (refusesRedirects && Math.floor(response.statusCode! / 100) === 3 && response.headers.location) {
-    response.destroy();
-    sendText(exchange, 502, 'the backend attempted to redirect this request, which is not permitted');
-    return;
+async function relay(exchange: Exchange, response: IncomingMessage, upstream: Upstream): Promise<void> {
+  const { place, redirects, answerHeaders } = upstream;
+  const code = response.statusCode ?? 502;
+  let { location } = response.headers;
+  if (location !== undefined && place !== undefined) location = proxiedUrl(location, place);
+  if (location && redirects !== undefined && Math.floor(code / 100) === 3) {
+    location = redirects === 'within-place' && place ? redirectWithin(location, exchange.url, place) : undefined;
+    if (location === undefined) {
+      response.destroy();
+      sendText(exchange, 502, 'the backend attempted to redirect this request, which is not permitted');
+      return;
+    }
   }
-  const headers: Record<string, string | string[]> = {};
-  for (const [name, value] of Object.entries(response.headers)) {
+  const headers: Record<string, string | string[]> = answerHeaders ? { 'content-type': 'text/plain' } : {};
+  for (const [name, value] of Object.entries({ ...response.headers, location })) {
     if (value === undefined || dropped.has(name) || (place !== undefined && crossOrigin.has(name))) continue;
-    headers[name] = value;
+    if (answerHeaders?.test(name) ?? true) headers[name] = value;
   }
   let content: Readable = response;
   if (place !== undefined) {
-    const { location } = response.headers;
     // What has no body is no page, whatever it calls itself.
-    const hasBody = exchange.method !== 'HEAD' && response.statusCode !== 304;
+    const hasBody = exchange.method !== 'HEAD' && code !== 304;
     const rewritten = location === undefined && hasBody ? withProxiedLinks(response, place) : undefined;
-    if (location !== undefined) headers['location'] = proxiedUrl(location, place);
     if (rewritten !== undefined) {
       content = rewritten;
       delete headers['content-length'];
     }
   }
+  await streamBody(exchange, code, headers, content);
+}
+
+async function streamBody(
+  exchange: Exchange,
+  code: number,
+  headers: Record<string, string | string[]>,
+  content: Readable,
+): Promise<void> {
   for (const [name, value] of Object.entries(commonHeaders(exchange))) headers[name.toLowerCase()] ??= String(value);
-  const body = exchange.stream(response.statusCode ?? 502, headers);
+  const body = exchange.stream(code, headers);
   for await (const chunk of content) {
     if (!body.write(chunk as Buffer)) await body.drained();
   }
@@ -209,14 +252,19 @@ export function passUpgrade(exchange: Exchange, upstream: Upstream): Promise<voi
     const request = open(upstream, exchange.method, headers);
     request.on('error', (error) => reject(dialError(upstream, error)));
     request.on('response', (response) => {
-      // Refused: an ordinary answer.
-      relay(exchange, response, upstream).then(resolve, reject);
+      const code = response.statusCode ?? 502;
+      if (code >= 400) return void relay(exchange, response, upstream).then(resolve, reject);
+      // A client would follow a redirect, and a proxy before this server may take any success for the upgrade.
+      request.destroy();
+      reject(
+        apiError('', `invalid upgrade response: status code ${code}`, {}, upstream.redirects === 'refused' ? 502 : 500),
+      );
     });
     request.on('upgrade', (response, remote: Duplex, remoteHead) => {
       const client = exchange.socket;
       exchange.switched();
       outgoing.detachSocket(client);
-      client.write(responseHead(response));
+      client.write(responseHead(response, upstream));
       if (remoteHead.length > 0) client.write(remoteHead);
       if (head.length > 0) remote.write(head);
       join(client, remote, resolve);
@@ -226,11 +274,12 @@ export function passUpgrade(exchange: Exchange, upstream: Upstream): Promise<voi
   });
 }
 
-function responseHead(response: IncomingMessage): string {
+function responseHead(response: IncomingMessage, { answerHeaders }: Upstream): string {
   const code = response.statusCode ?? 101;
   const lines = [`HTTP/1.1 ${code} ${response.statusMessage ?? STATUS_CODES[code] ?? ''}`];
   for (let i = 0; i + 1 < response.rawHeaders.length; i += 2) {
-    lines.push(`${response.rawHeaders[i]}: ${response.rawHeaders[i + 1]}`);
+    const name = response.rawHeaders[i]!;
+    if (answerHeaders?.test(name) ?? true) lines.push(`${name}: ${response.rawHeaders[i + 1]}`);
   }
   return `${lines.join('\r\n')}\r\n\r\n`;
 }
@@ -241,8 +290,8 @@ export interface UpgradedUpstream {
   readonly head: Buffer;
 }
 
-/** Switches a connection of our own to SPDY. Rejects with an ApiError that says why not. */
-export function dialSpdy(upstream: Upstream, streamProtocol: string): Promise<UpgradedUpstream> {
+/** Switches a connection of our own to SPDY. Rejects with an ApiError that says why not, also once `client` has closed. */
+export function dialSpdy(upstream: Upstream, streamProtocol: string, client: EventEmitter): Promise<UpgradedUpstream> {
   return new Promise((resolve, reject) => {
     const request = open(upstream, 'POST', {
       connection: 'Upgrade',
@@ -250,7 +299,12 @@ export function dialSpdy(upstream: Upstream, streamProtocol: string): Promise<Up
       'x-stream-protocol-version': streamProtocol,
     });
     request.on('error', (error) => reject(dialError(upstream, error)));
-    request.on('upgrade', (_, socket: Duplex, head) => resolve({ socket, head }));
+    const cancel = (): void => void request.destroy(new Error('the client went away'));
+    client.once('close', cancel);
+    request.on('upgrade', (_, socket: Duplex, head) => {
+      client.off('close', cancel);
+      resolve({ socket, head });
+    });
     request.on('response', (response) => {
       refusalText(response)
         .then((text) => reject(internalError(`unable to upgrade connection: ${text}`)))
@@ -284,12 +338,4 @@ export function join(left: Duplex, right: Duplex, done: () => void): void {
 function dialError({ protocol, host, port }: Upstream, error: Error): Error {
   const why = `error dialing backend: ${goNetworkError(error, host, port)}`;
   return apiError('', why, {}, protocol === 'https' ? 500 : 503);
-}
-
-/** What the kubelet should have answered is asked for by this server; a proxied service is the client's own affair. */
-function reachError({ protocol, host, port, path }: Upstream, error: Error, isOwn: boolean): Error {
-  const why = goNetworkError(error, host, port);
-  if (!isOwn) return serviceUnavailable(`error trying to reach service: ${why}`);
-  const address = `${protocol}://${hostPort(host, port)}${path}`;
-  return apiError('', `Get ${JSON.stringify(address)}: ${why}`, {}, 500);
 }

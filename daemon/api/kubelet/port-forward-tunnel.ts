@@ -9,7 +9,7 @@ export const tunnelProtocol = 'SPDY/3.1+portforward.k8s.io';
 
 /** Passes on the SPDY connection that a client tunnels; resolves when it is over. A refusal comes before the upgrade. */
 export async function tunnelPortForward(exchange: Exchange, upstream: Upstream): Promise<void> {
-  const { socket, head } = await dialSpdy(upstream, 'portforward.k8s.io');
+  const { socket, head } = await dialSpdy(upstream, 'portforward.k8s.io', exchange.socket);
   const tunnel = ((): Duplex => {
     try {
       return createWebSocketStream(acceptWebSocket(exchange, [tunnelProtocol]));

@@ -2,13 +2,16 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { Agent, request as requestWith } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
+import { dialTcp } from '../../transport/dial.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
-import { proxiedUrl } from './proxied-links.ts';
+import { proxiedUrl, withProxiedLinks } from './proxied-links.ts';
 
 t.test('a URL of the server leads through the proxy, others stay', (t) => {
   const prefix = '/api/v1/namespaces/default/pods/p/proxy';
@@ -29,6 +32,28 @@ t.test('a URL of the server leads through the proxy, others stay', (t) => {
   t.end();
 });
 
+t.test('a page that would fill the parser is passed on unchanged from there', async (t) => {
+  const place = { prefix: '/p', host: '', askedHost: '' };
+  const rewritten = (page: string): Promise<string> => {
+    const chunks = page.match(/.{1,10000}/gs).map((chunk) => Buffer.from(chunk));
+    const response = Object.assign(Readable.from(chunks, { objectMode: false }), {
+      headers: { 'content-type': 'text/html' },
+    });
+    return text(withProxiedLinks(response as IncomingMessage, place));
+  };
+  const long = 'x'.repeat(600_000);
+  const [link, proxied] = ['<a href="/a">', '<a href="/p/a">'];
+  for (const [what, middle] of Object.entries({
+    value: `<img alt="${long}">`,
+    comment: `<!--${long}-->`,
+    attributes: `<p ${Array.from({ length: 3000 }, (_, index) => `a${index}`).join(' ')}>`,
+    nesting: '<svg>'.repeat(3000),
+  }))
+    t.ok((await rewritten(`${link}text${middle}${link}`)) === `${proxied}text${middle}${link}`, what);
+  const script = `<script>${long}</script>`;
+  t.ok((await rewritten(`${script}${link}`)) === `${script}${proxied}`, 'long text is not held');
+});
+
 t.test('a page shows itself through the proxy', async (t) => {
   const page =
     '<!doctype html>\n<a  href="/x?a=1&amp;b">one</a><IMG src=\'/y\'><p title="/z">/x</p><!-- <a href="/x"> -->';
@@ -41,7 +66,9 @@ t.test('a page shows itself through the proxy', async (t) => {
     } else response.writeHead(200, headers).end(page);
   });
   await new Promise<void>((resolve) => web.listen(0, '127.0.0.1', resolve));
-  const server = await startTestingServer();
+  const server = await startTestingServer({
+    settings: { dial: ({ port }, signal) => dialTcp({ host: '127.0.0.1', port }, signal) },
+  });
   const http = new TestingHttp(server);
   t.teardown(async () => {
     web.closeAllConnections();
@@ -51,10 +78,9 @@ t.test('a page shows itself through the proxy', async (t) => {
   });
 
   const { port } = web.address() as AddressInfo;
-  // Of a node: no pod is reached at a loopback address.
   await http.post('/api/v1/nodes', {
     metadata: { name: 'n' },
-    status: { addresses: [{ type: 'InternalIP', address: '127.0.0.1' }] },
+    status: { addresses: [{ type: 'InternalIP', address: '192.0.2.7' }] },
   });
   const prefix = `/api/v1/nodes/n:${port}/proxy`;
 

@@ -4,6 +4,8 @@ import { createDeflateRaw, createGunzip, createGzip, createInflateRaw } from 'no
 import { RewritingStream } from 'parse5-html-rewriting-stream';
 import { own } from '../../lib/own-keys.ts';
 
+type SaxToken = Parameters<RewritingStream['emitIfListenerExists']>[1];
+
 /** Where a browser finds what is proxied: pages that know nothing of it link to paths of their own server. */
 export interface ProxiedPlace {
   /** Path that stands for the server's `/`, such as `/api/v1/namespaces/default/pods/p/proxy`. */
@@ -53,13 +55,68 @@ export function proxiedUrl(url: string, { prefix, host, askedHost }: ProxiedPlac
   return `${origin}${path.startsWith(prefix) ? path : prefix + path}${rest}`;
 }
 
+/** Returns the path to which a redirect of the request for `askedUrl` leads; undefined if that is outside the place. */
+export function redirectWithin(
+  location: string,
+  askedUrl: string,
+  { prefix, askedHost }: ProxiedPlace,
+): string | undefined {
+  const base = `https://${askedHost || 'localhost'}${askedUrl}`;
+  if (!URL.canParse(location, base)) return undefined;
+  const { host, pathname, search } = new URL(location, base);
+  return host === new URL(base).host && pathname.startsWith(`${prefix}/`) ? pathname + search : undefined;
+}
+
+/** Bounds on the parser's state. It holds a tag or a comment whole, and compares each attribute with all before it. */
+const parserLimits = { heldChars: 512 * 1024, attributes: 256, depth: 1024 };
+const charsPerCheck = 4096;
+
+/** Passes the rest of a page on unchanged once the parser reaches a limit. */
+class BoundedRewriter extends RewritingStream {
+  /** The offset in the page up to which it has been sent on. */
+  #sentChars = 0;
+  #isParsing = true;
+
+  override _transformChunk(chunk: string): string {
+    let at = 0;
+    do {
+      if (!this.#isParsing) return chunk.slice(at);
+      super._transformChunk(chunk.slice(at, at + charsPerCheck));
+      if (this.#isAtLimit()) this.#stopParsing();
+      at += charsPerCheck;
+    } while (at < chunk.length);
+    return '';
+  }
+
+  protected override emitIfListenerExists(eventName: string, token: SaxToken): boolean {
+    this.#sentChars = token.sourceCodeLocation?.endOffset ?? this.#sentChars;
+    return super.emitIfListenerExists(eventName, token);
+  }
+
+  #isAtLimit(): boolean {
+    const { currentToken } = this.tokenizer as unknown as { currentToken: { attrs?: unknown[] } | null };
+    const { namespaceStack } = this.parserFeedbackSimulator as unknown as { namespaceStack: unknown[] };
+    return (
+      this.tokenizer.preprocessor.html.length > parserLimits.heldChars ||
+      (currentToken?.attrs?.length ?? 0) > parserLimits.attributes ||
+      namespaceStack.length > parserLimits.depth
+    );
+  }
+
+  #stopParsing(): void {
+    this.#isParsing = false;
+    const { html, droppedBufferSize } = this.tokenizer.preprocessor;
+    this.emitRaw(html.slice(this.#sentChars - droppedBufferSize));
+  }
+}
+
 const codings: Readonly<Record<string, readonly [() => Duplex, () => Duplex]>> = {
   gzip: [createGunzip, createGzip],
   deflate: [createInflateRaw, createDeflateRaw],
 };
 
 function linkRewriter(place: ProxiedPlace): Duplex {
-  const rewriter = new RewritingStream();
+  const rewriter = new BoundedRewriter();
   rewriter.on('startTag', (tag, raw) => {
     const changed = tag.attrs.filter(({ name, value }) => {
       const url = own(urlAttributes, tag.tagName)?.includes(name) === true ? proxiedUrl(value, place) : value;

@@ -7,6 +7,9 @@ const control = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } 
 const headBytes = 8;
 /** A frame's length has 24 bits; smaller ones let streams take turns. */
 const maxDataBytes = 32 * 1024;
+/** Runtimes send frames of 32 KiB. A frame is held whole, and copied for each chunk that adds to it. */
+const maxFrameBytes = 1024 * 1024;
+const maxBacklogBytes = 256 * 1024;
 
 /** An empty stored block: readers hold back what came before until they see it. */
 const flushBlock = Buffer.from([0, 0, 0, 0xff, 0xff]);
@@ -148,6 +151,7 @@ export class SpdyConnection {
     let bytes = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
     while (bytes.length >= headBytes) {
       const length = bytes.readUInt32BE(4) & 0xffffff;
+      if (length > maxFrameBytes) return void this.#socket.destroy();
       if (bytes.length < headBytes + length) break;
       this.#frame(bytes, bytes.subarray(headBytes, headBytes + length));
       bytes = bytes.subarray(headBytes + length);
@@ -166,8 +170,9 @@ export class SpdyConnection {
     const type = head.readUInt16BE(2);
     const id = body.length >= 4 ? body.readUInt32BE(0) & 0x7fffffff : 0;
     if (type === control.rstStream || (type === control.synReply && isFinal)) this.#end(id);
-    // Pings of the server have even numbers; it waits for them to come back.
-    else if (type === control.ping && id % 2 === 0) this.#control(control.ping, Buffer.from(body));
+    // Pings of the server have even numbers; it waits for them to come back. Answers must not pile up for one that does not read.
+    else if (type === control.ping && id % 2 === 0 && this.#socket.writableLength < maxBacklogBytes)
+      this.#control(control.ping, Buffer.from(body.subarray(0, 4)));
   }
 
   #end(id: number): void {

@@ -31,7 +31,7 @@ export async function translateStreams(exchange: Exchange, upstream: Upstream, s
   client.send(Buffer.from([streams.stdout ? channels.stdout : streams.stderr ? channels.stderr : channels.error]));
   client.pause();
   try {
-    const { socket, head } = await dialSpdy(upstream, 'v4.channel.k8s.io');
+    const { socket, head } = await dialSpdy(upstream, 'v4.channel.k8s.io', exchange.socket);
     const connection = new SpdyConnection(socket, head);
     client.on('close', () => connection.close());
     connect(client, connection, streams);

@@ -44,7 +44,7 @@ t.test('a node is looked at twice the first time, and not again for who asks soo
 t.test('metrics.k8s.io is served from what kubelets measure', async (t) => {
   const server = await startTestingServer();
   const http = new TestingHttp(server);
-  const kubelet = createServer(server.servingCertificate('127.0.0.1'), (_, response) =>
+  const kubelet = createServer(server.kubeletCertificate('n1', '127.0.0.1'), (_, response) =>
     response.end(JSON.stringify(summary(250))),
   );
   await new Promise<void>((resolve) => kubelet.listen(0, '127.0.0.1', resolve));

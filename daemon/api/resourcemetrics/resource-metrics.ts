@@ -95,12 +95,14 @@ export function resourceMetrics(registry: Registry, usage: NodeUsage): VirtualRe
     const nodes = new Set(pods.flatMap(({ spec }) => spec?.nodeName ?? []));
     const measured = await usage.of([...nodes]);
     const containers = new Map<string, readonly (Measured & { readonly name: string })[]>();
-    for (const { summary } of measured.values()) {
-      for (const { podRef, containers: all } of summary.pods) containers.set(`${podRef.namespace}/${podRef.name}`, all);
+    // By node too: a kubelet speaks only for its own pods.
+    for (const [node, { summary }] of measured) {
+      for (const { podRef, containers: all } of summary.pods)
+        containers.set(`${node}/${podRef.namespace}/${podRef.name}`, all);
     }
     return pods.flatMap((pod) => {
       const found = measured.get(pod.spec?.nodeName ?? '');
-      const used = containers.get(`${pod.metadata?.namespace}/${pod.metadata?.name}`);
+      const used = containers.get(`${pod.spec?.nodeName}/${pod.metadata?.namespace}/${pod.metadata?.name}`);
       if (found === undefined || used === undefined) return [];
       return {
         ...metricsOf('PodMetrics', pod, found),

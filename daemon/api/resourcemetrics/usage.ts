@@ -28,6 +28,29 @@ const freshMs = 7_500;
 const shortWindowMs = 1000;
 const longestWindowMs = 60_000;
 
+const isCount = (value: unknown): boolean => typeof value === 'number' && value >= 0 && value < 2 ** 63;
+
+const isUse = (use: Partial<Use> | null | undefined): boolean =>
+  isCount(use?.memory?.workingSetBytes) && use?.cpu !== undefined && isCount(use.cpu?.usageNanoCores ?? 0);
+
+const useOf = ({ cpu, memory }: Use): Use => ({
+  cpu: typeof cpu?.usageNanoCores === 'number' ? { usageNanoCores: cpu.usageNanoCores } : {},
+  memory: { workingSetBytes: Math.round(memory.workingSetBytes) },
+});
+
+/** Keeps the well-formed part of a kubelet's answer, so that one node cannot fail the lists of all. Throws if there is none. */
+function checkedSummary({ node, pods }: StatsSummary): StatsSummary {
+  if (!isUse(node)) throw new Error("the kubelet's summary has no usage of the node");
+  const measured = (pods ?? []).filter(({ containers }) => containers?.every(isUse));
+  return {
+    node: useOf(node),
+    pods: measured.map(({ podRef: { namespace, name }, containers }) => ({
+      podRef: { namespace: String(namespace), name: String(name) },
+      containers: containers.map((container) => ({ name: String(container.name), ...useOf(container) })),
+    })),
+  };
+}
+
 const isComplete = ({ node, pods }: StatsSummary): boolean =>
   [node, ...pods.flatMap(({ containers }) => containers)].every(({ cpu }) => cpu.usageNanoCores !== undefined);
 
@@ -42,7 +65,7 @@ export class NodeUsage {
   readonly #wait: (millis: number) => Promise<unknown>;
 
   constructor(read: (node: string) => Promise<StatsSummary>, logger: Logger, wait: typeof delay = delay) {
-    this.#read = read;
+    this.#read = async (node) => checkedSummary(await read(node));
     this.#logger = logger;
     this.#wait = wait;
   }

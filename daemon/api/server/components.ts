@@ -70,7 +70,11 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   egress: row({
     needs: ['registry', 'tunnels'],
     start: ({ registry, tunnels }, { options }) =>
-      new Egress(registry, tunnels, !options.withoutPodNetwork, options.dial),
+      new Egress(registry, tunnels, {
+        hasPodNetwork: !options.withoutPodNetwork,
+        nodeName: options.network?.nodeName,
+        dial: options.dial,
+      }),
   }),
   'webhook-client': row({
     needs: ['registry', 'egress'],
