@@ -59,6 +59,21 @@ t.test(
   },
 );
 
+t.test('an upgrade waits for the responses before it', async (t) => {
+  const listener = await listen({
+    host: '127.0.0.1',
+    port: 0,
+    tls: { ...pair, clientCa: authority.cert },
+    onExchange: (exchange) => setImmediate(() => exchange.respond(200, {}, exchange.url)),
+    logger: createLogger('test', 'silent'),
+  });
+  t.teardown(() => listener.close(0));
+  const socket = connectSecurely({ port: listener.address.port, host: '127.0.0.1', ca: authority.cert });
+  const ask = (path: string, more = '') => `GET ${path} HTTP/1.1\r\nHost: a\r\n${more}\r\n`;
+  socket.write(ask('/one') + ask('/two') + ask('/upgrade', 'Connection: Upgrade\r\nUpgrade: websocket\r\n'));
+  t.match(await text(socket), /\/one.*\/two.*\/upgrade/s);
+});
+
 t.test('a body of several TLS records is read while the previous answer drains', async (t) => {
   const listener = await listen({
     host: '127.0.0.1',

@@ -100,12 +100,19 @@ function createHttp1(options: ListenerOptions): HttpServer {
   // It takes its connections from below; from here on it knows which are idle, and which take too long to say what they want.
   http1.emit('listening');
   http1.on('request', (request, response) => options.onExchange(new Http1Exchange(request, response)));
-  http1.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+  const upgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
+    if (!socket.writable) return;
+    // Node queues other requests behind an unfinished response, but not this one. A socket takes one response at a time.
+    const unfinished = (socket as { _httpMessage?: ServerResponse })._httpMessage;
+    if (unfinished) return void unfinished.once('close', () => upgrade(request, socket.setTimeout(0), head));
     const response = new ServerResponse(request);
-    socket.on('error', (error) => logger.debug({ err: error }, 'upgraded connection'));
     response.assignSocket(socket);
     response.on('finish', () => socket.end());
     options.onExchange(new Http1Exchange(request, response, head));
+  };
+  http1.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    socket.on('error', (error) => logger.debug({ err: error }, 'upgraded connection'));
+    upgrade(request, socket, head);
   });
   http1.on('clientError', (error: NodeJS.ErrnoException, socket) => {
     // The error itself holds the request's bytes, with its token.
