@@ -23,12 +23,19 @@ const addressesOf = (node: Node, wanted: string): string[] =>
 /** On a Node whose status has a cloud's addresses: those that the node itself uses, separated by commas. */
 export const nodeIpsAnnotation = 'balsa.io/node-ips';
 
-export const hasCloudProvider = (node: Node): boolean => node.metadata?.annotations?.[nodeIpsAnnotation] !== undefined;
+/** Whether all agents run with `--cloud-provider external`. Each says so itself, so one alone does not decide. */
+export function areAgentsInCloud(nodes: readonly Node[]): boolean {
+  const agents = nodes.filter(
+    ({ metadata }) => metadata.labels?.['node-role.kubernetes.io/control-plane'] === undefined,
+  );
+  return agents.length > 0 && agents.every(({ metadata }) => metadata.annotations?.[nodeIpsAnnotation] !== undefined);
+}
 
 /** Where the cluster reaches the node. A cloud may call that address external, or list another first. */
 export const internalIpsOf = (node: Node): string[] =>
-  node.metadata?.annotations?.[nodeIpsAnnotation]?.split(',').filter((ip) => isIP(ip) !== 0) ??
-  addressesOf(node, 'InternalIP');
+  (node.metadata?.annotations?.[nodeIpsAnnotation]?.split(',') ?? addressesOf(node, 'InternalIP')).filter(
+    (ip) => isIP(ip) !== 0,
+  );
 
 /** The canonical addresses of these nodes, which no other host may claim. A node writes its own status, so one of each family counts. */
 export function addressesInUse(nodes: readonly Node[]): ReadonlySet<string> {

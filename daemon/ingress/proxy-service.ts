@@ -15,6 +15,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { LazyWatches } from '../haproxy/lazy-watches.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
 import { type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
+import { isGlobalUnicast } from '../lib/global-unicast.ts';
 import { groupBy } from '../lib/group-by.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -51,7 +52,10 @@ function proxySlices(service: Service, nodes: readonly Node[]): EndpointSlice[] 
     return (ports.length === 0 ? [] : (service.spec.ipFamilies ?? [])).flatMap((family) => {
       const ip = internalIpsOf(node).find((one) => isIpv6(one) === (family === 'IPv6'));
       const slice = [name, family.toLowerCase(), ...ports.map((one) => `${one.name}-${one.port}`)].join('-');
-      return ip === undefined ? [] : { slice, family, ports, ip, nodeName: node.metadata.name ?? '' };
+      // The API would refuse the whole slice for one node's loopback or link-local address.
+      return ip === undefined || !isGlobalUnicast(ip)
+        ? []
+        : { slice, family, ports, ip, nodeName: node.metadata.name ?? '' };
     });
   });
   endpoints.sort((a, b) => (a.nodeName < b.nodeName ? -1 : 1));

@@ -9,7 +9,15 @@ import { own } from '../lib/own-keys.ts';
 import { candidatesFor, eligibleNodes } from './announcing-node.ts';
 import { asksForAwsController } from './aws-services.ts';
 import { poolClass, wantsAddress } from './load-balancer-class.ts';
-import { conditionType, hasForeignAddress, isClassless, portKey, portStatesOf, portsOf } from './node-balancing.ts';
+import {
+  conditionType,
+  hasForeignAddress,
+  hasForeignStatus,
+  isClassless,
+  portKey,
+  portStatesOf,
+  portsOf,
+} from './node-balancing.ts';
 
 export interface ClusterView {
   readonly services: readonly Service[];
@@ -140,7 +148,7 @@ function onNodes(service: Service, nodes: ReadonlyMap<string, Candidate>, view: 
 /** Returns an assignment for each Service that is ours to look after. */
 export function assignNodes(view: ClusterView): Map<Service, Assignment> {
   const assignments = new Map<Service, Assignment>();
-  const foreign = view.services.find((one) => isClassless(one) && hasForeignAddress(one) && !asksForAwsController(one));
+  const foreign = view.services.find((one) => isClassless(one) && hasForeignStatus(one) && !asksForAwsController(one));
   const taken = takenPorts(view);
   const nodes = candidateNodes(view.nodes);
   const hasPools = view.hasNodePools === true && view.nodes.some(hasEnableLabel);

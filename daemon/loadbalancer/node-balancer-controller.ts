@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { findCondition, isConditionTrue, isPodTerminal } from '../apimachinery/conditions.ts';
 import { hostPortsOf } from '../apimachinery/host-ports.ts';
-import { hasCloudProvider } from '../apimachinery/node-addresses.ts';
+import { areAgentsInCloud } from '../apimachinery/node-addresses.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { Pod, Service } from '../apimachinery/types/core-v1.ts';
@@ -140,7 +140,7 @@ export async function startNodeBalancerController(
       if (wasServed && !status?.loadBalancer?.ingress?.length) clearedAt.set(metadata.uid ?? '', now);
     }
     const installed = installedLoadBalancer(options.customGroups());
-    const isInCloud = options.isInCloud || nodeInformer.lister.list().some(hasCloudProvider);
+    const isInCloud = options.isInCloud || areAgentsInCloud(nodeInformer.lister.list());
     const assignments = assignNodes({
       services: all,
       lacksProxy: options.lacksProxy === true,

@@ -129,6 +129,7 @@ t.test("another load balancer's Services are left alone, and so are new ones", a
   const fieldsV1 = { 'f:status': { 'f:loadBalancer': { 'f:ingress': {} } } };
   Object.assign(taken.metadata, { managedFields: [{ manager: 'cloud', subresource: 'status', fieldsV1 }] });
   t.same(assign([taken]), [undefined], 'also one that it has taken over with the same ipMode');
+  t.same(assign([taken, service('new', [81])]), [undefined, both], "a Service's owner can write its managedFields");
 });
 
 async function startCluster(t, customGroups: string[] = []) {

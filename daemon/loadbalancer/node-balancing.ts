@@ -32,13 +32,19 @@ export function portStatesOf({ metadata }: Node): Map<string, string> {
 export const isClassless = ({ spec }: Service): boolean =>
   spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
 
-/** Whether the Service has an address that another load balancer wrote. */
-export function hasForeignAddress(service: Service): boolean {
-  const { status } = service;
+/** Whether the status shows an address of another load balancer. Unlike `managedFields`, the Service's owner cannot forge that. */
+export function hasForeignStatus({ status }: Service): boolean {
   const ingress = status?.loadBalancer?.ingress ?? [];
   if (ingress.length === 0) return false;
-  if (findCondition(status?.conditions, conditionType) === undefined) return true;
-  if (ingress.some(({ ipMode }) => ipMode !== 'Proxy')) return true;
+  return (
+    findCondition(status?.conditions, conditionType) === undefined || ingress.some(({ ipMode }) => ipMode !== 'Proxy')
+  );
+}
+
+/** Whether the Service has an address that another load balancer wrote. */
+export function hasForeignAddress(service: Service): boolean {
+  if (hasForeignStatus(service)) return true;
+  if (!service.status?.loadBalancer?.ingress?.length) return false;
   const writers = addressWriters(service);
   return writers.length > 0 && !writers.includes(fieldManager);
 }
