@@ -11,6 +11,8 @@ import type {
 } from '../netlink/netlink.ts';
 import {
   accept,
+  anyBit,
+  bitwise,
   compare,
   concatenatedType,
   dataTypes,
@@ -18,14 +20,17 @@ import {
   hooks,
   hostOrder,
   inSet,
+  isLocal,
   loadMeta,
   masquerade,
   priorities,
+  randomPort,
   setFlags,
   sourceNat,
+  storeMeta,
   verdict,
 } from '../netlink/nftables/expressions.ts';
-import { PacketFields } from '../netlink/nftables/packet-fields.ts';
+import { masqueradeMark, PacketFields } from '../netlink/nftables/packet-fields.ts';
 import { type Protocol, protocolNumbers } from '../netlink/protocols.ts';
 import { intervalElements } from './intervals.ts';
 
@@ -46,13 +51,33 @@ export interface IngressSource {
   readonly to: readonly string[];
 }
 
+/**
+ * Gives the clients that this node forwards into a tunnel a source of their own. Masquerading would give them the tunnel's address,
+ * which NetworkPolicies admit as the Ingress proxy's. It goes by the mark that every service proxy sets.
+ */
+export interface ClientSource {
+  /** The source, one for each IP family. */
+  readonly from: readonly string[];
+  /** Pod CIDRs of other nodes. */
+  readonly to: readonly string[];
+  /** This host's own connections to cluster IPs, among them the Ingress proxy's, keep the tunnel's address. */
+  readonly serviceCidrs: readonly string[];
+  /** WireGuard's table masquerades every source that is not a pod's, with or without the mark. */
+  readonly isEncrypted: boolean;
+}
+
+export interface NodeSources {
+  readonly ingress?: IngressSource | undefined;
+  readonly clients?: ClientSource | undefined;
+}
+
 /** Lets pods reach the world beyond the cluster under the node's address. Packets between pods keep their source. */
 export class MasqueradeTable {
   readonly #netlink: Netlink;
   #clusterPodCidrs: readonly string[];
   /** The last `keepSourceTo` that was written, as text to compare. */
   #written: string | undefined;
-  #writtenIngress: IngressSource | undefined;
+  #writtenSources: NodeSources | undefined;
   #changedByOthers = false;
 
   constructor(netlink: Netlink, clusterPodCidrs: readonly string[]) {
@@ -74,12 +99,13 @@ export class MasqueradeTable {
   }
 
   /** `keepSourceTo`: addresses that have a route to the pods, which are the nodes on our link. One transaction. */
-  async sync(keepSourceTo: readonly string[], hasTunnel: boolean, ingress?: IngressSource): Promise<void> {
+  async sync(keepSourceTo: readonly string[], hasTunnel: boolean, sources: NodeSources): Promise<void> {
+    const { ingress, clients } = sources;
     const kept = new Set(keepSourceTo);
     const mayKeepFewer = this.#written?.split(',').some((ip) => ip !== '' && !kept.has(ip)) ?? true;
     let current = this.#written === keepSourceTo.join() && !this.#changedByOthers;
-    current &&= isDeepStrictEqual(this.#writtenIngress, ingress);
-    this.#writtenIngress = ingress;
+    current &&= isDeepStrictEqual(this.#writtenSources, sources);
+    this.#writtenSources = sources;
     this.#changedByOthers = false;
     this.#written = undefined;
     const operations: NftablesOperation[] = [];
@@ -87,7 +113,9 @@ export class MasqueradeTable {
       operations.push(...remove(family));
       const pods = prefixesOf(this.#clusterPodCidrs, family);
       if (pods.length === 0) continue;
-      operations.push(...create(family, pods, prefixesOf(keepSourceTo, family)));
+      operations.push(...create(family));
+      if (clients !== undefined) operations.push(...translateClients(family, pods, clients));
+      operations.push(...masqueradePods(family, pods, prefixesOf(keepSourceTo, family)));
       if (ingress !== undefined) operations.push(...translateIngress(family, ingress));
       current &&= (await this.#netlink.nftablesTable(family, tableName)) !== null;
     }
@@ -139,20 +167,49 @@ function prefixSet(family: 'ip' | 'ip6', name: string, prefixes: readonly Prefix
   ];
 }
 
-function create(family: 'ip' | 'ip6', pods: readonly Prefix[], keep: readonly Prefix[]): NftablesOperation[] {
-  const fields = new PacketFields(family);
-  const multicast = parsePrefix(family === 'ip' ? '224.0.0.0/4' : 'ff00::/8')!;
-  const isKept = [fields.destination(firstRegister), inSet('keep-source', firstRegister)];
+function create(family: 'ip' | 'ip6'): NftablesOperation[] {
   // Before the host's own source translation, and before the proxy's.
   const priority = priorities.sourceNat - 5;
   return [
     { operation: 'addTable', family, table: tableName },
     { operation: 'addChain', family, table: tableName, chain, type: 'nat', hook: hooks.postrouting, priority },
+  ];
+}
+
+function masqueradePods(family: 'ip' | 'ip6', pods: readonly Prefix[], keep: readonly Prefix[]): NftablesOperation[] {
+  const fields = new PacketFields(family);
+  const multicast = parsePrefix(family === 'ip' ? '224.0.0.0/4' : 'ff00::/8')!;
+  const isKept = [fields.destination(firstRegister), inSet('keep-source', firstRegister)];
+  return [
     ...prefixSet(family, 'keep-source', [...pods, ...keep, multicast]),
     ...pods.flatMap((prefix) => [
       rule(family, ...fields.sourceWithin('equal', prefix), ...isKept, verdict(accept)),
       rule(family, ...fields.sourceWithin('equal', prefix), masquerade),
     ]),
+  ];
+}
+
+function translateClients(family: 'ip' | 'ip6', pods: readonly Prefix[], clients: ClientSource): NftablesOperation[] {
+  const [[own], others] = [prefixesOf(clients.from, family), prefixesOf(clients.to, family)];
+  if (own === undefined || others.length === 0) return [];
+  const r = firstRegister;
+  const fields = new PacketFields(family);
+  const isToTunnel = [fields.destination(r), inSet('tunnelled-pods', r)];
+  const isFromHost = [...isToTunnel, ...isLocal('source', r)];
+  const isMarked = [loadMeta('mark', r), ...anyBit(r, masqueradeMark)];
+  // The proxy's chain, which would clear the mark, is skipped. The tunnel's outer packet must not inherit it.
+  const unmark = [loadMeta('mark', r), bitwise(r, hostOrder(~masqueradeMark), hostOrder(0)), storeMeta('mark', r)];
+  const translate = sourceNat(own.first, r, randomPort);
+  const isFromOutside = pods.flatMap((prefix) => fields.sourceWithin('notEqual', prefix));
+  return [
+    ...prefixSet(family, 'tunnelled-pods', others),
+    ...prefixesOf(clients.serviceCidrs, family).map((range) =>
+      rule(family, ...isFromHost, ...fields.originalDestinationWithin(range), verdict(accept)),
+    ),
+    rule(family, ...isToTunnel, ...isMarked, ...unmark, ...translate),
+    ...(clients.isEncrypted
+      ? [rule(family, ...isFromHost, verdict(accept)), rule(family, ...isToTunnel, ...isFromOutside, ...translate)]
+      : []),
   ];
 }
 

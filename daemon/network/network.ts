@@ -20,11 +20,11 @@ import { ipamDirOf, writeCniConfig } from './cni-config.ts';
 import { type Firewall, removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { removeUnusedHostPortChains } from './host-port-chains.ts';
 import { detectPortmapBackend, keepHostPorts } from './host-ports.ts';
-import { type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
+import { type ClientSource, type IngressSource, MasqueradeTable, removeMasquerade } from './masquerade.ts';
 import { describeOverlaps, findOverlaps, rangesOfPods } from './overlap.ts';
 import { findingsOn } from './paths/node-writer.ts';
 import { PathMonitor } from './paths/path-monitor.ts';
-import { type Peer, peersOf } from './paths/peers.ts';
+import { gatewayAddress, type Peer, peersOf } from './paths/peers.ts';
 import { readPodAttachments } from './pod-attachments.ts';
 import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
@@ -241,7 +241,9 @@ class PodNetwork implements Network {
     this.#firewall.setPodCidrs(ofPods);
     if (!isEncrypted) this.#firewall.setTunnelPeers([...new Set(tunnelled.map(({ ip }) => ip))].sort(), tunnel);
     const ingress = isEncrypted ? undefined : ingressSourceOf(this.#options, podCidrs, peers);
-    await this.#masquerade.sync(directlyReached(isEncrypted ? [own] : all, tunnelled, uplink), hasTunnel, ingress);
+    const clients = clientSourceOf(this.#options, podCidrs, tunnelled, isEncrypted);
+    const keepSourceTo = directlyReached(isEncrypted ? [own] : all, tunnelled, uplink);
+    await this.#masquerade.sync(keepSourceTo, hasTunnel, { ingress, clients });
     await this.#syncPodLinks();
     let failure: string | undefined;
     try {
@@ -321,6 +323,17 @@ function ingressSourceOf(
 ): IngressSource | undefined {
   const to = peers.filter(({ route, report }) => route === 'direct' && report !== undefined).map(({ cidr }) => cidr);
   return ingressUid === undefined || to.length === 0 ? undefined : { uid: ingressUid(), from, to };
+}
+
+/** Leaves out nodes of an earlier release, whose policies would not admit this source as a node's. */
+function clientSourceOf(
+  { serviceCidr }: NetworkOptions,
+  podCidrs: readonly string[],
+  tunnelled: readonly Peer[],
+  isEncrypted: boolean,
+): ClientSource {
+  const to = tunnelled.filter(({ report }) => report?.knowsGateways === true).map(({ cidr }) => cidr);
+  return { from: podCidrs.map(gatewayAddress), to, serviceCidrs: serviceCidr?.split(',') ?? [], isEncrypted };
 }
 
 const pathIdentity = (node: Node): string => JSON.stringify([findingsOn(node), isNodeReady(node)]);

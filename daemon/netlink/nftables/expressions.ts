@@ -171,13 +171,16 @@ export const destinationNat = (
   portRegister: number,
 ): NftablesExpression => ({ kind: 'nat', type: 1, family: family === 'ip' ? 2 : 10, addressRegister, portRegister });
 
-export const sourceNat = (address: Uint8Array, register: number): NftablesExpression[] => [
+/** `NF_NAT_RANGE_PROTO_RANDOM_FULLY`: many clients behind one address then do not race for one port. */
+export const randomPort = 0x10;
+
+export const sourceNat = (address: Uint8Array, register: number, flags?: number): NftablesExpression[] => [
   loadValue(address, register),
-  { kind: 'nat', type: 0, family: address.length === 4 ? 2 : 10, addressRegister: register },
+  { kind: 'nat', type: 0, family: address.length === 4 ? 2 : 10, addressRegister: register, ...(flags && { flags }) },
 ];
 
-/** To the address of the outgoing link, from a random port (`NF_NAT_RANGE_PROTO_RANDOM_FULLY`). */
-export const masquerade: NftablesExpression = { kind: 'masq', flags: 0x10 };
+/** To the address of the outgoing link, from a random port. */
+export const masquerade: NftablesExpression = { kind: 'masq', flags: randomPort };
 
 export const rejectPortUnreachable = (family: 'ip' | 'ip6'): NftablesExpression => ({
   kind: 'reject',

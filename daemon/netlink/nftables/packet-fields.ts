@@ -67,6 +67,11 @@ export class PacketFields {
     return this.#within(this.destination(firstRegister), op, prefix);
   }
 
+  /** Goes on only if the destination was inside the prefix before the connection was translated. */
+  originalDestinationWithin(prefix: Prefix): NftablesExpression[] {
+    return this.#within(loadOriginalDestination(this.family, firstRegister), 'equal', prefix);
+  }
+
   #within(load: NftablesExpression, op: 'equal' | 'notEqual', prefix: Prefix): NftablesExpression[] {
     const r = firstRegister;
     return [load, bitwise(r, prefix.mask, Buffer.alloc(this.addressLength)), compare(r, op, prefix.first)];

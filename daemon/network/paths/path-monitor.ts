@@ -106,7 +106,12 @@ export class PathMonitor {
   #findings(): PathFindings {
     const { peers } = this.#state;
     const subnets = peers.length === 0 ? [] : this.#state.subnets;
-    const report: RoutingReport = { mode: this.#options.mode, subnets, ...reachedFields(this.#direct.reached, peers) };
+    const report: RoutingReport = {
+      mode: this.#options.mode,
+      subnets,
+      ...reachedFields(this.#direct.reached, peers),
+      knowsGateways: true,
+    };
     return { routing: JSON.stringify(report), problem: this.#problem };
   }
 

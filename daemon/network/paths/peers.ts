@@ -22,6 +22,9 @@ export interface Peer {
 /** A node's own address inside a tunnel, and that of its Ingress proxy: the first of its pod CIDR, which no pod gets. */
 export const tunnelAddress = (cidr: string): string => nthAddress(cidr, 0);
 
+/** The gateway of a node's pods. Inside a tunnel it is the source of the Services' clients that the node forwards. */
+export const gatewayAddress = (cidr: string): string => nthAddress(cidr, new IpRange(cidr).size > 1n ? 1 : 0);
+
 /** A node's own address for probes over a direct route: the last of its pod CIDR. */
 export function probeAddress(cidr: string): string {
   const { family, first, size } = new IpRange(cidr);

@@ -15,6 +15,8 @@ export interface RoutingReport {
    * peers that have the field too: an earlier release does not read it. Every node is sent every report.
    */
   readonly reachedRuns?: readonly string[];
+  /** Its NetworkPolicies take a node's `gatewayAddress` for that node. Those of a release before 0.4.0 do not. */
+  readonly knowsGateways?: boolean;
 }
 
 const manyPeers = 64;
@@ -59,7 +61,7 @@ export function reachedFields(
 
 /** For a new Node, so that no other node takes it for one of a release that does not probe. */
 export const firstRoutingReport = (mode: string): Record<string, string> => ({
-  [routingAnnotation]: JSON.stringify({ mode, subnets: [], reached: [] } satisfies RoutingReport),
+  [routingAnnotation]: JSON.stringify({ mode, subnets: [], reached: [], knowsGateways: true } satisfies RoutingReport),
 });
 
 const isTextList = (value: unknown): boolean => Array.isArray(value) && value.every((each) => typeof each === 'string');

@@ -103,9 +103,9 @@ t.test("a block that admits a node's address admits its address in the pod range
     status: { addresses: [`192.0.2.${n}`, `2001:db8::${n}`].map((address) => ({ type: 'InternalIP', address })) },
   }));
   for (const [ipBlock, admitted] of [
-    [{ cidr: '192.0.2.0/24', except: ['192.0.2.2/32'] }, ['10.244.1.0']],
-    [{ cidr: '0.0.0.0/0', except: ['10.244.0.0/16'] }, ['10.244.1.0', '10.244.2.0']],
-    [{ cidr: '2001:db8::2/128' }, ['fd00:2::']],
+    [{ cidr: '192.0.2.0/24', except: ['192.0.2.2/32'] }, ['10.244.1.0', '10.244.1.1']],
+    [{ cidr: '0.0.0.0/0', except: ['10.244.0.0/16'] }, ['10.244.1.0', '10.244.1.1', '10.244.2.0', '10.244.2.1']],
+    [{ cidr: '2001:db8::2/128' }, ['fd00:2::', 'fd00:2::1']],
     [{ cidr: '198.51.100.0/24' }, []],
   ]) {
     const policies = [policy('p', { ingress: [{ from: [{ ipBlock }] }], egress: [{ to: [{ ipBlock }] }] })];

@@ -5,7 +5,8 @@ import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts'
 import { servedPortsOf } from '../../apimachinery/served-ports.ts';
 import type { Namespace, Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../apimachinery/types/networking-v1.ts';
-import { fullPrefix, isIpv6, nthAddress, parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { fullPrefix, isIpv6, parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { gatewayAddress, tunnelAddress } from '../paths/peers.ts';
 
 export type Direction = 'ingress' | 'egress';
 
@@ -100,7 +101,7 @@ export function namesTraefik(peer: NetworkPolicyPeer, policy: NetworkPolicy, all
 /** Adds the addresses that the nodes' proxies connect from to the rules that admit Traefik. */
 function withProxy(policy: NetworkPolicy, { namespaces, nodes = [] }: PolicyInput): NetworkPolicy {
   const proxies = (): NetworkPolicyPeer[] =>
-    nodes.flatMap(podCidrsOf).map((cidr) => ({ ipBlock: { cidr: `${nthAddress(cidr, 0)}/${fullPrefix(cidr)}` } }));
+    nodes.flatMap(podCidrsOf).map((cidr) => ({ ipBlock: { cidr: `${tunnelAddress(cidr)}/${fullPrefix(cidr)}` } }));
   const ingress = (policy.spec.ingress ?? []).map((rule) =>
     rule.from?.some((peer) => namesTraefik(peer, policy, namespaces))
       ? { ...rule, from: [...rule.from, ...proxies()] }
@@ -137,7 +138,7 @@ function directionRules(
   return { pods: byIp, groups };
 }
 
-/** A block that admits a node also admits the first address of its pod CIDR, from which its Ingress proxy and its tunnels connect. */
+/** A block that admits a node also admits the addresses in its pod CIDR that stand for it: its own, and that of the clients it forwards. */
 function withNodes(rule: PolicyRule, nodes: readonly Node[]): PolicyRule {
   const { peers } = rule;
   if (!peers?.blocks.length) return rule;
@@ -150,7 +151,7 @@ function withNodes(rule: PolicyRule, nodes: readonly Node[]): PolicyRule {
   const admitted = nodes.flatMap((node) =>
     podCidrsOf(node)
       .filter((cidr) => internalIpsOf(node).some((ip) => isIpv6(ip) === isIpv6(cidr) && isAdmitted(ip)))
-      .map((cidr) => nthAddress(cidr, 0)),
+      .flatMap((cidr) => [tunnelAddress(cidr), gatewayAddress(cidr)]),
   );
   return { ...rule, peers: { ...peers, ips: [...peers.ips, ...admitted] } };
 }

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { proxyServiceKey, traefikAlias } from '../../../daemon/apimachinery/balsa/ingress-service.ts';
 import { encryptionSetting, publicKeyAnnotation } from '../../../daemon/apimachinery/balsa/network-encryption.ts';
+import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-network.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -74,19 +76,22 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
     processes.push(child);
     const object = nodeObject(name, index + 1, ips);
-    return { name, namespace, dataDir, ips, ip, exec, child, object, problem: '' };
+    return { name, namespace, dataDir, ips, ip, exec, child, object, problem: '', backend: 'nftables' };
   });
   const [a, b] = nodes;
   await Promise.all(nodes.map(({ child }) => once(child, 'message')));
   const put = (resource, object, to = nodes, isDeleted = false) => {
     for (const { child } of to) child.send({ resource, object, isDeleted });
   };
+  /** Whether each node is shown the other's changes. */
+  let isRelaying = true;
   for (const node of nodes)
     node.child.on('message', (message) => {
+      node.backend = message.backend ?? node.backend;
       node.problem = message.problem ?? node.problem;
       if (message.node === undefined) return;
       node.object = message.node;
-      put(resources.nodes, message.node, [node === a ? b : a]);
+      if (isRelaying) put(resources.nodes, message.node, [node === a ? b : a]);
     });
   const setting = (encryption: string) => ({ metadata: encryptionSetting, data: { encryption } });
   const publicKeyOf = (node) => node.object.metadata.annotations?.[publicKeyAnnotation];
@@ -159,11 +164,69 @@ if (inPrivateNetwork(t, import.meta.url)) {
   }
   const podPackets = /secret-b|IP6? .*(10\.244\.\d+\.\d+|fd00:10:244:\S+)\.\d+[ :]/;
 
+  const runningPod = (name: string, nodeName: string, ips: string[]) =>
+    pod(
+      name,
+      { nodeName },
+      { labels: { app: name } },
+      { phase: 'Running', podIP: ips[0], podIPs: ips.map((ip) => ({ ip })) },
+    );
+  const system = { 'kubernetes.io/metadata.name': 'kube-system' };
+  put(resources.namespaces, { metadata: { name: 'default' } });
+  put(resources.namespaces, { metadata: { name: 'kube-system', labels: system } });
+  put(resources.pods, runningPod('a', 'a', podA.ips));
+  put(resources.pods, runningPod('b', 'b', podB.ips));
+  put(resources.services, {
+    metadata: { ...proxyServiceKey, annotations: { [traefikAlias.key]: traefikAlias.value } },
+    spec: { clusterIP: 'None' },
+  });
+
+  /** Node a's host stands for its Ingress proxy, which has the same source in a tunnel. */
+  async function admitsProxyAlone(t): Promise<void> {
+    const policyFor = (peer: object) => ({ metadata, spec: { podSelector: {}, ingress: [{ from: [peer] }] } });
+    const clients = [outside, podA.agent, hostA];
+    put(resources.networkpolicies, policyFor({ namespaceSelector: { matchLabels: system } }));
+    await within('the policy is in the kernel', () => b.exec('nft', 'list', 'tables').includes('ip balsa-policy'));
+    t.equal((await reaches(hostA, podB.ips[0])).client, '10.244.1.0');
+    t.equal((await reaches(hostA, '10.96.0.9', 80)).client, '10.244.1.0');
+    const replies = await Promise.all(clients.map((client) => client.request(a.ips[0], 30080, quickly)));
+    t.same(replies, Array(3).fill({ error: 'timeout' }), 'no client of the node port is admitted');
+    put(resources.networkpolicies, policyFor({ ipBlock: { cidr: `${a.ips[0]}/32` } }));
+    for (const client of clients)
+      t.equal((await reaches(client, a.ips[0], 30080)).client, '10.244.1.1', "the node's address admits them");
+    put(resources.networkpolicies, policyFor({}), nodes, true);
+    await within('the policy is gone', () => !b.exec('nft', 'list', 'tables').includes('balsa-policy'));
+  }
+
   await t.test('without encryption, the wire shows what pods say', async (t) => {
     const seen = await capture(b, everyWay);
     t.match(seen, 'secret-b');
     t.match(seen, /IP6 fd00:10:244:2::2\.8080 /);
     t.match(a.ip('route'), /10\.244\.3\.0\/24 .*balsa-vxlan/);
+  });
+
+  await t.test("over VXLAN, a policy that admits the Ingress proxy admits no node port's clients", async (t) => {
+    /** Shows each node a report of the other that asks for VXLAN. */
+    const showReports = (more: object) => {
+      const annotations = { [routingAnnotation]: JSON.stringify({ mode: 'vxlan', subnets: [], reached: [], ...more }) };
+      for (const [one, other] of [nodes, [b, a]])
+        put(resources.nodes, { ...one.object, metadata: { ...one.object.metadata, annotations } }, [other]);
+    };
+    const sourceIs = (source: string) =>
+      within(`clients come from ${source}`, async () => (await reaches(outside, a.ips[0], 30080)).client === source);
+    isRelaying = false;
+    showReports({});
+    t.ok(await sourceIs('10.244.1.0'), 'an earlier release gets the source that it knows');
+    showReports({ knowsGateways: true });
+    for (const backend of ['iptables', ...(existsSync('/proc/net/ip_vs') ? ['ipvs'] : []), 'nftables']) {
+      a.child.send({ backend });
+      await within(`the proxy uses ${backend}`, () => a.backend === backend);
+      await sourceIs('10.244.1.1');
+      await t.test(backend, admitsProxyAlone);
+    }
+    isRelaying = true;
+    put(resources.nodes, a.object, [b]);
+    put(resources.nodes, b.object, [a]);
   });
 
   await t.test('a node that is alone in encrypting sends and takes no plain text', async (t) => {
@@ -205,7 +268,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const host = '10.244.1.0';
     t.same(
       replies.map(({ client }) => client),
-      [...podA.ips, podA.ips[0], host, 'fd00:10:244:1::', host, host, host],
+      [...podA.ips, podA.ips[0], host, 'fd00:10:244:1::', host, host, '10.244.1.1'],
     );
     t.equal((await reaches(podB.agent, a.ips[0])).client, b.ips[0], "a pod reaches another node's own address");
     t.equal(wg(a, 'show', 'balsa-wg', 'public-key').trim(), publicKeyOf(a));
@@ -224,16 +287,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('NetworkPolicy holds inside the tunnel', async (t) => {
-    const runningPod = (name: string, nodeName: string, ips: string[]) =>
-      pod(
-        name,
-        { nodeName },
-        { labels: { app: name } },
-        { phase: 'Running', podIP: ips[0], podIPs: ips.map((ip) => ({ ip })) },
-      );
-    put(resources.namespaces, { metadata: { name: 'default' } });
-    put(resources.pods, runningPod('a', 'a', podA.ips));
-    put(resources.pods, runningPod('b', 'b', podB.ips));
     const [from, to] = ['a', 'b'].map((app) => ({ podSelector: { matchLabels: { app } } }));
     const policy = { metadata, spec: { ...to, policyTypes: ['Ingress'], ingress: [{ from: [from] }] } };
     put(resources.networkpolicies, policy);
@@ -243,6 +296,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.equal((await hostA.request(ip, 8080, quickly)).error, 'timeout');
     }
     put(resources.networkpolicies, policy, nodes, true);
+  });
+
+  await t.test('with encryption, a policy that admits the Ingress proxy admits no other client', async (t) => {
+    await admitsProxyAlone(t);
+    run('ip', 'route', 'add', '10.244.2.0/24', 'via', a.ips[0]);
+    t.equal((await reaches(outside, podB.ips[0])).client, '10.244.1.1', 'nor one that has a route through the node');
   });
 
   await t.test('without its route, nothing leaves by the default route; all is restored', async (t) => {

@@ -1,5 +1,6 @@
 // The network, proxy and policies of one dual-stack node, on an API in memory that the parent process fills over IPC:
-// `node-data-plane.ts <name> <directory> <addresses>`. It sends its own Node whenever that changes.
+// `node-data-plane.ts <name> <directory> <addresses>`. It sends its own Node whenever that changes, and
+// changes its proxy's backend on request.
 import path from 'node:path';
 import { pino } from 'pino';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';
@@ -7,6 +8,7 @@ import { nodes } from '../../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../../daemon/client/testing/fake-client.ts';
 import { startNetwork } from '../../../../daemon/network/network.ts';
 import { startNetworkPolicy } from '../../../../daemon/network/policy/network-policy.ts';
+import type { ProxyMode } from '../../../../daemon/proxy/backends.ts';
 import { startProxy } from '../../../../daemon/proxy/proxy.ts';
 import { cniBinDir } from './cni.ts';
 import { podCidr, podCidr6 } from './lab.ts';
@@ -22,11 +24,27 @@ const client = new FakeClient();
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
 const common = { client, nodeName, clusterPodCidr: `${podCidr},${podCidr6}`, logger };
 const cniConfDir = path.join(dataDir, 'net.d');
-const network = await startNetwork({ ...common, nodeClient: client, dataDir, cniConfDir, cniBinDir });
-await startNetworkPolicy(common);
-await startProxy({ ...common, nodeIps: addresses.split(','), backend: 'nftables', health: null, metricsServer: null });
+const network = await startNetwork({
+  ...common,
+  nodeClient: client,
+  serviceCidr: '10.96.0.0/12',
+  dataDir,
+  cniConfDir,
+  cniBinDir,
+});
+await startNetworkPolicy({ ...common, nodesClient: client });
+const startProxyWith = (backend: ProxyMode) =>
+  startProxy({ ...common, nodeIps: addresses.split(','), backend, health: null, metricsServer: null });
+let proxy = await startProxyWith('nftables');
 
-process.on('message', async ({ resource, object, isDeleted }: Change) => {
+process.on('message', async (message: Change | { readonly backend: ProxyMode }) => {
+  if ('backend' in message) {
+    await proxy.stop();
+    proxy = await startProxyWith(message.backend);
+    process.send?.({ backend: message.backend });
+    return;
+  }
+  const { resource, object, isDeleted } = message;
   const { name = '', namespace } = object.metadata ?? {};
   if (isDeleted) await client.delete(resource, { name, namespace });
   else client.seed(resource, object);
