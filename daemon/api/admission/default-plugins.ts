@@ -62,6 +62,7 @@ export interface AdmissionContext {
 /** Steps that upstream has as parts of another plug-in, and that are turned off with it. */
 const partOf: Readonly<Record<string, string>> = {
   MountableSecrets: 'ServiceAccount',
+  NodeAddressRestriction: 'NodeRestriction',
   PriorityClasses: 'Priority',
   HelmInputs: 'HelmChartAccess',
 };
