@@ -6,6 +6,7 @@ import t from 'tap';
 import { pod } from '../apimachinery/testing/objects.ts';
 import { recentLines } from '../lib/recent-log-lines.ts';
 import { eventually } from '../lib/testing/eventually.ts';
+import { clientCertificate, newCa } from './testing/certificates.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
 
@@ -148,6 +149,55 @@ t.test("a service account's list of Secrets holds for envFrom and for ephemeral 
       ])
         t.ok(name === 'listed' ? code < 300 : code === 403, `${JSON.stringify(use)}: ${code}`);
     }
+});
+
+t.test('a policy keeps every kind of container and image volume to a trusted registry', async (t) => {
+  const path = '/apis/admissionregistration.k8s.io/v1';
+  const resources = ['pods', 'pods/ephemeralcontainers'];
+  const lists = ['containers', 'initContainers', 'ephemeralContainers'].map(
+    (name) => `object.spec.?${name}.orValue([])`,
+  );
+  await create(`${path}/validatingadmissionpolicies`, {
+    metadata: { name: 'registry' },
+    spec: {
+      matchConstraints: {
+        resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources }],
+      },
+      validations: [
+        ...lists.map((list) => `${list}.all(c, c.image.startsWith('a.test/'))`),
+        "object.spec.?volumes.orValue([]).all(v, !has(v.image) || v.image.reference.startsWith('a.test/'))",
+      ].map((expression) => ({ expression })),
+    },
+  });
+  await create(`${path}/validatingadmissionpolicybindings`, {
+    metadata: { name: 'registry' },
+    spec: { policyName: 'registry', validationActions: ['Deny'] },
+  });
+  const base = { serviceAccountName: 'strict', containers: [{ name: 'main', image: 'a.test/i' }] };
+  const post = (spec: object) => admin.post(`${core}/pods?dryRun=All`, pod('p', { ...base, ...spec }));
+  await eventually('the policy', async () => (await post({ containers: [{ name: 'c', image: 'i' }] })).code === 422);
+  await create(`${core}/pods`, pod('trusted', base));
+  for (const image of ['a.test/i', 'b.test/i'])
+    for (const { body } of [
+      await post({ initContainers: [{ name: 'c', image }] }),
+      await post({ volumes: [{ name: 'v', image: { reference: image } }] }),
+      await admin.patch(`${core}/pods/trusted/ephemeralcontainers?dryRun=All`, merge, {
+        spec: { ephemeralContainers: [{ name: 'c', image }] },
+      }),
+    ])
+      t.match(body.message ?? body.kind, image === 'a.test/i' ? /^Pod$/ : /denied request: failed expression/);
+});
+
+t.test('the user is the holder of the first certificate, whatever follows it', async (t) => {
+  const forged = clientCertificate(newCa('forged'), 'ann', []);
+  const userOf = async ({ cert, key }: typeof forged) => {
+    const client = new TestingHttp(server, { cert: cert + server.admin.cert, key });
+    t.teardown(() => client.close());
+    const { code, body } = await client.post('/apis/authentication.k8s.io/v1/selfsubjectreviews', {});
+    return body.status.userInfo?.username ?? code;
+  };
+  t.equal(await userOf(annPair), 'ann');
+  t.equal(await userOf(forged), 401);
 });
 
 t.test('the roles edit and admin do not write endpoints', async (t) => {
