@@ -4,6 +4,7 @@ import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { exceededStorageLimit } from './local-storage-limits.ts';
+import { PodStorage } from './pod-storage.ts';
 
 const limits = (size: string) => ({ resources: { limits: { 'ephemeral-storage': size } } });
 
@@ -53,4 +54,23 @@ t.test('what cannot be measured is an error, not empty', async (t) => {
     exceededStorageLimit(pod, { root, podLogs: root }, new Map()),
     /cannot measure disk usage.*Not a directory/,
   );
+});
+
+t.test("what a pod writes to /etc/hosts or its termination message counts as the pod's", async (t) => {
+  const limited = pod('p', { containers: [{ name: 'c', ...limits('100Ki') }] }, { namespace: 'n', uid: 'u' });
+  const content = 'x'.repeat(200 * 1024);
+  for (const [name, files] of Object.entries({
+    hosts: { 'etc-hosts': content },
+    message: { containers: { c: { id: content } } },
+  }))
+    await t.test(name, async (t) => {
+      const root = t.testdir({ pods: { u: files } });
+      const paths = { root, podLogs: join(root, 'logs') };
+      t.match((await exceededStorageLimit(limited, paths, new Map()))?.message, /exceeds the total limit/);
+      const storage = new PodStorage({ paths } as never, undefined);
+      const state = { pod: limited, runtime: { containers: [{ name: 'c', status: { logPath: '' } }] } } as never;
+      t.ok((await storage.filesUsage(state, 'bytes')) >= content.length, 'also for the order of eviction');
+      await storage.discard(state);
+      t.ok((await storage.filesUsage(state, 'bytes')) < content.length, 'and a full disk gets it back');
+    });
 });

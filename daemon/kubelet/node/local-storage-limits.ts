@@ -12,7 +12,7 @@ import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
 import { usageOf } from './disk-usage.ts';
-import { type PodStorage, scratchVolumes } from './pod-storage.ts';
+import { mountedFiles, type PodStorage, scratchVolumes } from './pod-storage.ts';
 
 const resource = 'ephemeral-storage';
 
@@ -80,7 +80,8 @@ export async function exceededStorageLimit(
     .map(({ resources }) => parseQuantity(resources?.limits?.[resource] ?? 0))
     .reduce((sum, one) => sum.add(one), zeroQuantity);
   // One without a limit may use what it likes, and so may the pod.
-  if (limits.some((one) => one === 0) || inVolumes + inContainers <= total.toNumber()) return undefined;
+  if (limits.some((one) => one === 0)) return undefined;
+  if (inVolumes + inContainers + (await usageOf(mountedFiles(pod, paths))) <= total.toNumber()) return undefined;
   return exceeded(
     limitField(pod, containers[0]?.name),
     "the pod's files, logs and volumes have outgrown the sum of its limits",

@@ -7,7 +7,7 @@ import type { KubeletContext } from '../context.ts';
 import { namesIn } from '../files.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
 import { upperDirectoryOf } from '../mount-table.ts';
-import { type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
+import { containerDirectory, hostsFilePath, type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
 import { emptyDirectory } from '../pod-files/remove.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
 import type { PodState } from '../pods/pod-state.ts';
@@ -29,7 +29,13 @@ export const scratchVolumes = (
       path: volumeDirectory(paths, uidOf(pod), emptyDir.name, name),
     }));
 
-/** What pods have written to the node's disks: emptyDirs, logs, and their containers' writable layers. */
+/** The files that the kubelet has mounted into a pod's containers, which can write any amount to them. */
+export const mountedFiles = (pod: Pod, paths: KubeletPaths): string[] => [
+  hostsFilePath(paths, uidOf(pod)),
+  containerDirectory(paths, uidOf(pod), ''),
+];
+
+/** What pods have written to the node's disks: emptyDirs, logs, /etc/hosts, termination messages, and their containers' writable layers. */
 export class PodStorage {
   readonly #context: KubeletContext;
   readonly #store: ContainerdStore | undefined;
@@ -45,7 +51,10 @@ export class PodStorage {
     const { paths } = this.#context;
     const directory = podLogDirectory(paths, pod);
     const logs = await Promise.all((await namesIn(directory)).map((name) => withLinkedLogs(join(directory, name))));
-    return usageOf([...scratchVolumes(pod, paths).map(({ path }) => path), ...logs.flat()], unit);
+    return usageOf(
+      [...scratchVolumes(pod, paths).map(({ path }) => path), ...logs.flat(), ...mountedFiles(pod, paths)],
+      unit,
+    );
   }
 
   /** Measured where possible: the runtime's own figure is up to ten seconds old, and a disk fills faster. */
@@ -64,7 +73,10 @@ export class PodStorage {
   async discard({ pod, runtime }: PodState): Promise<void> {
     const { paths } = this.#context;
     const directories = scratchVolumes(pod, paths).map(({ path }) => path);
-    for (const { status } of runtime.containers) {
+    await truncate(hostsFilePath(paths, uidOf(pod))).catch(ifMissing(undefined));
+    for (const { name, status } of runtime.containers) {
+      const messages = containerDirectory(paths, uidOf(pod), name);
+      for (const file of await namesIn(messages)) await truncate(join(messages, file)).catch(ifMissing(undefined));
       // The runtime has it open: only truncating frees it.
       if (status.logPath !== '') await truncate(status.logPath).catch(ifMissing(undefined));
       const layer = await this.#layerDirectory(status.id);
