@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import fc from 'fast-check';
 import t from 'tap';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
@@ -31,6 +32,19 @@ t.test('references', async (t) => {
     'localhost',
     'h:1',
   ]);
+});
+
+t.test('pull secrets: a star stands for any text within one label, and many cost no time', async (t) => {
+  const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 6 });
+  fc.assert(
+    fc.property(textOf('a', 'b', '*', '.'), textOf('a', 'b', '.'), (key, host) => {
+      const expected = new RegExp(`^${key.replaceAll('.', '\\.').replaceAll('*', '[^.]*')}$`).test(host);
+      return (matchRank(`${key}.io`, `${host}.io/app`) === 0) === expected;
+    }),
+    { numRuns: 2000 },
+  );
+  t.equal(matchRank(`${'*a'.repeat(30)}b.io`, `${'a'.repeat(63)}.io/app`), undefined);
+  t.equal(withDefaultTag('a'.repeat(2000)), undefined, 'nor does a long name');
 });
 
 t.test('pull secrets: the most specific key first', async (t) => {

@@ -40,6 +40,19 @@ function entriesOf(secret: Secret): Entries {
 
 const hubNames = ['docker.io', 'index.docker.io', 'registry-1.docker.io'];
 
+/** `*` stands for any text. A regular expression would take exponential time for a key with many of them. */
+function matchesLabel(pattern: string, label: string): boolean {
+  const [first = '', ...middle] = pattern.split('*');
+  const last = middle.pop();
+  if (last === undefined) return label === first;
+  let at = label.startsWith(first) ? first.length : -1;
+  for (const part of middle) {
+    const found = at < 0 ? -1 : label.indexOf(part, at);
+    at = found < 0 ? -1 : found + part.length;
+  }
+  return at >= 0 && label.slice(at).endsWith(last);
+}
+
 /** How specifically a key (`host[:port][/path]`, the host may hold `*`) matches an image; undefined if not at all. */
 export function matchRank(key: string, image: string): number | undefined {
   const [host = '', ...path] = key
@@ -47,9 +60,10 @@ export function matchRank(key: string, image: string): number | undefined {
     .replace(/\/v[12]\/?$/, '')
     .split('/');
   const registry = registryOf(image);
-  const pattern = host.split('.').map((part) => part.replace(/[-[\]{}()+?\\^$|#]/g, '\\$&').replaceAll('*', '[^.]*'));
-  const hosts = hubNames.includes(registry) ? hubNames : [registry];
-  if (!hosts.some((one) => new RegExp(`^${pattern.join('\\.')}$`).test(one))) return undefined;
+  const patterns = host.split('.');
+  const matches = (labels: string[]): boolean =>
+    labels.length === patterns.length && labels.every((label, index) => matchesLabel(patterns[index]!, label));
+  if (!(hubNames.includes(registry) ? hubNames : [registry]).some((one) => matches(one.split('.')))) return undefined;
   const prefix = path.filter((part) => part !== '').join('/');
   const repository = image.startsWith(`${registry}/`) ? image.slice(registry.length + 1) : image;
   if (!repository.startsWith(prefix)) return undefined;

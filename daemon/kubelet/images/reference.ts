@@ -5,6 +5,9 @@ const grammar = new RegExp(
   `^((?:${domain}/)?${path}(?:/${path})*)(?::([\\w][\\w.-]{0,127}))?(?:@([A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,}))?$`,
 );
 
+/** More than a registry's host, a path of 255 characters, a tag and a digest. */
+const maxLength = 1024;
+
 export interface ImageReference {
   /** With the registry, if it is written. */
   readonly name: string;
@@ -14,7 +17,7 @@ export interface ImageReference {
 
 /** Undefined when the text is no image reference; as in upstream, a bare 64-digit hex id is none. */
 export function parseImageReference(text: string): ImageReference | undefined {
-  const match = grammar.exec(text);
+  const match = text.length > maxLength ? null : grammar.exec(text);
   if (match === null || /^[a-f0-9]{64}$/.test(text)) return undefined;
   const [, name = '', tag, digest] = match;
   return { name, ...(tag === undefined ? {} : { tag }), ...(digest === undefined ? {} : { digest }) };
