@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import t from 'tap';
+import { agentSubjects } from '../../apimachinery/balsa/agent-identity.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { AccessControl } from './access.ts';
@@ -37,4 +38,24 @@ t.test('what is guarded is the path that is served, not the one that is written'
   for (const url of ['/metrics/../exec/a/b/c', '/metrics/%2e%2e/pods', '/metrics/..\\pods']) {
     await t.rejects(accessWith('metrics').check(get(url)), { code: 403 }, url);
   }
+});
+
+t.test('an unknown method is not taken for a read', async (t) => {
+  await t.rejects(accessWith('proxy').check({ ...get('/pods'), method: 'OPTIONS' }), { code: 403 });
+});
+
+t.test("the authorizer gets all of a token's user, and an agent's component as that agent's", async (t) => {
+  const user = { username: 'u', uid: '7', groups: ['g'], extra: { scopes: ['narrow'] } };
+  const asked: SubjectAccessReview['spec'][] = [];
+  const review = async (_: unknown, { spec }: SubjectAccessReview) => {
+    if (spec.resourceAttributes !== undefined) asked.push(spec);
+    return { status: { authenticated: true, user, allowed: true } };
+  };
+  const access = new AccessControl({ review } as unknown as ApiClient, 'n1');
+  await access.check(get('/pods'));
+  t.match(asked[0], { user: 'u', uid: '7', extra: user.extra });
+  const { name, groups } = Object.values(agentSubjects)[0]!;
+  const getPeerCertificate = () => ({ subject: { CN: name, O: groups, OU: 'n2' } });
+  await access.check({ ...get('/pods'), socket: { authorized: true, getPeerCertificate } });
+  t.strictSame(asked[1]?.groups, ['system:balsa-agents', 'system:authenticated']);
 });

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
+import { userOfCertificate } from '../../apimachinery/balsa/agent-identity.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { TokenReview } from '../../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
@@ -58,11 +59,11 @@ export class AccessControl {
     const identity = await this.#authenticate(request);
     if (identity === undefined) throw new HttpError(401, 'Unauthorized');
     if (identity.groups.includes(superusersGroup)) return identity;
-    const verb = verbs[request.method ?? 'GET'] ?? 'get';
+    const verb = verbs[request.method ?? 'GET'] ?? '';
     const subresources = subresourcesOf(urlOf(request).pathname);
     for (const subresource of subresources) {
       const allowed = await this.#remember(
-        JSON.stringify([identity.name, identity.groups, verb, subresource]),
+        JSON.stringify([identity, verb, subresource]),
         () => this.#authorize(identity, verb, subresource),
         (answer) => answer,
       );
@@ -81,7 +82,10 @@ export class AccessControl {
     if (socket.authorized) {
       const { subject } = socket.getPeerCertificate();
       const name = commonNameOf(subject);
-      if (name !== undefined) return { name, groups: [...valuesOf(subject.O), 'system:authenticated'] };
+      if (name !== undefined) {
+        const user = userOfCertificate({ name, groups: valuesOf(subject.O) }, valuesOf(subject.OU));
+        return { ...user, groups: [...user.groups, 'system:authenticated'] };
+      }
     }
     const token = /^Bearer (.+)$/i.exec(request.headers.authorization ?? '')?.[1];
     if (token === undefined) return undefined;
@@ -101,7 +105,8 @@ export class AccessControl {
     };
     const { status } = await this.#client.review(tokenreviews, review);
     if (status?.authenticated !== true) return undefined;
-    return { name: status.user?.username ?? '', groups: status.user?.groups ?? [] };
+    const { username: name = '', groups = [], uid, extra } = status.user ?? {};
+    return { name, groups, ...(uid && { uid }), ...(extra && { extra }) };
   }
 
   async #authorize(identity: Identity, verb: string, subresource: string): Promise<boolean> {
@@ -112,6 +117,9 @@ export class AccessControl {
       spec: {
         user: identity.name,
         groups: [...identity.groups],
+        // An authorizer may limit a token by these.
+        ...(identity.uid && { uid: identity.uid }),
+        ...(identity.extra && { extra: identity.extra as Record<string, string[]> }),
         resourceAttributes: { verb, group: '', version: 'v1', resource: 'nodes', subresource, name: this.#nodeName },
       },
     };
