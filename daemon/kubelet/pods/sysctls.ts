@@ -19,21 +19,38 @@ const safe = [
   'net.ipv4.tcp_wmem',
 ];
 
+/** The namespaces that have sysctls of their own. A rule such as `kernel.*` also matches others, which are the whole node's. */
+const namespaces: readonly { name: string; pattern: RegExp; isHosts(spec: Pod['spec']): boolean }[] = [
+  { name: 'IPC', pattern: /^(kernel\.(shm|msg|sem)|fs\.mqueue\.)/, isHosts: ({ hostIPC }) => hostIPC === true },
+  { name: 'Net', pattern: /^net\./, isHosts: ({ hostNetwork }) => hostNetwork === true },
+  { name: 'UTS', pattern: /^kernel\.domainname$/, isHosts: ({ hostNetwork }) => hostNetwork === true },
+  { name: 'User', pattern: /^user\./, isHosts: ({ hostUsers }) => hostUsers !== false },
+];
+
 /** Why a pod may not have the kernel settings that it asks for. `allowed`: more than the safe ones, such as `net.core.*`. */
 export function forbiddenSysctl({ spec }: Pod, allowed: readonly string[]): Refusal | undefined {
   const rules = [...safe, ...allowed];
   const isAllowed = (name: string): boolean =>
     rules.some((rule) => (rule.endsWith('*') ? name.startsWith(rule.slice(0, -1)) : name === rule));
   const names = (spec.securityContext?.sysctls ?? []).map(({ name }) => dottedSysctl(name));
-  const forbidden = names.find((name) => !isAllowed(name));
-  if (forbidden === undefined) return undefined;
-  return {
-    reason: 'SysctlForbidden',
-    message: `forbidden sysctl: ${JSON.stringify(forbidden)} not allowlisted`,
-    diagnosis: rejected(
-      `spec.securityContext.sysctls[${names.indexOf(forbidden)}].name`,
-      `the node does not allow the sysctl ${forbidden}${suggestion(forbidden, rules)}`,
-      "remove the sysctl, or add it to the node's --allowed-unsafe-sysctls",
-    ),
-  };
+  for (const [index, name] of names.entries()) {
+    const refusal = (why: string, finding: string, remedy: string): Refusal => ({
+      reason: 'SysctlForbidden',
+      message: `forbidden sysctl: ${JSON.stringify(name)} ${why}`,
+      diagnosis: rejected(`spec.securityContext.sysctls[${index}].name`, finding, remedy),
+    });
+    if (!isAllowed(name))
+      return refusal(
+        'not allowlisted',
+        `the node does not allow the sysctl ${name}${suggestion(name, rules)}`,
+        "remove the sysctl, or add it to the node's --allowed-unsafe-sysctls",
+      );
+    const namespace = namespaces.find(({ pattern }) => pattern.test(name));
+    const remedy = 'remove the sysctl, and set it on the host';
+    if (namespace === undefined)
+      return refusal('is not known to be namespaced', `the sysctl ${name} would apply to the whole node`, remedy);
+    if (namespace.isHosts(spec))
+      return refusal(`not allowed with host ${namespace.name} enabled`, `the pod shares ${name} with the node`, remedy);
+  }
+  return undefined;
 }
