@@ -29,10 +29,10 @@ async function filesBelow(directory: string): Promise<string[]> {
 }
 
 async function holds(directory: string, payload: Payload): Promise<boolean> {
-  const present = await filesBelow(directory);
-  if (present.length !== payload.size) return false;
+  const present = new Set(await filesBelow(directory));
+  if (present.size !== payload.size) return false;
   for (const [path, { data }] of payload) {
-    if (!present.includes(path)) return false;
+    if (!present.has(path)) return false;
     if (!data.equals(await readFile(join(directory, path)))) return false;
   }
   return true;

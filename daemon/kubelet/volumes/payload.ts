@@ -2,8 +2,8 @@ import { chmod, chown, mkdir, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessOptional } from '../../apimachinery/api-error.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { fieldValue, resourceValue } from '../container/downward.ts';
-import { decodeSecret } from '../container/environment.ts';
 import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-error.ts';
 import { currentVersion, type Payload, type PayloadFile, writePayload } from './atomic-writer.ts';
 import { makeInMemory } from './in-memory.ts';
@@ -13,39 +13,68 @@ import type { MountedVolume, VolumeRequest } from './plugin.ts';
 
 export const defaultFileMode = 0o644;
 
+const maxPodBytes = 128 * 1024 * 1024;
+const pageBytes = 4096;
+
+/**
+ * Returns `countPayloadFile` for one set-up of a pod's volumes. A pod may name one key thousands of times, and the copies are in this
+ * process and in the node's memory, outside the pod's limits.
+ */
+export function payloadCounter(): (bytes: number) => void {
+  let totalBytes = 0;
+  return (bytes) => {
+    totalBytes += Math.max(bytes, pageBytes);
+    if (totalBytes > maxPodBytes)
+      throw new Error(
+        "the pod's configMap, secret, downwardAPI and projected volumes have more than 128 MiB: use an image volume or a claim",
+      );
+  };
+}
+
 interface KeyedSource {
   readonly name: string;
   readonly items: readonly KeyToPath[] | undefined;
   readonly optional: boolean | undefined;
 }
 
+/** The keys of a ConfigMap or Secret. Only those that are used are decoded. */
+interface Keys {
+  all(): string[];
+  read(key: string): Buffer | undefined;
+}
+
 /** All keys, or those of `items` under the paths and modes they name. */
 function selectKeys(
-  data: ReadonlyMap<string, Buffer>,
+  { countPayloadFile }: VolumeRequest,
+  keys: Keys,
   { items, optional }: KeyedSource,
   mode: number,
   missing: (key: string, index: number) => Error,
 ): Payload {
-  if (items === undefined || items.length === 0)
-    return new Map([...data].map(([key, bytes]) => [key, { data: bytes, mode }]));
+  const selected: readonly KeyToPath[] = items?.length ? items : keys.all().map((key) => ({ key, path: key }));
   const result = new Map<string, PayloadFile>();
-  for (const [index, item] of items.entries()) {
-    const bytes = data.get(item.key);
-    if (bytes !== undefined) result.set(item.path, { data: bytes, mode: item.mode ?? mode });
+  for (const [index, item] of selected.entries()) {
+    const data = keys.read(item.key);
+    countPayloadFile(data?.length ?? 0);
+    if (data !== undefined) result.set(item.path, { data, mode: item.mode ?? mode });
     else if (optional !== true) throw missing(item.key, index);
   }
   return result;
 }
+
+const decoded = (text: string | undefined, encoding: BufferEncoding): Buffer | undefined =>
+  text === undefined ? undefined : Buffer.from(text, encoding);
 
 export async function configMapPayload(request: VolumeRequest, source: KeyedSource, mode: number): Promise<Payload> {
   const namespace = request.pod.metadata?.namespace ?? '';
   const map = await unlessOptional(source.optional, request.sources.configMap(namespace, source.name)).catch(
     ifObjectMissing('ConfigMap', source.name, 'configMap.name'),
   );
-  const data = new Map<string, Buffer>();
-  for (const [key, value] of Object.entries(map?.data ?? {})) data.set(key, Buffer.from(value));
-  for (const [key, value] of Object.entries(map?.binaryData ?? {})) data.set(key, Buffer.from(value, 'base64'));
-  return selectKeys(data, source, mode, (key, index) =>
+  const keys: Keys = {
+    all: () => Object.keys({ ...map?.data, ...map?.binaryData }),
+    read: (key) => decoded(own(map?.binaryData, key), 'base64') ?? decoded(own(map?.data, key), 'utf8'),
+  };
+  return selectKeys(request, keys, source, mode, (key, index) =>
     diagnosed(
       new Error(`configmap references non-existent config key: ${key}`),
       missingKey('ConfigMap', source.name, key, `configMap.items[${index}].key`),
@@ -58,8 +87,11 @@ export async function secretPayload(request: VolumeRequest, source: KeyedSource,
   const secret = await unlessOptional(source.optional, request.sources.secret(namespace, source.name)).catch(
     ifObjectMissing('Secret', source.name, 'secret.secretName'),
   );
-  const data = new Map(Object.entries(secret?.data ?? {}).map(([key, value]) => [key, decodeSecret(value)]));
-  return selectKeys(data, source, mode, (key, index) =>
+  const keys: Keys = {
+    all: () => Object.keys(secret?.data ?? {}),
+    read: (key) => decoded(own(secret?.data, key), 'base64'),
+  };
+  return selectKeys(request, keys, source, mode, (key, index) =>
     diagnosed(
       new Error(`references non-existent secret key: ${key}`),
       missingKey('Secret', source.name, key, `secret.items[${index}].key`),
@@ -68,7 +100,7 @@ export async function secretPayload(request: VolumeRequest, source: KeyedSource,
 }
 
 export function downwardPayload(
-  { pod, facts }: VolumeRequest,
+  { pod, facts, countPayloadFile }: VolumeRequest,
   items: readonly DownwardAPIVolumeFile[] | undefined,
   mode: number,
 ): Payload {
@@ -80,6 +112,7 @@ export function downwardPayload(
         : item.resourceFieldRef !== undefined
           ? resourceValue(pod, item.resourceFieldRef, facts)
           : '';
+    countPayloadFile(text.length);
     result.set(item.path, { data: Buffer.from(text), mode: item.mode ?? mode });
   }
   return result;

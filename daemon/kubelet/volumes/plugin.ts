@@ -31,6 +31,8 @@ export interface VolumeRequest {
   readonly isRunning: boolean;
   /** Records a Warning event about the pod. */
   readonly warn: (reason: string, message: string) => void;
+  /** Counts a file that the kubelet is to write for the pod. Throws once they are too much. */
+  readonly countPayloadFile: (bytes: number) => void;
   /** Aborted once the pod shall end. */
   readonly signal?: AbortSignal | undefined;
 }

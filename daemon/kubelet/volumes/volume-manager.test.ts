@@ -45,6 +45,12 @@ t.test('in-tree volume types are refused by name', async (t) => {
   await t.rejects(setUp({ gitRepo: {} }), /gitRepo volumes are not supported; clone into an emptyDir/);
 });
 
+t.test('a pod cannot have one key copied without end', async (t) => {
+  const items = Array.from({ length: 200 }, (_, index) => ({ key: 'b', path: `copy-${index}` }));
+  const sources = Array(200).fill({ secret: { name: 's', items } });
+  await t.rejects(setUp({ projected: { sources } }), { message: /projected volumes have more than 128 MiB/ });
+});
+
 t.test('huge pages have the size that the pod requests; an unknown medium is refused', async (t) => {
   const podWithHugePages = (...sizes: string[]) =>
     pod('p', {

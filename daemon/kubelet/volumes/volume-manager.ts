@@ -14,6 +14,7 @@ import type { LocalPathGuard } from './local-path-guard.ts';
 import { mountOptionsOf } from './mount.ts';
 import { checkFirstMount, checkResponding, type OwnNode } from './mount-checks.ts';
 import { nfs } from './nfs.ts';
+import { payloadCounter } from './payload.ts';
 import {
   type MountedVolume,
   VolumeError,
@@ -142,9 +143,7 @@ export function createVolumeManager(
   async function setUpOne(
     pod: Pod,
     volume: Volume,
-    facts: DownwardFacts,
-    isRunning: boolean,
-    signal?: AbortSignal,
+    shared: Pick<VolumeRequest, 'facts' | 'isRunning' | 'signal' | 'countPayloadFile'>,
   ): Promise<MountedVolume> {
     let { name } = volume;
     const warn = (reason: string, message: string): void => events.pod(pod, 'Warning', reason, message);
@@ -156,8 +155,8 @@ export function createVolumeManager(
       const directory = volumeDirectory(paths, uidOf(pod), plugin.name, name);
       if (claim && persistent && !mountedPods.has(uidOf(pod)))
         await checkFirstMount(node, pod, { claim, persistent }, warn);
-      const verify = persistent && (await localPaths?.admit(persistent, pod, signal));
-      const request = { pod, volume, claim, persistent, directory, sources, facts, paths, isRunning, warn, signal };
+      const verify = persistent && (await localPaths?.admit(persistent, pod, shared.signal));
+      const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
         const mounted = await setUpOrKeep(plugin, request, name, metrics);
         if (mounted.block) await linkDevice(request, mounted.path);
@@ -183,9 +182,8 @@ export function createVolumeManager(
     async setUp(pod, facts, signal, hasSandbox = false) {
       const isRunning = hasSandbox || mountedPods.has(uidOf(pod));
       const volumes = pod.spec?.volumes ?? [];
-      const results = await Promise.allSettled(
-        volumes.map((volume) => setUpOne(pod, volume, facts, isRunning, signal)),
-      );
+      const shared = { facts, isRunning, signal, countPayloadFile: payloadCounter() };
+      const results = await Promise.allSettled(volumes.map((volume) => setUpOne(pod, volume, shared)));
       const mounted = requireAllMounted(volumes, results);
       mountedPods.add(uidOf(pod));
       return mounted;
