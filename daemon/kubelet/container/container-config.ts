@@ -7,7 +7,7 @@ import {
 import type { ContainerAllocateResponse } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Image } from '../runtime.ts';
-import { expand } from './expansion.ts';
+import { expandAll } from './expansion.ts';
 import { containerAnnotations, containerLabels } from './labels.ts';
 import { linuxResources, type NodeResources } from './resources.ts';
 import { containerSecurityContext } from './security-context.ts';
@@ -38,7 +38,7 @@ export interface ContainerOptions {
 export function containerConfig(options: ContainerOptions): ContainerConfig {
   const { pod, container, restartCount, environment, access } = options;
   const expanded = (words: readonly string[] | undefined): string[] =>
-    (words ?? []).map((word) => expand(word, (name) => environment.get(name)));
+    expandAll(words ?? [], (name) => environment.get(name));
   return ContainerConfig.fromPartial({
     metadata: { name: container.name, attempt: restartCount },
     image: { image: options.imageRef, userSpecifiedImage: container.image ?? '' },

@@ -2,15 +2,16 @@ import t from 'tap';
 import { Image } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import { groupOf } from '../volumes/volume-groups.ts';
 import { podCgroupParent } from './cgroups.ts';
 import { parseResolvConf, podDns } from './dns.ts';
 import { fieldValue, formatMap, resourceValue } from './downward.ts';
 import { containerEnvironment } from './environment.ts';
-import { expand } from './expansion.ts';
+import { expand, expandAll } from './expansion.ts';
 import { hostsFile, podHostname } from './hosts-file.ts';
 import { qosClass } from './qos.ts';
 import { linuxResources, milliCpuToQuota, milliCpuToShares, oomScoreAdjust, podLinuxResources } from './resources.ts';
-import { containerSecurityContext, verifyRunAsNonRoot } from './security-context.ts';
+import { containerSecurityContext, thermalThrottlePaths, verifyRunAsNonRoot } from './security-context.ts';
 
 const webPod = (spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}): Pod =>
   pod('web', { containers: [{ name: 'c' }], ...spec }, { namespace: 'shop', uid: 'u-1', ...metadata });
@@ -35,6 +36,26 @@ t.test('references in commands and values', async (t) => {
       output,
       input,
     );
+});
+
+t.test('references do not multiply beyond what a program can get', async (t) => {
+  const large = 'x'.repeat(2 ** 20);
+  const environmentOf = (fields: Partial<Container>) =>
+    containerEnvironment({
+      pod: webPod(),
+      container: { name: 'c', ...fields },
+      facts,
+      services: [],
+      config: { configMap: async () => ({ data: { large } }) },
+    });
+  const tooLarge = { message: /expand to more than 8 MiB/ };
+  const doubling = Array.from({ length: 24 }, () => ({ name: 'A', value: '$(A)$(A)' }));
+  await t.rejects(environmentOf({ env: doubling }), tooLarge);
+  const envFrom = Array.from({ length: 9 }, (_, index) => ({ prefix: `P${index}`, configMapRef: { name: 'm' } }));
+  await t.rejects(environmentOf({ envFrom }), tooLarge);
+  t.equal((await environmentOf({ envFrom: envFrom.slice(2) })).size, 7);
+  t.throws(() => expand('$(A)'.repeat(9), () => large), tooLarge);
+  t.throws(() => expandAll(Array(9).fill('$(A)'), () => large), tooLarge);
 });
 
 t.test('the environment: env beats envFrom, which beats services', async (t) => {
@@ -233,4 +254,32 @@ t.test('who a container runs as', async (t) => {
   t.match(context, { runAsUser: { value: 5n }, supplementalGroups: [9n, 8n], noNewPrivs: true });
   t.match(context, { apparmor: { localhostRef: 'strict' }, apparmorProfile: 'localhost/strict' });
   t.equal(context.namespaceOptions?.network, 2);
+});
+
+t.test("a Localhost profile needs a name, which is relative to the node's directory for seccomp", async (t) => {
+  const contextWith = (securityContext: Container['securityContext']) => () =>
+    containerSecurityContext({
+      pod: webPod(),
+      container: { name: 'c', securityContext },
+      image: Image.fromPartial({}),
+      seccompDirectory: '/s/',
+    });
+  for (const field of ['seccompProfile', 'appArmorProfile'])
+    for (const localhostProfile of ['', undefined])
+      t.throws(contextWith({ [field]: { type: 'Localhost', localhostProfile } }), {
+        message: `localhostProfile must be set if ${field} type is Localhost.`,
+      });
+  const seccompProfile = { type: 'Localhost', localhostProfile: 'a/b.json' };
+  t.equal(contextWith({ seccompProfile })().seccomp?.localhostRef, '/s/a/b.json');
+});
+
+t.test("each CPU's thermal counters are masked", async (t) => {
+  const cpus = t.testdir({ cpu0: { thermal_throttle: {} }, cpu1: {}, cpufreq: { thermal_throttle: {} } });
+  t.strictSame(thermalThrottlePaths(cpus), [`${cpus}/cpu0/thermal_throttle`]);
+  t.strictSame(thermalThrottlePaths(`${cpus}/none`), []);
+});
+
+t.test("a volume's group that would wrap to root's is passed over", async (t) => {
+  const groupFor = (gid: string) => groupOf({ metadata: { annotations: { 'pv.beta.kubernetes.io/gid': gid } } });
+  t.strictSame(['7', '4294967296', '-1'].map(groupFor), [7, undefined, undefined]);
 });

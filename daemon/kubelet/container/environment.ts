@@ -4,7 +4,8 @@ import { own } from '../../lib/own-keys.ts';
 import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-error.ts';
 import { type DownwardFacts, fieldValue, resourceValue } from './downward.ts';
 import { type EnvFileReader, envFileReader } from './env-file.ts';
-import { expand } from './expansion.ts';
+import { pointerBytes } from './exec-limits.ts';
+import { checkExpandedLength, expand } from './expansion.ts';
 import { serviceEnvironment } from './service-environment.ts';
 
 /** ConfigMaps and Secrets, from wherever they are kept. A missing one rejects with a NotFound ApiError. */
@@ -65,7 +66,10 @@ async function referencedValue(
   return undefined;
 }
 
-async function addEnvFrom(into: Map<string, string>, { container, pod, config }: Sources): Promise<void> {
+async function addEnvFrom(
+  set: (name: string, value: string) => void,
+  { container, pod, config }: Sources,
+): Promise<void> {
   const namespace = pod.metadata?.namespace ?? '';
   for (const [index, { prefix = '', configMapRef, secretRef }] of (container.envFrom ?? []).entries()) {
     if (configMapRef !== undefined) {
@@ -73,13 +77,12 @@ async function addEnvFrom(into: Map<string, string>, { container, pod, config }:
         configMapRef.optional,
         config.configMap(namespace, configMapRef.name ?? ''),
       ).catch(ifObjectMissing('ConfigMap', configMapRef.name ?? '', `envFrom[${index}].configMapRef.name`));
-      for (const [key, value] of Object.entries(map?.data ?? {})) into.set(prefix + key, value);
+      for (const [key, value] of Object.entries(map?.data ?? {})) set(prefix + key, value);
     } else if (secretRef !== undefined) {
       const secret = await unlessOptional(secretRef.optional, config.secret(namespace, secretRef.name ?? '')).catch(
         ifObjectMissing('Secret', secretRef.name ?? '', `envFrom[${index}].secretRef.name`),
       );
-      for (const [key, value] of Object.entries(secret?.data ?? {}))
-        into.set(prefix + key, decodeSecret(value).toString());
+      for (const [key, value] of Object.entries(secret?.data ?? {})) set(prefix + key, decodeSecret(value).toString());
     }
   }
 }
@@ -93,14 +96,20 @@ export async function containerEnvironment(
 ): Promise<Map<string, string>> {
   const services = serviceEnvironment(sources.pod, sources.services);
   const own = new Map<string, string>();
-  await addEnvFrom(own, sources);
+  let length = 0;
+  const set = (name: string, value: string): void => {
+    length += name.length + value.length + pointerBytes;
+    checkExpandedLength(length);
+    own.set(name, value);
+  };
+  await addEnvFrom(set, sources);
   const readEnvFile = envFileReader(sources.volumePath);
   const known = (name: string): string | undefined => own.get(name) ?? services.get(name);
   for (const [index, { name, value, valueFrom }] of (sources.container.env ?? []).entries()) {
-    if (valueFrom === undefined) own.set(name, expand(value ?? '', known));
+    if (valueFrom === undefined) set(name, expand(value ?? '', known));
     else {
       const found = await referencedValue(valueFrom, `env[${index}].valueFrom`, sources, readEnvFile);
-      if (found !== undefined) own.set(name, found);
+      if (found !== undefined) set(name, found);
     }
   }
   for (const [name, value] of services) if (!own.has(name)) own.set(name, value);

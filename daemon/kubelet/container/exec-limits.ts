@@ -4,7 +4,7 @@ import type { ContainerConfig } from '../runtime.ts';
 /** With pages of 4 KiB and a stack limit of 8 MiB. Larger ones allow more, so exceeding these is only a warning. */
 const maxStringBytes = 128 * 1024;
 const maxTotalBytes = 2 * 1024 * 1024;
-const pointerBytes = 8;
+export const pointerBytes = 8;
 
 const remedy = 'If the container fails with "argument list too long", mount the data as a volume';
 

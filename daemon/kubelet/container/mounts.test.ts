@@ -11,3 +11,16 @@ t.test("a subPath's failure gives the cause by its code, and no path of the host
   });
   await t.rejects(mounts, { message: /of container "c": permission denied$/ });
 });
+
+t.test('a subPathExpr must expand to a path within the volume, also for an image', async (t) => {
+  for (const value of ['/etc', '../x', 'a/../../x', 'a/'.repeat(3000)])
+    for (const volume of [{ path: '/host/v' }, { image: { image: 'i' } }]) {
+      const mounts = containerMounts({
+        pod: { metadata: { uid: 'u' } },
+        container: { name: 'c', volumeMounts: [{ name: 'v', mountPath: '/v', subPathExpr: '$(A)' }] },
+        environment: new Map([['A', value]]),
+        volumes: new Map([['v', volume]]),
+      });
+      await t.rejects(mounts, { message: `the subPath of volumeMount "v" must be a relative path without '..'` });
+    }
+});

@@ -21,6 +21,9 @@ const propagations: Readonly<Record<string, MountPropagation>> = {
   Bidirectional: MountPropagation.PROPAGATION_BIDIRECTIONAL,
 };
 
+/** PATH_MAX of Linux. */
+const maxPathLength = 4096;
+
 export interface MountOptions {
   readonly pod: Pod;
   readonly container: Container;
@@ -84,13 +87,13 @@ async function volumeMount(mount: VolumeMount, index: number, options: MountOpti
     });
   }
   // The API checks only the text before expansion, and the runtime resolves the subPath of an image.
-  if (isAbsolute(below) || below.split('/').includes('..'))
+  if (below.length > maxPathLength || isAbsolute(below) || below.split('/').includes('..'))
     throw diagnosed(
-      new Error(`the subPath of volumeMount ${JSON.stringify(mount.name)} must be relative, without '..'`),
+      new Error(`the subPath of volumeMount ${JSON.stringify(mount.name)} must be a relative path without '..'`),
       {
         reason: 'InvalidSubPath',
         field: `volumeMounts[${index}].${subPathExpr ? 'subPathExpr' : 'subPath'}`,
-        finding: `${subPathExpr || subPath} leads out of volume ${mount.name}`,
+        finding: `${subPathExpr || subPath} is not a path within volume ${mount.name}`,
         remedy: 'set it to a relative path that is in the volume',
       },
     );

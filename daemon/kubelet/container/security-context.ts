@@ -1,3 +1,4 @@
+import { existsSync, readdirSync } from 'node:fs';
 import {
   LinuxContainerSecurityContext,
   type LinuxSandboxSecurityContext,
@@ -35,6 +36,15 @@ const maskedPaths = [
   '/sys/firmware',
   '/sys/devices/virtual/powercap',
 ];
+
+/** These counters tell a container how busy others keep the CPUs. */
+export const thermalThrottlePaths = (cpus = '/sys/devices/system/cpu'): string[] =>
+  (existsSync(cpus) ? readdirSync(cpus) : [])
+    .filter((name) => /^cpu\d+$/.test(name))
+    .map((name) => `${cpus}/${name}/thermal_throttle`)
+    .filter((path) => existsSync(path));
+
+let allMaskedPaths: string[] | undefined;
 const readonlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
 /** A container's own settings over those of its pod. */
@@ -55,7 +65,10 @@ export function effectiveSecurityContext(pod: Pod, container: Container): Securi
   };
 }
 
-function securityProfile(profile: SeccompProfile | undefined, directory: string): SecurityProfile {
+function securityProfile(field: string, profile: SeccompProfile | undefined, directory: string): SecurityProfile {
+  // Some runtimes take an empty name for no profile.
+  if (profile?.type === 'Localhost' && !profile.localhostProfile)
+    throw new Error(`localhostProfile must be set if ${field} type is Localhost.`);
   const types: Record<string, ProfileType> = {
     RuntimeDefault: ProfileType.RuntimeDefault,
     Localhost: ProfileType.Localhost,
@@ -176,6 +189,7 @@ export function containerSecurityContext(options: SecurityOptions): LinuxContain
         ? { runAsUser: { value: image.uid?.value ?? 0n } }
         : { runAsUsername: image.username };
   const profile = context.appArmorProfile;
+  allMaskedPaths ??= [...maskedPaths, ...thermalThrottlePaths()];
   return LinuxContainerSecurityContext.fromPartial({
     ...user,
     ...(context.runAsGroup === undefined ? {} : { runAsGroup: { value: BigInt(context.runAsGroup) } }),
@@ -193,11 +207,11 @@ export function containerSecurityContext(options: SecurityOptions): LinuxContain
     supplementalGroups: supplementalGroups(pod),
     supplementalGroupsPolicy: groupsPolicy(pod),
     noNewPrivs: context.allowPrivilegeEscalation === false,
-    maskedPaths: unmasked ? [] : maskedPaths,
+    maskedPaths: unmasked ? [] : allMaskedPaths,
     readonlyPaths: unmasked ? [] : readonlyPaths,
-    seccomp: securityProfile(context.seccompProfile, options.seccompDirectory),
+    seccomp: securityProfile('seccompProfile', context.seccompProfile, options.seccompDirectory),
     ...(profile === undefined
       ? {}
-      : { apparmor: securityProfile(profile, ''), apparmorProfile: appArmorName(profile) }),
+      : { apparmor: securityProfile('appArmorProfile', profile, ''), apparmorProfile: appArmorName(profile) }),
   });
 }

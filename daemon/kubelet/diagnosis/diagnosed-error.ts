@@ -14,9 +14,19 @@ export function diagnosed<E>(error: E, diagnosis: Diagnosis | undefined): E {
 export const diagnosisIn = (error: unknown): Diagnosis | undefined =>
   error instanceof Error ? (diagnoses.get(error) ?? diagnosisIn(error.cause)) : undefined;
 
+/** A pod chooses both sides, and the time is the product of their lengths. */
+const maxComparedLength = 64;
+const maxComparedNames = 3000;
+
+/** `nearestName`, within a bounded time. */
+export function similarName(wanted: string, names: readonly string[]): string | undefined {
+  if (wanted.length > maxComparedLength) return undefined;
+  return nearestName(wanted, names.filter(({ length }) => length <= maxComparedLength).slice(0, maxComparedNames));
+}
+
 /** `; did you mean x?`, or nothing. */
 export function suggestion(wanted: string, names: readonly string[]): string {
-  const near = nearestName(wanted, names);
+  const near = similarName(wanted, names);
   return near === undefined ? '' : `; did you mean ${near}?`;
 }
 

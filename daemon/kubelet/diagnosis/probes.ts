@@ -1,5 +1,7 @@
 // Why a probe fails: by the kind of its failure, and by a look at the running container.
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 import { ifMissing } from '../../lib/errors.ts';
@@ -13,6 +15,7 @@ import { diagnoseProgram, usualPath } from './program.ts';
 import { programsOf, scriptIndex } from './shell-script.ts';
 
 const inspectionTimeoutMs = 5_000;
+const maxSocketTableBytes = 256 * 1024;
 
 export interface FailingProbe {
   readonly kind: ProbeKind;
@@ -47,8 +50,13 @@ async function refused(failing: FailingProbe, field: string, port: number): Prom
   const directory = isOwnNetwork ? await processOf(failing) : undefined;
   const remedy = "set the probe's port to the program's";
   if (directory === undefined) return { ...found, finding: `port ${port} refuses the connection`, remedy };
-  const tables = ['tcp', 'tcp6'].map((name) => readFile(`${directory}/net/${name}`, 'utf8').catch(ifMissing('')));
-  const sockets = parseSocketTables((await Promise.all(tables)).join('')).filter(({ protocol }) => protocol === 'TCP');
+  // The pod chooses how long the tables are. Listening sockets come first.
+  const tables = ['tcp', 'tcp6'].map((name) =>
+    text(createReadStream(`${directory}/net/${name}`, { end: maxSocketTableBytes })).catch(ifMissing('')),
+  );
+  const sockets = parseSocketTables((await Promise.all(tables)).join('\n')).filter(
+    ({ protocol }) => protocol === 'TCP',
+  );
   if (sockets.some((one) => one.port === port && one.loopback))
     return {
       ...found,

@@ -1,10 +1,11 @@
 // Why a program cannot be run in a container: the steps of execvp and execve, taken on the files.
+
 import { posix } from 'node:path';
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
-import { nearestName } from '../../lib/near-name.ts';
 import { isForeign, otherPlatform } from '../images/image-advice.ts';
 import { architecture } from '../node/host-facts.ts';
 import { type Entry, isDirectory, isRegular, type LookUp } from './container-files.ts';
+import { similarName } from './diagnosed-error.ts';
 import { formatOf, hasEmulator } from './executable-format.ts';
 import { type Inspection, mayExecute, modeOf, specOfMount, writtenKind } from './inspection.ts';
 import { hiddenByMount, missingSubPath } from './mounts.ts';
@@ -52,7 +53,7 @@ async function nearFile(word: string, inspection: Inspection): Promise<string | 
     if (found.kind !== 'found' || !mayExecute(found.entry, inspection.user)) continue;
     for (const one of await files.list(found.entry)) paths.set(one, posix.join(directory, one));
   }
-  const near = nearestName(name, [...paths.keys()]);
+  const near = similarName(name, [...paths.keys()]);
   if (near === undefined || !(await exists(paths.get(near)!))) return undefined;
   return word.includes('/') ? paths.get(near) : near;
 }

@@ -2,7 +2,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 
 const defaultGraceSeconds = 30;
 /** A longer timer would fire at once. */
-const maxTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 /** How long containers of a pod may take to end, in seconds. */
 export function graceSecondsOf({ metadata, spec }: Pod): number {

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, HTTPGetAction, LifecycleHandler } from '../../apimachinery/types/core-v1.ts';
 import { messagePatterns } from '../message-patterns.ts';
-import { httpGet } from '../probes/handlers.ts';
+import { httpGet, outputOf } from '../probes/handlers.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { maxTimerMs } from './grace-period.ts';
 
 /** Hooks have no timeout of their own; this bounds an HTTP request that never gets an answer. */
 const httpTimeoutMs = 30_000;
@@ -52,10 +53,10 @@ async function runHandler(options: HookOptions): Promise<void> {
     const command = handler.exec.command ?? [];
     const { exitCode, stdout, stderr } = await runtime.execSync(containerId, command, 0);
     if (exitCode === 0) return;
-    const output = Buffer.concat([stdout, stderr]).toString();
-    throw new Error(`command '${command.join(' ')}' exited with ${exitCode}: ${output}`);
+    throw new Error(`command '${command.join(' ')}' exited with ${exitCode}: ${outputOf({ stdout, stderr })}`);
   }
   if (handler.httpGet !== undefined) return httpHook(handler.httpGet, container, podIp, options.warn);
-  if (handler.sleep !== undefined) return sleep(handler.sleep.seconds * 1000, undefined, { signal });
+  if (handler.sleep !== undefined)
+    return sleep(Math.min(handler.sleep.seconds * 1000, maxTimerMs), undefined, { signal });
   throw new Error('invalid handler');
 }

@@ -65,9 +65,19 @@ function dialError(error: NodeJS.ErrnoException, address: string): string {
   return reason === undefined ? error.message : `dial tcp ${address}: ${reason}`;
 }
 
+/** The host that a probe or hook names, or else the pod. Node would take an empty one for the node's own loopback address. */
+export function hostOf(host: string | undefined, podIp: string): string {
+  if (!host && !podIp) throw new Error('the pod has no IP address');
+  return host || podIp;
+}
+
+/** The beginning of a command's output. A slice of a string would keep all of it in memory. */
+export const outputOf = ({ stdout, stderr }: Record<'stdout' | 'stderr', Uint8Array>): string =>
+  Buffer.concat([stdout, stderr], Math.min(stdout.length + stderr.length, maxOutputBytes)).toString();
+
 /** The URL an `httpGet` names, for probes and hooks alike. */
 function httpGetUrl(action: HTTPGetAction, container: Container, podIp: string): URL {
-  const host = action.host === undefined || action.host === '' ? podIp : action.host;
+  const host = hostOf(action.host, podIp);
   const scheme = (action.scheme ?? 'HTTP').toLowerCase();
   const path = action.path === undefined || action.path === '' ? '/' : action.path;
   const port = resolvePort(action.port, container);
@@ -209,7 +219,7 @@ export async function probeExec(
 ): Promise<Finding> {
   try {
     const { exitCode, stdout, stderr } = await runtime.execSync(containerId, command, timeoutSeconds);
-    const output = Buffer.concat([stdout, stderr]).toString().slice(0, maxOutputBytes);
+    const output = outputOf({ stdout, stderr });
     return exitCode === 0 ? success(output) : failure(output, { kind: 'exit', code: exitCode });
   } catch (error) {
     if (isRuntimeError(error, 'DeadlineExceeded'))

@@ -6,6 +6,7 @@ import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
+import { runHook } from '../pods/lifecycle-hooks.ts';
 import { PodFreezes } from '../volumes/pod-freezes.ts';
 import { probeGrpc, probeHttp, probeTcp } from './handlers.ts';
 import { ProbeWorker } from './probe-worker.ts';
@@ -108,4 +109,41 @@ t.test('a verdict does not wait for a runtime that hangs, and the diagnosis foll
   answers[0]();
   await until(() => worker.diagnosis !== undefined);
   t.equal(worker.diagnosis.reason, 'ConnectionRefused');
+});
+
+function workerFor(probe: Probe, podIp: string): ProbeWorker {
+  const worker = new ProbeWorker({
+    kind: 'readiness',
+    probe,
+    target: { pod: { metadata: { uid: 'u' } }, container, startedAtMs: 0, podIp },
+    events: { container() {} },
+    logger: { debug() {} },
+    freezes: new PodFreezes(),
+    started: () => true,
+    onChange() {},
+  } as never);
+  t.teardown(() => worker.stop());
+  return worker;
+}
+
+t.test('a period beyond the range of a timer is not taken for none', async (t) => {
+  const tcpSocket = { port: await listen(createServer()) };
+  const rare = workerFor({ tcpSocket, periodSeconds: 2 ** 31 - 1 }, '127.0.0.1');
+  await until(() => rare.counts.success > 0);
+  const frequent = workerFor({ tcpSocket, periodSeconds: 0.01 }, '127.0.0.1');
+  await until(() => frequent.counts.success > 3);
+  frequent.stop();
+  t.equal(rare.counts.success, 1);
+});
+
+t.test("the probe of a pod without an address does not reach the node's loopback address", async (t) => {
+  const { counts } = workerFor({ tcpSocket: { port: await listen(createServer()) } }, '');
+  await until(() => counts.success + counts.failure + counts.unknown > 0);
+  t.strictSame(counts, { success: 0, failure: 0, unknown: 1 });
+});
+
+t.test("a failed hook's message has only the beginning of its output", async (t) => {
+  const execSync = async () => ({ exitCode: 1, stdout: Buffer.alloc(2 ** 20, 'x'), stderr: Buffer.alloc(0) });
+  const hook = runHook({ runtime: { execSync }, handler: { exec: { command: ['c'] } } } as never);
+  t.equal(await hook.catch(({ message }) => message.length), "command 'c' exited with 1: ".length + 10 * 1024);
 });

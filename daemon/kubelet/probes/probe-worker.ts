@@ -4,14 +4,16 @@ import { endsWithin } from '../../lib/bounded-wait.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
-import { expand } from '../container/expansion.ts';
+import { expandAll } from '../container/expansion.ts';
 import { diagnoseProbe, inspectProbeCommand } from '../diagnosis/probes.ts';
 import type { KubeletEvents } from '../events.ts';
+import { maxTimerMs } from '../pods/grace-period.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import type { PodFreezes } from '../volumes/pod-freezes.ts';
 import {
   type Finding,
   failureOf,
+  hostOf,
   type ProbeFailure,
   probeExec,
   probeGrpc,
@@ -62,15 +64,16 @@ async function probeOnce(options: ProbeWorkerOptions): Promise<Finding> {
   const seconds = probe.timeoutSeconds ?? 1;
   if (probe.exec !== undefined) {
     const environment = new Map((container.env ?? []).map(({ name, value }) => [name, value]));
-    const command = (probe.exec.command ?? []).map((word) => expand(word, (name) => environment.get(name)));
+    const command = expandAll(probe.exec.command ?? [], (name) => environment.get(name));
     return probeExec(runtime, target.containerId, command, seconds);
   }
   if (probe.httpGet !== undefined) return probeHttp(probe.httpGet, container, podIp, seconds * 1000);
   if (probe.tcpSocket !== undefined) {
     const { host, port } = probe.tcpSocket;
-    return probeTcp(host === undefined || host === '' ? podIp : host, resolvePort(port, container), seconds * 1000);
+    return probeTcp(hostOf(host, podIp), resolvePort(port, container), seconds * 1000);
   }
-  if (probe.grpc !== undefined) return probeGrpc(podIp, probe.grpc.port, probe.grpc.service ?? '', seconds * 1000);
+  if (probe.grpc !== undefined)
+    return probeGrpc(hostOf('', podIp), probe.grpc.port, probe.grpc.service ?? '', seconds * 1000);
   throw new Error(`missing probe handler for ${target.pod.metadata?.name}:${container.name}`);
 }
 
@@ -142,7 +145,7 @@ export class ProbeWorker {
     if (this.#stopped) return;
     this.#timer = setTimeout(
       guarded(this.#options.logger, () => this.#tick()),
-      ms,
+      Math.min(ms, maxTimerMs),
     );
     this.#timer.unref();
   }
