@@ -16,6 +16,9 @@ interface Mechanism {
 const productSource = /^(?!.*(\/testing\/|\.test\.ts$))(daemon|ctl|sdk)\/.*\.ts$/;
 const testSource = /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/;
 
+const kubeletSource = /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/.*\.ts$/;
+const inKubelet = (...names: string[]): string[] => names.map((name) => `daemon/kubelet/${name}`);
+
 const mechanisms: readonly Mechanism[] = [
   // Processes and files
   {
@@ -61,11 +64,51 @@ const mechanisms: readonly Mechanism[] = [
     // These call node:fs only on directories that the kubelet made and that have no share mounted.
     allowed: [
       'daemon/kubelet/csi/plugin-registry.ts',
-      ...['atomic-writer', 'empty-dir', 'in-memory', 'payload', 'volume-usage'].map(
+      ...['atomic-writer', 'empty-dir', 'in-memory', 'ownership', 'payload', 'volume-usage'].map(
         (name) => `daemon/kubelet/volumes/${name}.ts`,
       ),
     ],
     files: /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file))/,
+  },
+  {
+    copy: /^(?!import type )(import [\w*]|\}|.*\b(readFile|readdir|open|createReadStream|rm|cp)(Sync)?\b).* from 'node:fs/,
+    use: "daemon/kubelet/pod-files/: a pod chooses its files' sizes, and may swap them for links",
+    allowed: [
+      // These read only the host's configuration, /proc and /sys.
+      ...inKubelet('container/cgroup', 'container/dns.ts', 'container/security-context.ts', 'container/swap.ts'),
+      ...inKubelet('diagnosis/executable-format.ts', 'diagnosis/probes.ts', 'pods/host-support.ts'),
+      ...inKubelet('pods/start-container.ts', 'volumes/project-quota.ts', 'volumes/xfs-image.ts'),
+      // These keep records, links and mount points in directories that no container has.
+      ...inKubelet('container/sub-path.ts', 'container/user-namespace.ts', 'pods/bandwidth.ts', 'pods/old-runs.ts'),
+      ...inKubelet('volumes/device-link.ts', 'volumes/runtime-image-volume.ts'),
+      ...['directories', 'disks', 'fence'].map((name) => `daemon/kubelet/volumes/local-path-${name}.ts`),
+      // These write volumes that containers get read-only.
+      ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload.ts', 'volumes/ownership.ts'),
+    ],
+    files: /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/(container|diagnosis|pods|probes|volumes)\//,
+  },
+  {
+    copy: /\.(readFile|readdir)\(|\bO_(PATH|NOFOLLOW)\b/,
+    use: 'openBeneath, readBeneath or hasEntries of daemon/kubelet/pod-files/beneath.ts',
+    allowed: [
+      'daemon/kubelet/pod-files/',
+      // This resolves links as the container does, across layers and mounts, by the same rules.
+      'daemon/kubelet/diagnosis/container-files.ts',
+      // These list and read what lies beside volumes, or a copy that no pod has yet.
+      ...inKubelet('files.ts', 'volumes/local-path-', 'volume-jobs/'),
+    ],
+    files: kubeletSource,
+  },
+  {
+    copy: /\brunProgram\((?![^,]+, argv`)/,
+    use: "argv of daemon/lib/argv.ts as the second argument: a user's text must not become an option",
+    allowed: [
+      // The administrator or the code gives all of these arguments.
+      ...inKubelet('images/credential-provider.ts', 'node/host-probes.ts', 'shipped-crun.ts'),
+      // This wraps command lines in one another. Their operands are absolute paths.
+      'daemon/kubelet/volume-jobs/view/view-mount.ts',
+    ],
+    files: kubeletSource,
   },
   { copy: /'du'/, use: 'daemon/kubelet/node/disk-usage.ts', allowed: ['daemon/kubelet/node/disk-usage.ts'] },
   {

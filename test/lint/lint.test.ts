@@ -73,6 +73,15 @@ t.test('a cycle fails, unless one of its imports is of types', async (t) => {
   t.equal(problems('cycles', cycle('import type')), '');
 });
 
+t.test("the kubelet reads a pod's files and builds command lines in one way", async (t) => {
+  const found = (line: string) => problems('mechanisms', { 'daemon/kubelet/pods/new.ts': line });
+  for (const name of ['readFile', 'mkdir, rm', 'open'])
+    t.match(found(`import { ${name} } from 'node:fs/promises';`), /new\.ts:1: use daemon\/kubelet\/pod-files/);
+  t.match(found("await isolatedFiles(root).readFile(path, 'utf8');"), /use openBeneath/);
+  for (const args of ['[source, target]', 'args']) t.match(found(`runProgram('mount', ${args});`), /use argv/);
+  t.equal(found("import { mkdir } from 'node:fs/promises';\nrunProgram('sync', argv`-f /`);"), '');
+});
+
 t.test('new C++ is formatted and tidy; old C++ is left alone', async (t) => {
   const bad = 'int  Read() {\n  int* p = 0;\n  return *p;\n}\n';
   const found = problems('cpp', { 'native/store/new.cc': bad });

@@ -1,7 +1,9 @@
 // The jobs on the node that has a volume's old files.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
+import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -62,7 +64,7 @@ export async function checkSource({ volume, operation: { source }, signal }: Job
 async function unlinkInParallel(path: string, signal: AbortSignal): Promise<void> {
   await refuseMountsBelow(path, isolatedFiles(path, { signal }));
   const script = 'find "$1" -xdev -mindepth 1 -type f -print0 | xargs -0r -P 16 -n 256 rm -f -- 2>/dev/null || true';
-  await runProgram('/bin/sh', ['-c', script, 'sh', path], { signal, isTethered: true, timeoutMs: unlinkTimeoutMs });
+  await runProgram('/bin/sh', argv`-c ${script} sh ${path}`, { signal, isTethered: true, timeoutMs: unlinkTimeoutMs });
 }
 
 /** Removes the files of a volume that has moved. Only those that this operation has fenced, and so copied, go. */

@@ -1,7 +1,9 @@
 // New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
+
 import { basename, dirname, join } from 'node:path';
 import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../apimachinery/balsa/volume-operation.ts';
+import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -93,7 +95,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
 
 /** Writes a file system's cache to its disk. */
 const syncFileSystem = (path: string, signal: AbortSignal): Promise<unknown> =>
-  runProgram('sync', ['-f', path], { signal, timeoutMs: syncTimeoutMs });
+  runProgram('sync', argv`-f ${path}`, { signal, timeoutMs: syncTimeoutMs });
 
 /** Declares the new files whole, once they are on disk. */
 export async function closeStaging(context: JobContext): Promise<void> {

@@ -1,8 +1,10 @@
 // Stops the writers of a volume, for a bounded time.
+
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { argv } from '../../../lib/argv.ts';
 import { unlessAborted } from '../../../lib/bounded-wait.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { ProgramError, runProgram } from '../../../lib/run-program.ts';
@@ -70,7 +72,7 @@ export async function thaw({ kind, paths }: Freeze): Promise<void> {
   for (const path of paths)
     if (kind !== 'file-system') await writeFile(path, freezers[kind].thaw, { flag: 'r+' }).catch(ifMissing(undefined));
     else
-      await runProgram('fsfreeze', ['-u', path]).catch((error: unknown) => {
+      await runProgram('fsfreeze', argv`-u ${path}`).catch((error: unknown) => {
         if (!(error instanceof ProgramError) || error.code === 'ETIMEDOUT') throw error;
       });
 }
