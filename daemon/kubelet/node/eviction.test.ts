@@ -3,6 +3,7 @@ import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pressureRefusal } from '../pods/pressure-admission.ts';
 import { settingsOf } from '../testing/settings.ts';
+import { EvictionManager } from './eviction.ts';
 import { evictionOrder } from './eviction-ranking.ts';
 import { readSignals } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
@@ -137,4 +138,33 @@ t.test('0% and 100% turn a threshold off', async (t) => {
     const { thresholds } = settingsOf(`--eviction-hard=pid.available<${percent}%`).eviction;
     t.same(new ThresholdTracker(thresholds).update([reading]), []);
   }
+});
+
+t.test("a hard shortage of PIDs does not wait while pods' storage is measured", async (t) => {
+  const containers = [{ name: 'c', resources: { limits: { 'ephemeral-storage': '1Gi' } } }];
+  const state = {
+    pod: pod('p', { containers }, { uid: 'u' }),
+    runtime: { containers: [{ name: 'c', status: { id: 'c' } }] },
+  };
+  async function isMeasured(threshold: string): Promise<boolean> {
+    let measured = false;
+    const root = `${t.testdirName}/missing`;
+    await new EvictionManager({
+      context: { settings: settingsOf(`--eviction-hard=pid.available<${threshold}`), paths: { root, podLogs: root } },
+      workers: { all: [{ active: true, state }] },
+      health: { pressureCauses: {}, pressures: {} },
+      storage: {
+        async layerUsage() {
+          measured = true;
+          return 0;
+        },
+      },
+      fileSystems: async () => ({ node: '/' }),
+      podsMemoryBytes: 0,
+      refreshNode() {},
+    } as never).check();
+    return measured;
+  }
+  t.equal(await isMeasured('1'), true);
+  t.equal(await isMeasured('1000000000'), false);
 });

@@ -80,8 +80,10 @@ export class EvictionManager {
     const shortages = await this.#shortages();
     this.#reportPressure(shortages, await this.#options.fileSystems());
     const isDiskShort = shortages.some(({ condition }) => condition === 'disk');
-    if ((isDiskShort || performance.now() >= this.#limitsDueAt) && (await this.#enforceLimits())) return;
     const shortage = mostUrgent(shortages);
+    // Pods choose how long their volumes take to measure, which must not put off an eviction for memory or PIDs.
+    const canWait = shortage?.isHard !== true || shortage.condition === 'disk';
+    if (canWait && (isDiskShort || performance.now() >= this.#limitsDueAt) && (await this.#enforceLimits())) return;
     if (shortage === undefined) return;
     if (shortage.condition === 'disk') await this.#reclaimDisk(shortages.some(isDiskFull));
     if (performance.now() < this.#settledAt) return;
