@@ -125,7 +125,7 @@ t.test('a large directory is listed in chunks, and a deep one is reported', asyn
   const warnings: string[] = [];
   await applyFsGroup(withFsGroup, volume, false, { warn: (_, message) => warnings.push(message) });
   t.strictSame(new Set(names.map((name) => fs.statSync(name).mode)), new Set([0o100660]));
-  t.match(warnings.join(), /to 1 of the files .*more than 256 nested directories$/);
+  t.match(warnings.join(), /to 1 of the files .*more than 256 nested directories: ".*d\/d"$/);
   t.equal(await hasEntries(isolatedFiles(volume), volume, (name) => name !== '299'), true);
   t.equal(await hasEntries(isolatedFiles(volume), volume, () => true), false);
   await removePodTree(volume);

@@ -17,6 +17,7 @@ const callTimeoutMs = 120_000;
 const batchSize = 32;
 /** Each level holds two descriptors. */
 const maxDepth = 256;
+const maxShownLength = 200;
 
 type WalkFiles = Pick<IsolatedFiles, 'open' | 'opendir' | 'stat' | 'lstat' | 'lchown' | 'chown' | 'chmod'>;
 
@@ -35,9 +36,13 @@ interface Walk {
   readonly files: WalkFiles;
   readonly gid: number;
   readonly mask: number;
-  /** For `catch`: passes over an entry that cannot be changed. */
-  readonly skip: (error: NodeJS.ErrnoException) => undefined;
+  /** The names from the root to the entry at hand. */
+  readonly way: readonly string[];
+  /** Passes over an entry that cannot be changed. */
+  readonly skip: (error: NodeJS.ErrnoException, way: readonly string[]) => undefined;
 }
+
+const into = (walk: Walk, name: Buffer): Walk => ({ ...walk, way: [...walk.way, name.toString()] });
 
 /**
  * Gives a tree to the pod's `fsGroup`: group-owned, group-writable (readable if `readOnly`), new files inherit the group. Each
@@ -59,13 +64,16 @@ export async function applyFsGroup(
     files: options.files ?? isolatedFiles(path, { signal, timeoutMs: callTimeoutMs }),
     gid,
     mask: readOnly ? masks.readOnly : masks.readWrite,
-    skip(error) {
+    way: [],
+    skip(error, way) {
       if (typeof error.code !== 'string' || outageCodes.has(error.code)) throw error;
-      if (error.code !== 'ENOENT' && refused.count++ === 0) refused.first = error.message;
+      // After its comma, a system error has only the descriptor's path.
+      if (error.code !== 'ENOENT' && refused.count++ === 0)
+        refused.first = `${error.message.split(',')[0]}: ${JSON.stringify(way.join('/').slice(-maxShownLength) || '.')}`;
     },
   };
   if (fsGroupChangePolicy === 'OnRootMismatch' && matches(walk, root)) return;
-  await own(walk, await openRoot(walk.files, path), 0);
+  await own(walk, await openRoot(walk.files, path));
   if (refused.count > 0)
     warn?.(
       'VolumePermissionChangeFailed',
@@ -87,7 +95,7 @@ async function ownFile(walk: Walk, { file, status }: Located): Promise<void> {
   // The mode is set even if the group is refused, and after it, because chown clears the set-ID bits.
   let failure: NodeJS.ErrnoException | undefined;
   const note = (error: NodeJS.ErrnoException): void => {
-    if (failure === undefined || error.code === undefined) walk.skip(error);
+    if (failure === undefined || error.code === undefined) walk.skip(error, walk.way);
     failure = error;
   };
   if (status.gid !== walk.gid) await walk.files.chown(file.path, -1, walk.gid).catch(note);
@@ -95,27 +103,29 @@ async function ownFile(walk: Walk, { file, status }: Located): Promise<void> {
 }
 
 /** Changes an open file, or a directory with all in it, and closes it. */
-async function own(walk: Walk, located: Located, depth: number): Promise<void> {
+async function own(walk: Walk, located: Located): Promise<void> {
   try {
-    if (hasType(located.status, 'S_IFDIR')) await ownContent(walk, located.file, depth).catch(walk.skip);
+    if (hasType(located.status, 'S_IFDIR'))
+      await ownContent(walk, located.file).catch((error) => walk.skip(error, walk.way));
     await ownFile(walk, located);
   } finally {
     await located.file.close();
   }
 }
 
-async function ownContent(walk: Walk, directory: OpenFile, depth: number): Promise<void> {
-  if (depth >= maxDepth) throw Object.assign(new Error(`more than ${maxDepth} nested directories`), { code: 'ELOOP' });
+async function ownContent(walk: Walk, directory: OpenFile): Promise<void> {
+  if (walk.way.length >= maxDepth)
+    throw Object.assign(new Error(`more than ${maxDepth} nested directories`), { code: 'ELOOP' });
   const batch: Buffer[] = [];
   for await (const { name } of await walk.files.opendir(directory.path, { encoding: 'latin1' }))
-    if (batch.push(Buffer.from(name, 'latin1')) === batchSize)
-      await ownEntries(walk, directory, batch.splice(0), depth);
-  await ownEntries(walk, directory, batch, depth);
+    if (batch.push(Buffer.from(name, 'latin1')) === batchSize) await ownEntries(walk, directory, batch.splice(0));
+  await ownEntries(walk, directory, batch);
 }
 
 /** Files are changed together, and then directories one by one, which bounds the open descriptors. */
-async function ownEntries(walk: Walk, directory: OpenFile, names: readonly Buffer[], depth: number): Promise<void> {
-  const { files, gid, skip } = walk;
+async function ownEntries(walk: Walk, directory: OpenFile, names: readonly Buffer[]): Promise<void> {
+  const { files, gid } = walk;
+  const skip = (name: Buffer) => (error: NodeJS.ErrnoException) => walk.skip(error, into(walk, name).way);
   const directories: Buffer[] = [];
   const visit = async (name: Buffer): Promise<void> => {
     const status = await files.lstat(entryPath(directory, name));
@@ -124,15 +134,15 @@ async function ownEntries(walk: Walk, directory: OpenFile, names: readonly Buffe
       if (status.gid !== gid) await files.lchown(entryPath(directory, name), -1, gid);
     } else if (!matches(walk, status)) {
       const located = await openEntry(files, directory, name);
-      await ownFile(walk, located).finally(() => located.file.close());
+      await ownFile(into(walk, name), located).finally(() => located.file.close());
     }
   };
   // All must have ended before the directory is closed: its descriptor's number may then name another.
-  for (const result of await Promise.allSettled(names.map(visit)))
-    if (result.status === 'rejected') skip(result.reason);
+  for (const result of await Promise.allSettled(names.map((name) => visit(name).catch(skip(name)))))
+    if (result.status === 'rejected') throw result.reason;
   for (const name of directories) {
-    const located = await openEntry(files, directory, name).catch(skip);
-    if (located !== undefined) await own(walk, located, depth + 1);
+    const located = await openEntry(files, directory, name).catch(skip(name));
+    if (located !== undefined) await own(into(walk, name), located);
   }
 }
 
