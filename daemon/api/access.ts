@@ -10,6 +10,7 @@ import { type OpenIdConnectOptions, openIdConnect } from './authentication/openi
 import { ReviewWebhook } from './authentication/review-webhook.ts';
 import { staticTokens } from './authentication/static-tokens.ts';
 import { tokenReviewTtlMs, webhookTokens } from './authentication/webhook-token.ts';
+import { agentAuthorizer } from './authorization/agents.ts';
 import { type AuthorizerEntry, parseAuthorizationConfig } from './authorization/authorization-config.ts';
 import {
   type Authorizer,
@@ -121,18 +122,13 @@ export function authenticatorsOf(
 /** Throws when mode Webhook has no server to ask, and for an invalid `--authorization-config`. */
 export function authorizersOf(
   { modes = ['Node', 'RBAC'], accessWebhook, authorizationConfig: path }: AccessOptions,
-  own: {
-    readonly node: Authorizer;
-    readonly rbac: Authorizer;
-    readonly agents: Authorizer;
-    readonly ingress: Authorizer;
-  },
+  own: { readonly node: Authorizer; readonly rbac: Authorizer; readonly ingress: Authorizer },
   lifetime: Lifetime,
 ): AuthorizerChain {
   const builtIn = { AlwaysAllow: alwaysAllow, AlwaysDeny: alwaysDeny, Node: own.node, RBAC: own.rbac };
   const create = (entries: readonly AuthorizerEntry[]): Authorizer[] => [
     privilegedGroups,
-    own.agents,
+    agentAuthorizer,
     own.ingress,
     ...entries.map((entry) =>
       typeof entry === 'string' ? builtIn[entry] : new WebhookAuthorizer(entry, lifetime.logger),

@@ -101,8 +101,10 @@ t.test("no form of request shows another node's pod", async (t) => {
   const leaks: string[] = [];
   for (const [name, http] of all)
     for (const path of paths)
-      for (const accept of accepts)
-        if ((await http.get(path, { accept })).text.includes(marker)) leaks.push(`${name} ${path} ${accept}`);
+      for (const accept of accepts) {
+        const { code, text } = await http.get(path, { accept });
+        if (code >= 500 || text.includes(marker)) leaks.push(`${name} ${path} ${accept}: ${code}`);
+      }
   t.strictSame(leaks, []);
   t.equal((await network.get('/api/v1/pods?fieldSelector=spec.serviceAccountName=default')).code, 403);
   for (const value of [marker, 'a wrong guess']) {

@@ -1,11 +1,7 @@
 import { type AgentComponent, agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
-import { cacheKey } from '../registry/stored-object.ts';
-import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import type { Attributes, AuthorizedResource, Authorizer, Decision } from './authorizer.ts';
 import { ingressRules, networkRules, proxierRules } from './default-roles.ts';
-import { nodeNameOf } from './node.ts';
 import { ruleAllows } from './policy-rule.ts';
 import { rule } from './rules.ts';
 
@@ -43,23 +39,10 @@ function authorizeComponent(component: AgentComponent, attributes: Attributes): 
   return { allowed: true, reason: '' };
 }
 
-/** A patch is applied before NodeRestriction refuses it, so its `test` operations and its errors would tell what the pod holds. */
-function authorizeKubelet(pods: ResourceCache, { identity, verb, resource }: Attributes): Decision | undefined {
-  if (verb !== 'patch' || resource === undefined || !isResource(resource, 'pods')) return undefined;
-  const node = nodeNameOf(identity);
-  if (node === undefined) return undefined;
-  const pod = pods.get(cacheKey(resource.namespace, resource.name))?.peek() as Pod | undefined;
-  if (pod === undefined || pod.spec.nodeName === node) return undefined;
-  const reason = `node ${JSON.stringify(node)} can only update pod status for pods with spec.nodeName set to itself`;
-  return { allowed: false, isFinal: true, reason };
-}
-
-/** Balsa's rules for the certificates of an agent, beside those of the Node authorizer. */
-export function agentAuthorizer(pods: ResourceCache): Authorizer {
-  return {
-    authorize(attributes) {
-      const component = agentComponentOf(attributes.identity);
-      return component === undefined ? authorizeKubelet(pods, attributes) : authorizeComponent(component, attributes);
-    },
-  };
-}
+/** Decides for an agent's certificates other than the kubelet's, which has the Node authorizer. */
+export const agentAuthorizer: Authorizer = {
+  authorize(attributes) {
+    const component = agentComponentOf(attributes.identity);
+    return component && authorizeComponent(component, attributes);
+  },
+};

@@ -4,7 +4,6 @@ import { ClientCertificateAuthenticator } from '../authentication/client-certifi
 import { legacyTokens } from '../authentication/legacy-token.ts';
 import { RequestHeaderAuthenticator } from '../authentication/request-header.ts';
 import { ServiceAccountTokens, serviceAccountTokens } from '../authentication/service-account-token.ts';
-import { agentAuthorizer } from '../authorization/agents.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { ingressCertificates } from '../authorization/ingress-certificates.ts';
 import { NodeAuthorizer } from '../authorization/node.ts';
@@ -40,8 +39,7 @@ export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, 
   const node = new NodeAuthorizer(cacheOf);
   await node.loaded;
   const access = options.access ?? {};
-  const own = { node, rbac, agents: agentAuthorizer(cacheOf('', 'pods')), ingress: ingressCertificates(registry) };
-  const authorizer = authorizersOf(access, own, { logger, onStop });
+  const authorizer = authorizersOf(access, { node, rbac, ingress: ingressCertificates(registry) }, { logger, onStop });
 
   const { issuer } = options.serviceAccount;
   const tokens = new ServiceAccountTokens(options.serviceAccount, {
