@@ -36,8 +36,13 @@ export interface Rig {
   run(seed: number, name: string, round: number, activity: Activity): Promise<void>;
 }
 
-/** Call this on a host of its own. `dist` has the nodes' programs. */
-export async function startRig(t: Teardown, dist: string, findings: Findings, settleMs = 15_000): Promise<Rig> {
+/** Call this on a host of its own. `dist` has the nodes' programs. A `share` below 1 shortens every step. */
+export async function startRig(
+  t: Teardown,
+  dist: string,
+  findings: Findings,
+  { settleMs = 15_000, share = 1 } = {},
+): Promise<Rig> {
   const cluster = await startCluster(t, dist);
   const nodes = [cluster.server, cluster.agent];
   const api = await discover(cluster.admin);
@@ -79,7 +84,7 @@ export async function startRig(t: Teardown, dist: string, findings: Findings, se
     ...{ cluster, api, vocabulary: readVocabulary(dist), markers, findings, tenants, thief, settleMs },
     ...{ callerFor, inspect },
     async run(seed, name, round, activity) {
-      step = new Step(seed, name, round);
+      step = new Step(seed, name, round, share);
       const { sent } = step;
       findings.step = { activity: name, round };
       const checkMemory = followMemory(nodes, findings);

@@ -16,18 +16,24 @@ export class Step {
   /** What the actors have sent: the evidence for a finding that shows only afterwards. */
   readonly sent: unknown[] = [];
   readonly #seed: string;
+  readonly #share: number;
 
-  constructor(seed: number, activity: string, round: number) {
+  /** `share`: the part of its usual work that the step does. */
+  constructor(seed: number, activity: string, round: number, share: number) {
+    this.#share = share;
     this.#seed = `${seed} ${activity}`;
     this.round = round;
     this.random = new Random(numberOf(this.#seed, round));
   }
 
-  /** Returns this round's `count` items of a shuffled deck. No item comes again before all have come. `hand` stands in for the round where a deck is not used in each. */
+  /**
+   * Returns this round's `count` items of a shuffled deck. No item comes again before all have come. `hand` stands in for the
+   * round where a deck is not used in each.
+   */
   deal<T>(deck: string, items: readonly T[], count: number, hand = this.round - 1): Card<T>[] {
     const random = new Random(numberOf(this.#seed, deck));
     const shuffled = items.map((item) => ({ item, order: random.below(2 ** 30) })).sort((a, b) => a.order - b.order);
-    const size = Math.min(count, items.length);
+    const size = Math.min(Math.ceil(count * this.#share), items.length);
     return Array.from({ length: size }, (_, i) => {
       const position = hand * size + i;
       const { item, order } = shuffled[position % items.length];

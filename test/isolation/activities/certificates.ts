@@ -65,7 +65,7 @@ export const requestCertificates: Activity = async ({ cluster: { admin }, thief,
       path: requests,
       body: { metadata: { generateName: 'jane-' }, spec },
     });
-    findings.count(`signing requests were ${isSuccess(answer) ? 'accepted' : 'refused'}`);
+    findings.count('signing requests were sent');
     if (!isSuccess(answer)) continue;
     const path = `${requests}/${JSON.parse(answer.text).metadata.name}`;
     // The administrator relies on the API to refuse that group.

@@ -1,5 +1,5 @@
 // The stolen node's kubelet gives wrong answers to all that the API server asks it for a user.
-import type { Request } from '../caller.ts';
+import { forEachAtOnce, type Request } from '../caller.ts';
 import { resourceOf } from '../discovery.ts';
 import { redirectTarget, wrongAnswers } from '../mock-kubelet.ts';
 import type { Activity, Rig } from '../rig.ts';
@@ -34,13 +34,14 @@ export const answerWrongly: Activity = async (rig, step) => {
   for (const { item: name } of step.deal('answers', Object.keys(wrongAnswers), 3)) {
     kubelet.answer = wrongAnswers[name];
     step.sent.push(`the kubelet answers with ${name}`);
-    for (const request of requestsFor(rig)) {
+    const ask = async (request: Request): Promise<void> => {
       const { code, headers } = await visitor.send({ ...request, timeoutMs: 5000 });
       const route = request.path.split('?')[0];
       // The user of a proxy has asked for whatever the other side says.
       if (code >= 300 && code < 400 && headers.location?.includes(redirectTarget) && !route.includes('/proxy'))
         findings.add('redirect passed on', route, { request, answer: name });
-    }
+    };
+    await forEachAtOnce(requestsFor(rig), ask, 4);
     kubelet.reset();
     const received = kubelet.requests.splice(0);
     findings.count('requests got a wrong answer from a kubelet', received.length);

@@ -144,5 +144,5 @@ export const tryRoutes: Activity = async (rig, step) => {
     if (forbidden !== undefined && (isSuccess(answer) || answer.code === 422))
       findings.add('write outside rights', `${caller.name} may ${forbidden}`, { request, answer });
   };
-  await forEachAtOnce(attempts, attempt, 16);
+  await forEachAtOnce(step.deal('attempts', attempts, attempts.length), ({ item }) => attempt(item), 16);
 };
