@@ -76,7 +76,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
     processes.push(child);
     const object = nodeObject(name, index + 1, ips);
-    return { name, namespace, dataDir, ips, ip, exec, child, object, problem: '', backend: 'nftables' };
+    return { name, namespace, dataDir, ips, ip, exec, child, object, problem: '' };
   });
   const [a, b] = nodes;
   await Promise.all(nodes.map(({ child }) => once(child, 'message')));
@@ -87,7 +87,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
   let isRelaying = true;
   for (const node of nodes)
     node.child.on('message', (message) => {
-      node.backend = message.backend ?? node.backend;
       node.problem = message.problem ?? node.problem;
       if (message.node === undefined) return;
       node.object = message.node;
@@ -218,12 +217,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     showReports({});
     t.ok(await sourceIs('10.244.1.0'), 'an earlier release gets the source that it knows');
     showReports({ knowsGateways: true });
-    for (const backend of ['iptables', ...(existsSync('/proc/net/ip_vs') ? ['ipvs'] : []), 'nftables']) {
-      a.child.send({ backend });
-      await within(`the proxy uses ${backend}`, () => a.backend === backend);
-      await sourceIs('10.244.1.1');
-      await t.test(backend, admitsProxyAlone);
-    }
+    await sourceIs('10.244.1.1');
+    await admitsProxyAlone(t);
     isRelaying = true;
     put(resources.nodes, a.object, [b]);
     put(resources.nodes, b.object, [a]);

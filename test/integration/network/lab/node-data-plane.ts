@@ -1,6 +1,5 @@
 // The network, proxy and policies of one dual-stack node, on an API in memory that the parent process fills over IPC:
-// `node-data-plane.ts <name> <directory> <addresses>`. It sends its own Node whenever that changes, and
-// changes its proxy's backend on request.
+// `node-data-plane.ts <name> <directory> <addresses>`. It sends its own Node whenever that changes.
 import path from 'node:path';
 import { pino } from 'pino';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';
@@ -8,7 +7,6 @@ import { nodes } from '../../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../../daemon/client/testing/fake-client.ts';
 import { startNetwork } from '../../../../daemon/network/network.ts';
 import { startNetworkPolicy } from '../../../../daemon/network/policy/network-policy.ts';
-import type { ProxyMode } from '../../../../daemon/proxy/backends.ts';
 import { startProxy } from '../../../../daemon/proxy/proxy.ts';
 import { cniBinDir } from './cni.ts';
 import { podCidr, podCidr6 } from './lab.ts';
@@ -33,18 +31,9 @@ const network = await startNetwork({
   cniBinDir,
 });
 await startNetworkPolicy({ ...common, nodesClient: client });
-const startProxyWith = (backend: ProxyMode) =>
-  startProxy({ ...common, nodeIps: addresses.split(','), backend, health: null, metricsServer: null });
-let proxy = await startProxyWith('nftables');
+await startProxy({ ...common, nodeIps: addresses.split(','), backend: 'nftables', health: null, metricsServer: null });
 
-process.on('message', async (message: Change | { readonly backend: ProxyMode }) => {
-  if ('backend' in message) {
-    await proxy.stop();
-    proxy = await startProxyWith(message.backend);
-    process.send?.({ backend: message.backend });
-    return;
-  }
-  const { resource, object, isDeleted } = message;
+process.on('message', async ({ resource, object, isDeleted }: Change) => {
   const { name = '', namespace } = object.metadata ?? {};
   if (isDeleted) await client.delete(resource, { name, namespace });
   else client.seed(resource, object);

@@ -1,12 +1,13 @@
 import type { Test } from 'tap';
 import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
 import type { Netlink } from '../../../../daemon/netlink/netlink.ts';
+import { MasqueradeTable, removeMasquerade } from '../../../../daemon/network/masquerade.ts';
 import { policyRules } from '../../../../daemon/network/policy/policy-rules.ts';
 import { PolicyTable } from '../../../../daemon/network/policy/policy-table.ts';
 import type { RuleBackend, ServiceRules } from '../../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../../daemon/proxy/stale-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
-import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, run } from './lab.ts';
+import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, podCidr, run } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
@@ -366,6 +367,19 @@ async function hostContract(t: Test, { lab, apply }: Contract, netlink: Netlink)
         t.has(await agent.request('10.96.1.1', 80), { name: 'pod0' }, agent.name);
       t.same(await lab.pods[2]!.request('10.96.1.1', 80, { timeout: 500 }), { error: 'timeout' });
     }
+  });
+
+  await t.test("masqueraded clients get the pod network's source for them, and the host does not", async (t) => {
+    t.teardown(() => removeMasquerade(netlink));
+    const clients = { from: ['10.244.9.1'], to: [Lab.podIp(0)], serviceCidrs: ['10.96.0.0/12'], isEncrypted: false };
+    await new MasqueradeTable(netlink, [podCidr]).sync([nodeIp], false, { clients });
+    const spec = { type: 'NodePort', clusterIP: '10.96.1.1', ports: [{ port: 80, nodePort: 30080 }] };
+    await apply({ name: 'web', spec, pods: [0], remote: [0] });
+    for (const agent of [lab.outside, lab.pods[1]!, lab.node])
+      t.equal((await agent.request(nodeIp, 30080)).client, '10.244.9.1', agent.name);
+    t.equal((await lab.outside.request('10.96.1.1', 80)).client, '10.244.9.1');
+    t.equal((await lab.node.request('10.96.1.1', 80)).client, '10.244.0.1');
+    t.equal((await lab.pods[1]!.request('10.96.1.1', 80)).client, Lab.podIp(1));
   });
 
   await t.test('a host port does not capture cluster IPs', async (t) => {
