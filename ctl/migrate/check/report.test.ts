@@ -90,9 +90,10 @@ t.test("a cluster's own network and Ingress controller turn the built-in ones of
     ['network', 'ingress'],
   );
   const agent = object('apps/v1', 'DaemonSet', 'team/canal');
-  const pod = (spec) => object('v1', 'Pod', 'team/canal', { spec: { containers: [], ...spec } });
-  t.equal(reportOn([agent, pod({ hostNetwork: true })]).ownParts.length, 1);
-  t.equal(reportOn([agent, pod({})]).ownParts.length, 0, "a user's DaemonSet does not, by its name alone");
+  const partsWith = (hostNetwork: boolean) =>
+    reportOn([agent, object('v1', 'Pod', 'team/canal', { spec: { containers: [], hostNetwork } })]).ownParts;
+  t.equal(partsWith(true).length, 1);
+  t.equal(partsWith(false).length, 0, "a user's DaemonSet does not, by its name alone");
 });
 
 t.test('each finding names its objects and the way out', async (t) => {
