@@ -4,7 +4,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hasReached, type Step } from '../../transport/tls/rotation-step.ts';
 import type { RestCaller, RestRequest } from '../control/rest-caller.ts';
-import { isUnknownPath } from '../control/rest-response.ts';
+import { boundedText, isUnknownPath } from '../control/rest-response.ts';
 import type { Pending } from './waiter.ts';
 
 const timeoutMs = 10_000;
@@ -24,7 +24,8 @@ async function askKubelet(
 ): Promise<StalePod[]> {
   signal.throwIfAborted();
   const path = `/api/v1/nodes/${node}/proxy/pod-credentials`;
-  return (await caller.json<StalePod[]>({ method: 'POST', path, query, signal: AbortSignal.timeout(timeoutMs) })).value;
+  const { body } = await caller.stream({ method: 'POST', path, query, signal: AbortSignal.timeout(timeoutMs) });
+  return JSON.parse(await boundedText(body)) as StalePod[];
 }
 
 export async function nodesWithPods(client: ApiClient): Promise<string[]> {

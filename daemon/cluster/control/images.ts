@@ -7,8 +7,11 @@ import type {
   RemoveImageRequest,
 } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
-import type { RestCaller } from './rest-caller.ts';
-import { isUnknownPath, type RestResponse } from './rest-response.ts';
+import type { RestCaller, RestRequest } from './rest-caller.ts';
+import { boundedText, isUnknownPath, lostMessage, type RestResponse } from './rest-response.ts';
+
+/** A kubelet waits as long for containerd on a slow disk. */
+const timeoutMinutes = 10;
 
 /** As the kubelet's `/images` answers. */
 interface KubeletImage {
@@ -25,16 +28,11 @@ interface KubeletAnswer {
 }
 
 /** A refusal comes before the end of the upload, and so before the end of the response. */
-function firstLine(body: Readable): Promise<string> {
-  return new Promise((resolve, reject) => {
-    let text = '';
-    const broken = (): void => reject(apiError('ServiceUnavailable', 'the connection to the node was lost'));
-    body.setEncoding('utf8').on('error', broken).on('close', broken);
-    body.on('data', (chunk: string) => {
-      text += chunk;
-      if (text.endsWith('\n')) resolve(text);
-    });
-  });
+async function firstLine(body: RestResponse['body']): Promise<string> {
+  const text = await boundedText(body, (chunk) => chunk.includes('\n'));
+  const end = text.indexOf('\n');
+  if (end < 0) throw apiError('ServiceUnavailable', lostMessage);
+  return text.slice(0, end);
 }
 
 /** Asks through the API's proxy, which authorizes the caller. `send` is called at once. */
@@ -59,11 +57,19 @@ export async function askKubelet(node: string, send: (path: string) => Promise<R
   };
 }
 
+function askInTime(caller: RestCaller, node: string, request: Omit<RestRequest, 'path'>): Promise<ImagesResponse> {
+  const signal = AbortSignal.timeout(timeoutMinutes * 60_000);
+  return askKubelet(node, (path) => caller.stream({ ...request, path, signal })).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    throw apiError('ServiceUnavailable', `the node did not answer within ${timeoutMinutes} minutes`);
+  });
+}
+
 export const listImages = (caller: RestCaller, { node }: ListImagesRequest): Promise<ImagesResponse> =>
-  askKubelet(node, (path) => caller.stream({ method: 'GET', path }));
+  askInTime(caller, node, { method: 'GET' });
 
 export const removeImage = (caller: RestCaller, { node, name }: RemoveImageRequest): Promise<ImagesResponse> =>
-  askKubelet(node, (path) => caller.stream({ method: 'DELETE', path, query: { name } }));
+  askInTime(caller, node, { method: 'DELETE', query: { name } });
 
 /** Passes the archive on as fast as the node takes it; nothing is stored on the way. */
 export async function importImages(

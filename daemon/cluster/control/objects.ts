@@ -20,6 +20,7 @@ import { InputError } from '../../apimachinery/text-file.ts';
 import { heapBytes } from '../../lib/heap-size.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
+import { boundedText } from './rest-response.ts';
 
 const tableType = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
 
@@ -159,7 +160,7 @@ export async function writeObject(caller: RestCaller, { path, replace, body }: W
     path,
     body: Buffer.from(body).toString('utf8'),
   });
-  return { body: Buffer.concat(await answer.body.toArray()) };
+  return { body: Buffer.from(await boundedText(answer.body)) };
 }
 
 export async function deleteObjects(caller: RestCaller, request: DeleteRequest): Promise<string[]> {
