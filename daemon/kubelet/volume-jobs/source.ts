@@ -60,10 +60,15 @@ export async function checkSource({ volume, operation: { source }, signal }: Job
   if (problem !== undefined) throw new Error(`${source.path} ${problem}`);
 }
 
-/** Where each unlink waits for the disk, as on a share or with `discard`, one `rm` takes longer than the copy. `rm -r` gets what this leaves. */
+/**
+ * Where each unlink waits for the disk, as on a share or with `discard`, one `rm` takes longer than the copy. `rm` gets only the names
+ * at the top: a deeper path could lead through a directory that has just become a link. The last `rm -r` gets what this leaves.
+ */
 async function unlinkInParallel(path: string, signal: AbortSignal): Promise<void> {
   await refuseMountsBelow(path, isolatedFiles(path, { signal }));
-  const script = 'find "$1" -xdev -mindepth 1 -type f -print0 | xargs -0r -P 16 -n 256 rm -f -- 2>/dev/null || true';
+  const removeEach = (test: string, batch: number): string =>
+    `find "$1" -mindepth 1 -maxdepth 1 ${test} -print0 | xargs -0r -P 16 -n ${batch} rm -rf -- 2>/dev/null`;
+  const script = `${removeEach('! -type d', 256)}; ${removeEach('-type d', 2)} || true`;
   await runProgram('/bin/sh', argv`-c ${script} sh ${path}`, { signal, isTethered: true, timeoutMs: unlinkTimeoutMs });
 }
 
