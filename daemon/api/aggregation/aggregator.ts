@@ -1,7 +1,7 @@
 import type { Agent } from 'node:https';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { withCondition } from '../../apimachinery/conditions.ts';
-import type { Identity } from '../../apimachinery/identity.ts';
+import { type Identity, paddedNameOf } from '../../apimachinery/identity.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { APIService, APIServiceCondition } from '../../apimachinery/types/apiregistration-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -22,7 +22,7 @@ import { sendText } from '../http/response.ts';
 import { passThrough, passUpgrade } from '../kubelet/pass-through.ts';
 import type { ForeignDocuments, OpenApi } from '../openapi/openapi.ts';
 import type { Registry } from '../registry/registry.ts';
-import { serviceUnavailable } from '../status-errors.ts';
+import { badRequest, serviceUnavailable } from '../status-errors.ts';
 import { type AggregatedResources, aggregatedResources } from './aggregated-resources.ts';
 import { type ExtensionTarget, locallyAvailable, targetOf, type Unavailable } from './availability.ts';
 import { ExtensionClient } from './extension-client.ts';
@@ -48,6 +48,11 @@ const groupVersionPath = /^\/apis\/([^/]+)\/([^/]+)(?:\/|$)/;
 const checker: Identity = { name: 'system:kube-aggregator', groups: ['system:masters'] };
 
 function identityHeaders(identity: Identity): Record<string, string | string[]> {
+  const padded = paddedNameOf(identity);
+  if (padded !== undefined)
+    throw badRequest(
+      `an aggregated API would read your name or group ${JSON.stringify(padded)} without its white space`,
+    );
   const headers: Record<string, string | string[]> = { 'x-remote-user': byteText(identity.name) };
   if (identity.uid !== undefined) headers['x-remote-uid'] = byteText(identity.uid);
   if (identity.groups.length > 0) headers['x-remote-group'] = identity.groups.map(byteText);

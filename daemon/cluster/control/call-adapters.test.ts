@@ -42,3 +42,15 @@ t.test("a removed node's watch gets no further reply", async (t) => {
   t.same([call.read(), call.read()], ['before', null]);
   t.match(errors[0], { code: status.UNAUTHENTICATED, details: /n2 was removed/ });
 });
+
+t.test('a name that an impersonation header would trim is refused', async (t) => {
+  const { callerOf } = callAdapters({ as: () => ({}) }, { clientCa: '' }, undefined, createLogger('test', 'silent'));
+  const caller = (subject) => callerOf({ getAuthContext: () => ({ sslPeerCertificate: { subject } }) });
+  for (const subject of [
+    { CN: 'jane', O: ['a', 'system:masters '] },
+    { CN: 'jane', O: '\tsystem:masters' },
+    { CN: ' root' },
+  ])
+    t.throws(() => caller(subject), /without that white space/);
+  t.equal(caller({ CN: 'Jane Doe', O: 'site admins' }).name, 'Jane Doe');
+});

@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import { userOfCertificate } from '../../apimachinery/balsa/agent-identity.ts';
-import type { Identity } from '../../apimachinery/identity.ts';
+import { type Identity, paddedNameOf } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
@@ -57,6 +57,9 @@ function callerIdentity(call: AuthenticatedCall): Identity {
   const name = commonNameOf(subject);
   if (name === undefined) throw unauthorized('the client certificate names no user');
   const user = userOfCertificate({ name, groups: valuesOf(subject?.O) }, valuesOf(subject?.OU));
+  const padded = paddedNameOf(user);
+  if (padded !== undefined)
+    throw unauthorized(`the client certificate names ${JSON.stringify(padded)}: get one without that white space`);
   return { ...user, groups: [...user.groups, 'system:authenticated'] };
 }
 
