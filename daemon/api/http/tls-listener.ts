@@ -27,6 +27,7 @@ import { keepPeerChains } from '../../transport/tls/peer-chain.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
 import { tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
+import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { Exchange } from './exchange.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { Http2Exchange } from './http2-exchange.ts';
@@ -182,6 +183,7 @@ function createTls(options: ListenerOptions): TlsServer {
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { logger } = options;
   const http1 = createHttp1(options);
+  const countHeaders = boundHeaders(http1);
   const http2 = new Set<Http2Connection>();
   const tls = createTls(options);
   /** Those too that have not said yet who they are: their host may never be heard of again. */
@@ -205,6 +207,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     } else {
       http1.emit('connection', socket);
       readThroughStream(socket);
+      countHeaders(socket);
     }
   });
 

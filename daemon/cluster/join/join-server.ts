@@ -10,6 +10,7 @@ import { StoreError } from '../../store/store.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
 import { type CallStatus, GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { live } from '../../transport/tls/live.ts';
+import { UnfinishedRequests } from '../../transport/unfinished-requests.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
 import { joinServer } from './add-server.ts';
 import { checkMembership } from './authenticate-node.ts';
@@ -103,6 +104,7 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     maxMessageBytes: 256 * 1024,
     maxStreams: 16,
     idleTimeoutMs: 60_000,
+    unfinished: new UnfinishedRequests(),
     statusOf: (error) => statusOfFailure(context, error),
     logger,
   });

@@ -14,6 +14,7 @@ import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
+import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isRuntimeError } from '../runtime.ts';
@@ -266,6 +267,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   server.on('upgrade', (request, socket, head) => inBackground(logger, upgrade(request, socket, head)));
   server.requestTimeout = 0;
   server.keepAliveTimeout = serverKeepAliveMs;
+  server.on('secureConnection', boundHeaders(server));
   const sockets = new Set<Duplex>();
   server.on('secureConnection', (socket) => {
     sockets.add(guardListeners(logger, socket));

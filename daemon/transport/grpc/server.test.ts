@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { preface } from '../http2/frames.ts';
+import { UnfinishedRequests } from '../unfinished-requests.ts';
 import { GrpcSession } from './client.ts';
 import { frame, Unframer } from './framing.ts';
 import { answerNotFound, type Caller, type GrpcMethod, startGrpcServer } from './server.ts';
@@ -207,4 +208,24 @@ t.test('an idle connection is ended, in either protocol', async (t) => {
     socket.write(first);
     await t.resolves(once(socket, 'end'));
   }
+});
+
+t.test('beyond the limit, the oldest unfinished call fails, and others go on', async (t) => {
+  const logger = createLogger('test', 'silent');
+  const options = { host: '127.0.0.1', port: 0, tls: undefined, methods, maxMessageBytes: 4096, logger };
+  const other = await startGrpcServer({ ...options, unfinished: new UnfinishedRequests(5000) });
+  const session = connect(`http://127.0.0.1:${other.address.port}`);
+  t.teardown(() => {
+    session.destroy();
+    return other.stop();
+  });
+  const begin = async () => {
+    const call = session.request({ ':method': 'POST', ':path': '/test/Echo', 'content-type': 'application/grpc' });
+    const response = once(call.resume(), 'response');
+    await new Promise((resolve) => call.write(frame(Buffer.alloc(2000)), resolve));
+    return { call, status: response.then(([headers]) => Number(headers['grpc-status'] ?? 0)) };
+  };
+  const calls = [await begin(), await begin(), await begin()];
+  for (const { call } of calls) call.end();
+  t.strictSame(await Promise.all(calls.map(({ status }) => status)), [grpcStatus.unavailable, 0, 0]);
 });

@@ -15,6 +15,7 @@ import { type Http2Stream, ignoring, type StreamHandler } from '../http2/stream.
 import { followRenewals, type Renewals } from '../tls/renewals.ts';
 import { isClientRevoked, type Revocations } from '../tls/revocations.ts';
 import { commonNameOf } from '../tls/subject.ts';
+import type { UnfinishedRequests } from '../unfinished-requests.ts';
 import { frame, Unframer } from './framing.ts';
 import { type CallStatus, encodeMessage, GrpcError, grpcStatus, statusOf, unimplemented } from './status.ts';
 
@@ -91,6 +92,8 @@ export interface GrpcServerOptions {
   readonly maxStreams?: number;
   /** Ends a connection that has begun no call for this long, once its calls are over. Default: never. */
   readonly idleTimeoutMs?: number;
+  /** For a port that anybody may connect to: bounds the unary requests that have not arrived whole. */
+  readonly unfinished?: UnfinishedRequests;
   /** Handles non-gRPC requests. Default: respond with 404. */
   readonly plain?: PlainHandler;
   /** How a call ends whose method has failed (default: as its `GrpcError` says, else `internal`). */
@@ -320,13 +323,19 @@ class UnaryCall implements StreamHandler {
         this.#request ??= message;
       });
       this.#unframer.push(bytes);
+      this.#options.unfinished?.add(this, bytes.length);
     } catch (error) {
       this.#fail(error);
     }
   }
 
+  destroy(): void {
+    this.#fail(new GrpcError(grpcStatus.unavailable, 'too many requests are unfinished: try again'));
+  }
+
   onEnd(): void {
     if (this.#answered) return;
+    this.#options.unfinished?.release(this);
     try {
       if (this.#request === undefined) throw new GrpcError(grpcStatus.internal, 'the call has no message');
       const response = this.#method(this.#request, this.#caller);
@@ -344,6 +353,7 @@ class UnaryCall implements StreamHandler {
 
   onClose(): void {
     this.#answered = true;
+    this.#options.unfinished?.release(this);
     this.#caller.leave();
   }
 
@@ -358,6 +368,9 @@ class UnaryCall implements StreamHandler {
   #fail(error: unknown): void {
     if (this.#answered) return;
     this.#answered = true;
+    // The client can keep the stream open.
+    this.#request = this.#unframer = undefined;
+    this.#options.unfinished?.release(this);
     fail(this.#stream, error, this.#options);
   }
 }
