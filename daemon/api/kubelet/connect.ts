@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises';
 import type { Agent } from 'node:https';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
@@ -10,7 +9,6 @@ import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import type { Egress } from '../egress/egress.ts';
 import { readyEndpoints } from '../egress/service-endpoints.ts';
 import { getText } from '../http/get-text.ts';
-import { goNetworkError } from '../http/network-error.ts';
 import type { HandlerContext } from '../http/resource-handler.ts';
 import { commonHeaders } from '../http/response.ts';
 import { chunksAsMessages, isWebSocketRequest, offeredProtocols, respondInMessages } from '../http/websocket.ts';
@@ -185,8 +183,16 @@ export class Connector {
     const number = port === '' ? kubelet.port : portNumber(port, []);
     // The kubelet proves by its certificate that it is this node, whatever its address. Another port proves nothing.
     const target =
-      number === kubelet.port ? kubelet : this.#upstream(scheme, name, await globalIpOf(kubelet.host, number), number);
+      number === kubelet.port ? kubelet : this.#upstream(scheme, name, await this.#internalIpOf(name), number);
     await this.#proxy(context, { ...target, redirects: 'within-place' });
+  }
+
+  /** Admission checks only a node's internal addresses. An external address or a host name could be anybody's. */
+  async #internalIpOf(nodeName: string): Promise<string> {
+    const row = this.#registry.require('', 'v1', 'nodes');
+    const [ip] = internalIpsOf((await this.#registry.reads.get(row, '', nodeName)).object as Node);
+    if (ip === undefined || !isGlobalUnicast(ip)) throw badRequest('address not allowed');
+    return ip;
   }
 
   async #podProxy(context: HandlerContext): Promise<void> {
@@ -264,17 +270,6 @@ function addressOf(node: Node): string | undefined {
     if (found !== undefined) return found.address;
   }
   return undefined;
-}
-
-/** Resolves a node's host name once, so that the address that was checked is the one that is dialled. */
-async function globalIpOf(host: string, port: number): Promise<string> {
-  const found = await lookup(host, { all: true }).catch((error: Error) => {
-    throw badRequest(goNetworkError(error, host, port));
-  });
-  const [first] = found;
-  if (first === undefined || !found.every(({ address }) => isGlobalUnicast(address)))
-    throw badRequest('address not allowed');
-  return first.address;
 }
 
 /** The container that is meant; a pod with several has to be asked by name. */

@@ -106,6 +106,8 @@ await t.test("a node's address does not lead to loopback, the link or a group", 
     ...addresses.map((ip) => ['InternalIP', ip]),
     ['Hostname', 'localhost'],
     ['ExternalDNS', '127.1'],
+    ['ExternalIP', '192.0.2.8'],
+    ['Hostname', '192.0.2.8'],
   ]) {
     await place('liar', address, kubeletPort, type);
     t.match(
