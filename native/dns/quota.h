@@ -5,8 +5,8 @@
 
 namespace balsa::dns {
 
-/// Counts what clients hold of something limited, so that a few of them cannot take all of it: a client gets more only while it
-/// holds less than what is left.
+/// Counts what clients hold of something limited, so that a few of them cannot take all of it: a client gets more only
+/// while it holds less than what is left.
 class Quota {
  public:
   Quota(size_t total, size_t per_client) : total_(total), per_client_(per_client) {}
