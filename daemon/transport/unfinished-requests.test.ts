@@ -8,7 +8,7 @@ import { boundHeaders, UnfinishedRequests } from './unfinished-requests.ts';
 
 const maxBytes = 100_000;
 const server = createServer({ maxHeaderSize: maxBytes }, async (request, response) =>
-  response.end(`got ${(await text(request)).length}.`),
+  response.end(request.method === 'PUT' ? 'refused' : `got ${(await text(request)).length}.`),
 );
 server.on('upgrade', (_, socket) => {
   socket.write('upgraded');
@@ -58,4 +58,12 @@ t.test('bodies, finished headers and upgraded streams do not count', async (t) =
   await eventually('the upgrade', () => client.received.endsWith('upgraded'));
   client.socket.write(body);
   await t.resolves(eventually('the echo', () => client.received.endsWith(body)));
+});
+
+t.test('a request that has been refused counts until it has arrived', async (t) => {
+  const client = connect();
+  client.socket.write('PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9000000\r\n\r\n');
+  await eventually('the refusal', () => client.received.endsWith('refused'));
+  client.socket.write('x'.repeat(2 * maxBytes));
+  await t.resolves(eventually('the end', () => accepted.at(-1).destroyed, 3000));
 });

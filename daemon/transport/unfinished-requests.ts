@@ -1,5 +1,5 @@
 // Bounds the memory that clients hold with requests that they have begun, and that cannot be authenticated yet.
-import type { IncomingMessage, Server } from 'node:http';
+import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 /** An unfinished request, or its connection. */
@@ -33,22 +33,24 @@ export class UnfinishedRequests {
   }
 }
 
-/** Bounds the unfinished headers of an HTTP/1.1 server. Returns the function to call for each connection, after the server has got it. */
+/**
+ * Bounds the unfinished requests of an HTTP/1.1 server: their headers, and what still arrives after a refusal. Returns the function
+ * to call for each connection, after the server has got it.
+ */
 export function boundHeaders(server: Server, unfinished = new UnfinishedRequests()): (socket: Socket) => void {
-  const latest = new WeakMap<Socket, IncomingMessage | 'upgraded'>();
-  server.prependListener('request', (request: IncomingMessage) => latest.set(request.socket, request));
-  server.prependListener('upgrade', (request: IncomingMessage) => latest.set(request.socket, 'upgraded'));
+  /** The response to the request whose end has not been seen yet. */
+  const arriving = new WeakMap<Socket, ServerResponse | 'upgraded'>();
+  server.prependListener('request', (request, response) => arriving.set(request.socket, response));
+  server.prependListener('upgrade', (request) => arriving.set(request.socket, 'upgraded'));
   return (socket) => {
-    let previous: IncomingMessage | undefined;
-    let awaitsHeaders = true;
     // This listener runs after the server's parser has had the chunk.
     const count = (chunk: Buffer): void => {
-      const request = latest.get(socket);
-      if (awaitsHeaders && request === previous) return void unfinished.add(socket, chunk.length);
-      unfinished.release(socket);
-      if (request === 'upgraded') return void socket.off('data', count);
-      previous = request;
-      awaitsHeaders = request?.complete ?? true;
+      const response = arriving.get(socket);
+      if (response === 'upgraded') socket.off('data', count);
+      if (response === 'upgraded' || response?.req.complete) {
+        arriving.delete(socket);
+        unfinished.release(socket);
+      } else if (response?.writableEnded ?? true) unfinished.add(socket, chunk.length);
     };
     socket.on('data', count).once('close', () => unfinished.release(socket));
   };
