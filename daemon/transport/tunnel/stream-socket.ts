@@ -1,6 +1,9 @@
 import { Duplex } from 'node:stream';
 import { errorCode } from '../http2/frames.ts';
+import { ReceivedBytes } from '../http2/received-bytes.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
+
+const smallFrameBytes = 4096;
 
 /** An HTTP/2 stream with as much of a TCP socket's interface as TLS and Node's HTTP agents use. */
 export class StreamSocket extends Duplex {
@@ -8,15 +11,19 @@ export class StreamSocket extends Duplex {
   #onDrain: (() => void) | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
   #hasEnded = false;
+  /** What arrives while the reader's buffer is full, in one piece: the peer may send a whole window in frames of one byte. */
+  #backlog: ReceivedBytes | undefined;
 
   readonly handler: StreamHandler = {
     onHeaders() {},
     onData: (bytes) => {
       this.#idleTimer?.refresh();
-      if (!this.push(bytes)) this.#stream.pause();
+      if (this.#backlog !== undefined) this.#backlog.add(bytes);
+      else this.#deliver(bytes);
     },
     onEnd: () => {
       this.#hasEnded = true;
+      if (this.#backlog?.length) this.push(this.#backlog.take());
       this.push(null);
     },
     onDrain: () => this.#drained(),
@@ -36,7 +43,10 @@ export class StreamSocket extends Duplex {
   }
 
   override _read(): void {
-    this.#stream.resume();
+    const backlog = this.#backlog?.take();
+    this.#backlog = undefined;
+    if (backlog?.length) this.#deliver(backlog);
+    if (this.#backlog === undefined) this.#stream.resume();
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
@@ -67,6 +77,13 @@ export class StreamSocket extends Duplex {
   readonly setNoDelay = (): this => this;
   readonly ref = (): this => this;
   readonly unref = (): this => this;
+
+  #deliver(bytes: Buffer): void {
+    // A small frame is a view that would keep all of the socket's chunk alive.
+    if (this.push(bytes.length < smallFrameBytes ? Buffer.from(bytes) : bytes)) return;
+    this.#backlog = new ReceivedBytes();
+    this.#stream.pause();
+  }
 
   #drained(): void {
     const done = this.#onDrain;

@@ -35,8 +35,11 @@ export function dialThrough(tunnel: Http2Connection, { host, port }: TcpAddress,
     const stream = tunnel.request(encodeHeaders({ ...request, 'dial-host': encodeURI(host), 'dial-port': `${port}` }), {
       ...ignoring,
       onHeaders(headers) {
-        if (headers[':status'] !== '200')
-          return reject(Object.assign(new Error(headers['dial-error']), { code: headers['dial-code'] }));
+        if (headers[':status'] !== '200') {
+          reject(Object.assign(new Error(headers['dial-error']), { code: headers['dial-code'] }));
+          // Nobody would read a stream that the agent goes on with.
+          return cancel();
+        }
         signal.removeEventListener('abort', cancel);
         resolve(new StreamSocket(stream, false));
       },
