@@ -1,5 +1,6 @@
 // Both ends of a POST to an agent's kubelet port that only the administrator may send. The bodies are messages of the control API.
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { apiError, isApiError } from '../apimachinery/api-error.ts';
 import { type Identity, isClusterAdministrator } from '../apimachinery/identity.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -29,6 +30,18 @@ async function bodyOf(message: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
+/** An empty entry of a list takes two bytes on the wire, and a whole object once it is decoded. */
+const maxReplyFields = 10_000;
+
+function refuseManyFields(reply: Buffer): void {
+  const reader = new BinaryReader(reply);
+  for (let fields = 1; reader.pos < reader.len; fields++) {
+    if (fields > maxReplyFields) throw apiError('BadRequest', `its reply has more than ${maxReplyFields} entries`);
+    const [field, wireType] = reader.tag();
+    reader.skip(wireType, field);
+  }
+}
+
 /** `command`: the one of balsactl that the route serves. */
 export const administratorRoute =
   (command: string, answer: (body: Buffer) => Promise<Uint8Array>): AdministratorRoute =>
@@ -54,6 +67,7 @@ export async function postToAgent(
     const body = await bodyOf(response);
     if (response.statusCode === 404) return undefined;
     if (response.statusCode !== 200) throw apiError('BadRequest', body.toString('utf8', 0, 1000));
+    refuseManyFields(body);
     return body;
   } catch (error) {
     throw isApiError(error) ? error : apiError('ServiceUnavailable', `it does not answer: ${errorMessage(error)}`);

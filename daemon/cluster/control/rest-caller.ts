@@ -1,13 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { sendRequest } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
-import { failure, type RestResponse, successful } from './rest-response.ts';
+import { failure, jsonOf, type RestResponse, successful } from './rest-response.ts';
 
 export interface RestRequest {
   readonly method: 'GET' | 'PATCH' | 'DELETE' | 'POST' | 'PUT';
@@ -108,7 +107,7 @@ export function createRestCallers(endpoint: RestEndpoint): { as(identity: Identi
       webSocket: (path, query, protocols) => openSocket(identity, path, query, protocols),
       async json<T>(options: RestRequest) {
         const { status, body } = await stream(options);
-        return { status, value: JSON.parse(await text(body)) as T };
+        return { status, value: (await jsonOf(body, options.path)) as T };
       },
     };
   };

@@ -7,7 +7,7 @@ import { stalePods } from '../ca-rotation/pods.ts';
 import { listImages, removeImage } from './images.ts';
 import { writeObject } from './objects.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
-import { failure } from './rest-response.ts';
+import { failure, jsonOf } from './rest-response.ts';
 
 function response(chunks: Iterable<string | Buffer>, statusCode = 200): IncomingMessage {
   return Object.assign(Readable.from(chunks, { objectMode: false }), { statusCode }) as IncomingMessage;
@@ -83,4 +83,16 @@ t.test('the answer to a write, which may come through a proxy, is read up to a l
     /too large/,
   );
   t.ok(isCutOff(body));
+});
+
+t.test("a pod's JSON is read up to a limit, also if the subresource hides in a name", async (t) => {
+  const pods = '/api/v1/namespaces/a/pods';
+  for (const path of [`${pods}/p/proxy`, `${pods}/p%2Fproxy%2Fx`, `${pods}/p%2Flog`]) {
+    const body = flood();
+    await t.rejects(jsonOf(body, path), /too large/);
+    t.ok(isCutOff(body));
+  }
+  const large = JSON.stringify('x'.repeat(5 << 20));
+  await t.rejects(jsonOf(response([large]), `${pods}/p/proxy`), /too large/);
+  t.equal((await jsonOf(response([large]), pods)).length, 5 << 20);
 });

@@ -1,4 +1,6 @@
 import type { IncomingMessage } from 'node:http';
+import { unescape as unescaped } from 'node:querystring';
+import { text } from 'node:stream/consumers';
 import { ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -16,11 +18,11 @@ export const lostMessage = 'the connection to the node was lost';
 
 /** Reads a body that may come from a node or a pod behind the API's proxy, until `isLast` holds or it ends. Throws ApiError. */
 export async function boundedText(body: IncomingMessage, isLast?: (chunk: string) => boolean): Promise<string> {
-  let text = '';
+  let answer = '';
   try {
     // Leaving the loop destroys the body.
     for await (const chunk of textChunks(body, maxAnswerBytes)) {
-      text += chunk;
+      answer += chunk;
       if (isLast?.(chunk)) break;
     }
   } catch (error) {
@@ -28,7 +30,20 @@ export async function boundedText(body: IncomingMessage, isLast?: (chunk: string
     const isLost = (error as NodeJS.ErrnoException).code !== undefined;
     throw apiError('ServiceUnavailable', isLost ? lostMessage : errorMessage(error));
   }
-  return text;
+  return answer;
+}
+
+/** Below a collection, a segment of these names can lead to a pod's or a node's own answer. */
+const foreignPath = /^\/+api\/.*\/(proxy|log)(\/|$)/s;
+
+/** Parses the answer to a request for `path`. Only the API's own lists may be of any size. Throws ApiError. */
+export async function jsonOf(body: IncomingMessage, path: string): Promise<unknown> {
+  // The API decodes a path before it splits it, so a name can hide a subresource.
+  if (!foreignPath.test(unescaped(path))) return JSON.parse(await text(body));
+  const answer = await boundedText(body);
+  // JSON of tiny elements takes twenty times its size once it is parsed.
+  if (answer.length > maxAnswerBytes / 4) throw apiError('ServiceUnavailable', 'the answer is too large: use kubectl');
+  return JSON.parse(answer);
 }
 
 export async function failure(response: IncomingMessage): Promise<ApiError> {

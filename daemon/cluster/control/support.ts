@@ -39,7 +39,8 @@ async function fromAgent(routing: ReportRouting, caller: RestCaller, request: No
   const body = NodeReportRequest.encode(request).finish();
   const reply = await postToAgent({ ...target, ...limits, path: '/support-report', body }, routing.peers.tls);
   if (reply === undefined) throw apiError('BadRequest', tooOld);
-  return NodeReport.decode(reply);
+  // An agent's report must not pass for another node's.
+  return { ...NodeReport.decode(reply), node: request.node };
 }
 
 /** The caller has checked that an administrator asks. */
