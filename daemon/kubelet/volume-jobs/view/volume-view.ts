@@ -54,8 +54,12 @@ async function show<T>(
   const { operation, signal } = context;
   const path = viewPathOf(operation.source);
   const wrap = wrapperFor(source, path);
-  if (!(await blocksLinks(wrap, path, signal)) && (expected === 'Live' || expected === 'Hooks'))
+  if (!(await blocksLinks(wrap, path, signal)) && (expected === 'Live' || expected === 'Hooks')) {
+    // Any user can ask for a clone, again and again, and reads the result. A backup is better than none.
+    if (operation.type === 'Clone')
+      throw new Error('this node has no nosymfollow, which needs Linux 5.10: stop the pods of the volume to clone it');
     notes.push('this node has no nosymfollow, so a link that a pod made meanwhile may have been followed');
+  }
   let backup: string | undefined;
   const value = await use({
     path,
