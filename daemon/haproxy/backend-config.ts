@@ -2,7 +2,19 @@ import { clientAuthRules } from './client-auth.ts';
 import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, pemFile, word } from './encoding.ts';
 import { requestLoopRules, streamLoopRules } from './loops.ts';
 import { retryRules } from './retries.ts';
-import type { Action, BasicAuth, Cors, ExternalAuth, HeaderChange, Protocol, RateLimit, Upstream } from './routing.ts';
+import {
+  type Action,
+  type BasicAuth,
+  type Cors,
+  type ExternalAuth,
+  type HeaderChange,
+  InvalidValue,
+  ownerKey,
+  type Protocol,
+  type RateLimit,
+  type Route,
+  type Upstream,
+} from './routing.ts';
 import { type Step, stepRules } from './script.ts';
 
 /** A `backend` section without its servers. */
@@ -69,6 +81,8 @@ export function httpsRedirectRule({ port }: { readonly port: number }): string {
 /** The longest timeout that HAProxy takes. */
 const foreverMs = 2 ** 31 - 1;
 const defaultTunnelMs = 3_600_000;
+/** Of one Ingress or route. Its annotations and snippets are repeated for each path. */
+const maxRuleBytes = 8 << 20;
 
 function headerRule(phase: string, { operation, name, value }: HeaderChange): string {
   const header = changeableHeader(name);
@@ -85,6 +99,7 @@ export class Backends {
   readonly files = new Map<string, string>();
   usesLua = false;
   readonly #names = new Map<Action, string>();
+  readonly #ruleBytes = new Map<string, number>();
   readonly #authSocket: string;
 
   /** `authSocket`: the name of an abstract socket. */
@@ -92,11 +107,16 @@ export class Backends {
     this.#authSocket = `abns@${authSocket}`;
   }
 
-  nameOf(action: Action): string {
+  /** Throws InvalidValue when the rules of the route's object grow too large. */
+  nameOf({ action, owner }: Pick<Route, 'action' | 'owner'>): string {
     let name = this.#names.get(action);
     if (name === undefined) {
       name = this.#add(action);
       this.#names.set(action, name);
+      const { lines } = this.backends.get(name)!;
+      const bytes = lines.reduce((sum, line) => sum + line.length, this.#ruleBytes.get(ownerKey(owner)) ?? 0);
+      if (bytes > maxRuleBytes) throw new InvalidValue('its rules take more than 8 MiB: split it, or use fewer paths');
+      this.#ruleBytes.set(ownerKey(owner), bytes);
     }
     return name;
   }

@@ -107,5 +107,16 @@ function formatPart(part: TemplatePart): string {
   return `%[path,${regsub(segments, '')}${part.orSlash ? `,${regsub('^/?', '/')}` : ''}]`;
 }
 
+/** Each reference to a group repeats the whole expression. */
+const maxFormatLength = 128 * 1024;
+
 /** A template as one word in HAProxy's log format. */
-export const format = (template: Template): string => word(template.map(formatPart).join('')) || '%[str()]';
+export function format(template: Template): string {
+  let text = '';
+  for (const part of template) {
+    text += formatPart(part);
+    if (text.length > maxFormatLength)
+      throw new InvalidValue('a rewrite, redirect or header is too long: use fewer references such as $1');
+  }
+  return word(text) || '%[str()]';
+}

@@ -168,11 +168,11 @@ export function routeLookup({ listeners, routes, boundaries }: Routing, backends
     const rank = rankOf(route);
     if (hasOnlyPath(route)) {
       const key = `${id}:${pathKey(route.path)}`;
-      if (!paths.has(key)) paths.set(key, `${isGuarded(route) ? '+' : ''}${rank}|${backends.nameOf(route.action)}`);
+      if (!paths.has(key)) paths.set(key, `${isGuarded(route) ? '+' : ''}${rank}|${backends.nameOf(route)}`);
       continue;
     }
     withRules.add(id);
-    const name = backends.nameOf(route.action);
+    const name = backends.nameOf(route);
     const acls = (reading: string): string[] => [
       `{ var(txn.sites) -m sub |${id}| }`,
       pathAcl(route.path, reading),

@@ -20,6 +20,6 @@ export function fuzz(data: Buffer): void {
   const recorded = readHostRecord(undefined);
   const { routes } = ingressRouting({ ingresses, recorded, references, httpPort: 80, httpsPort: 0 });
   const backends = new Backends('auth');
-  for (const line of backends.backends.get(backends.nameOf(routes[0]!.action))!.lines)
+  for (const line of backends.backends.get(backends.nameOf(routes[0]!))!.lines)
     assert.doesNotMatch(line.replace(/ string "\d+ [a-z ]+"/, ''), /["'#$]|[^ -~]/);
 }
