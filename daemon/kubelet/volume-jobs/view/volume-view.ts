@@ -44,20 +44,25 @@ type Reading<T> = Omit<ViewResult<T>, 'notes'>;
 
 const diskIsFull = new Error('it would have filled the disk');
 
+/** For a volume that pods write while links are followed. Any user can ask for a clone and read it; a backup is better than none. */
+function refuseClone({ operation }: JobContext): void {
+  if (operation.type === 'Clone')
+    throw new Error('this node has no nosymfollow, which needs Linux 5.10: stop the pods of the volume to clone it');
+}
+
 /** Returns what `use` has returned, and the name that it has given to its backup. */
 async function show<T>(
   context: JobContext,
   { notes }: InstantOptions,
   { source, fileList, expected }: { source: ViewSource; fileList?: string | undefined; expected: Consistency },
   use: Use<T>,
-): Promise<{ value: T; backup: string | undefined }> {
+): Promise<{ value: T; backup: string | undefined; followsLinks: boolean }> {
   const { operation, signal } = context;
   const path = viewPathOf(operation.source);
   const wrap = wrapperFor(source, path);
-  if (!(await blocksLinks(wrap, path, signal)) && (expected === 'Live' || expected === 'Hooks')) {
-    // Any user can ask for a clone, again and again, and reads the result. A backup is better than none.
-    if (operation.type === 'Clone')
-      throw new Error('this node has no nosymfollow, which needs Linux 5.10: stop the pods of the volume to clone it');
+  const followsLinks = !(await blocksLinks(wrap, path, signal));
+  if (followsLinks && (expected === 'Live' || expected === 'Hooks')) {
+    refuseClone(context);
     notes.push('this node has no nosymfollow, so a link that a pod made meanwhile may have been followed');
   }
   let backup: string | undefined;
@@ -71,7 +76,7 @@ async function show<T>(
       backup = name;
     },
   });
-  return { value, backup };
+  return { value, backup, followsLinks };
 }
 
 async function readSnapshot<T>(context: JobContext, options: InstantOptions, method: Method, use: Use<T>) {
@@ -112,7 +117,7 @@ async function readInPlace<T>(
   if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
   const quiet = users.length === 0 ? 'Stopped' : 'Hooks';
   const expected = (users.length === 0 || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
-  const { value, backup } = await show(context, options, { source: { directory }, expected }, use);
+  const { value, backup, followsLinks } = await show(context, options, { source: { directory }, expected }, use);
   const after = await usersOf(context, context.operation.source);
   if (backup !== undefined) {
     const inodes = [...new Set([...mappedBefore, ...(await mappedInodes(context, after))])];
@@ -120,6 +125,7 @@ async function readInPlace<T>(
     await rememberBackup(context, { backup, mapped });
   }
   const hasHeld = !watch.hasSeenStart && containerIds(after) === containerIds(users);
+  if (followsLinks && !hasHeld) refuseClone(context);
   return { value, consistency: hasHeld ? expected : 'Live' };
 }
 
