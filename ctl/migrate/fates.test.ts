@@ -114,6 +114,9 @@ t.test("check says nothing of another controller's Ingress, and gives the flag f
     spec: { ingressClassName: 'kong' },
   });
   t.same(subjectsOf([traefikChart('traefik'), ingressClass('kong'), guarded]), {});
-  const report = checked([object('apps/v1', 'DaemonSet', 'kube-flannel/kube-flannel-ds')]);
+  const report = checked([
+    object('apps/v1', 'DaemonSet', 'kube-flannel/kube-flannel-ds'),
+    object('v1', 'Pod', 'kube-flannel/kube-flannel-ds-a', { spec: { hostNetwork: true, containers: [] } }),
+  ]);
   t.match(formatReport(report), /first server needs:\n.* --disable network\n/);
 });
