@@ -23,6 +23,8 @@ export interface AddressOwner {
   readonly description: string;
   /** Each of these shows that a node has the address all the same. */
   readonly yieldsTo: readonly AddressProof[];
+  /** The owner's addresses, if it has several. Nodes at two sites that share one may share the other, for which they have no proof. */
+  readonly addresses?: readonly string[];
 }
 
 interface Question {
@@ -74,7 +76,10 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
       (node) => node.metadata.name !== asking && hasAddress(node, address),
     );
     const yieldsTo: AddressProof[] = holders.some(isNodeReady) ? ['certificate'] : ['certificate', 'source'];
-    return holders[0] !== undefined && { description: `that of the node ${holders[0].metadata.name}`, yieldsTo };
+    const [holder] = holders;
+    if (holder === undefined) return false;
+    const addresses = internalIpsOf(holder).map(unmappedIp);
+    return { description: `that of the node ${holder.metadata.name}`, yieldsTo, addresses };
   },
 
   ({ address, registry }) => {

@@ -105,6 +105,7 @@ await t.test('honest nodes report what they have', async (t) => {
       'ok',
       `${address} at another site, or in an overlapping range`,
     );
+  t.equal(await report(internal('192.0.2.2', '2001:db8::2'), edge('192.0.2.2')), 'ok', 'both families at another site');
   t.equal(
     await report(internal('127.0.0.9'), edge('192.0.2.3', '127.0.0.9')),
     'ok',

@@ -78,9 +78,9 @@ function nodeProblem(node: Node, old: Node, writer: Writer): string | undefined 
     if (fresh.length > 0 && new Set(ips.map(isIP)).size < ips.length)
       return 'is not allowed to report more than one internal address of each IP family';
     for (const address of added(fresh, internalIpsOf(old)).map(canonicalIp)) {
-      const proofs = proofsOf(address, writer.socket);
       const owner = ownersOf({ ...writer, address, asking: writer.name }).find(
-        ({ yieldsTo }) => !yieldsTo.some((proof) => proofs[proof]),
+        ({ yieldsTo, addresses = [address] }) =>
+          !addresses.some((each) => yieldsTo.some((proof) => proofsOf(each, writer.socket)[proof])),
       );
       if (owner !== undefined)
         return `is not allowed to report the address ${address}, which is ${owner.description}: give the node another with --node-ip or --node-ipv6`;
