@@ -151,8 +151,8 @@ export class SpdyConnection {
     let bytes = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
     while (bytes.length >= headBytes) {
       const length = bytes.readUInt32BE(4) & 0xffffff;
-      if (length > maxFrameBytes) return void this.#socket.destroy();
-      if (bytes.length < headBytes + length) break;
+      if (length > maxFrameBytes) this.#socket.destroy();
+      if (length > maxFrameBytes || bytes.length < headBytes + length) break;
       this.#frame(bytes, bytes.subarray(headBytes, headBytes + length));
       bytes = bytes.subarray(headBytes + length);
     }
