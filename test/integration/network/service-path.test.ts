@@ -9,6 +9,7 @@ import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { startDns } from '../../../daemon/dns/dns.ts';
+import { keepDnsService } from '../../../daemon/dns/dns-service.ts';
 import { removePortSharing } from '../../../daemon/dns/port-sharing.ts';
 import { Responder, stopResponder } from '../../../daemon/dns/responder.ts';
 import { frame, question } from '../../../daemon/dns/testing/test-dns.ts';
@@ -205,7 +206,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('the DNS Service is there for users to see', async (t) => {
-    const service = await client.get(services, { namespace: 'kube-system', name: 'kube-dns' });
+    const leader = keepDnsService(client, dnsIp, logger);
+    t.teardown(() => leader.stop());
+    const service = await eventually('the leader has made it', () =>
+      client.get(services, { namespace: 'kube-system', name: 'kube-dns' }),
+    );
     t.match(service.spec, { clusterIP: dnsIp, ports: [{ name: 'dns' }, { name: 'dns-tcp' }, { name: 'metrics' }] });
   });
 
