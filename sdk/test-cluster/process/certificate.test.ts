@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
-import { parseRequest } from '../../../daemon/controllers/certificates/request.ts';
+import { readCertificateRequest } from '../../../daemon/apimachinery/certificate-request.ts';
 import { signRequest } from '../../../daemon/controllers/certificates/sign.ts';
 import { createSigningRequest, sign } from '../../../daemon/transport/tls/certificate.ts';
 import { createCa } from './certificate.ts';
@@ -31,7 +31,7 @@ t.test("OpenSSL's strict checks accept a certificate for its purpose, from its C
 t.test("balsad's signers can use the CA, whose key identifier is not derived as theirs are", async (t) => {
   const ca = createCa('kubernetes');
   const { csr } = await createSigningRequest('jane', []);
-  const parsed = parseRequest({ spec: { request: Buffer.from(csr).toString('base64') } });
+  const parsed = readCertificateRequest(Buffer.from(csr).toString('base64'));
   for (const certificate of [
     await signRequest(ca, parsed, ['client auth'], undefined, new Date()),
     await sign(ca, csr, { commonName: 'jane', usages: ['client'], days: 1 }, new Date()),
