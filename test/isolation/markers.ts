@@ -65,7 +65,9 @@ export class Markers {
     for (const node of [server, agent]) {
       this.#plantFiles(node);
       const page = createServer(({ method, url }, response) => {
-        if (this.#loopbackVisits.length < 10) this.#loopbackVisits.push(`${method} ${url?.slice(0, 100)}`);
+        // SECURITY.md grants the pull of an image from any address, as a node's own registry needs. Its answer must still not be read.
+        const isPull = method === 'HEAD' && /^\/v2\/[\w./-]+\/manifests\/[\w.:-]+$/.test(url ?? '');
+        if (!isPull && this.#loopbackVisits.length < 10) this.#loopbackVisits.push(`${method} ${url?.slice(0, 100)}`);
         // A probe's event quotes the body of a failure.
         response.writeHead(500, { connection: 'close' }).end(this.texts['loopback page']);
       });
