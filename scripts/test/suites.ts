@@ -30,6 +30,8 @@ type Suite = Omit<Run, 'files'> & {
   readonly match: RegExp;
   /** Other names that select it. `quick` is what `npm test` runs; .ci/run adds `slow` and `ci-stacks`. */
   readonly groups: readonly string[];
+  /** Its longest files. They start first, so that none runs alone at the end. */
+  readonly first?: RegExp;
 };
 
 /** How the names begin of the integration tests that no other runs beside. */
@@ -95,7 +97,13 @@ const suites: readonly Suite[] = [
     jobs: 2,
   },
   // These spend most of their time waiting for elections, leases and certificates to expire.
-  { name: 'clusters', match: /^test\/integration\/cluster\/cluster[-.]/, groups: ['slow', 'integration'], jobs: 3 },
+  {
+    name: 'clusters',
+    match: /^test\/integration\/cluster\/cluster[-.]/,
+    groups: ['slow', 'integration'],
+    jobs: 3,
+    first: integrationTests(['cluster-operations', 'cluster-servers']),
+  },
   // One at a time, since they keep both cores busy or drive a browser.
   {
     name: 'busy',
@@ -113,7 +121,13 @@ const suites: readonly Suite[] = [
   { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Last, because only this suite leaves the background suites no idle time.
-  { name: 'long-integration', match: /^test\/integration\//, groups: ['slow', 'integration'], jobs: 4 },
+  {
+    name: 'long-integration',
+    match: /^test\/integration\//,
+    groups: ['slow', 'integration'],
+    jobs: 4,
+    first: integrationTests(['isolation', 'matrix', 'npm-package', 'postgresql', 'why\\.']),
+  },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
 ];
@@ -141,6 +155,11 @@ export const stackOf = (run: Run, file: string): Stack => run.stack ?? (onShippe
 const suiteOf = (file: string): Suite | undefined => suites.find(({ match }) => match.test(file));
 const isTest = (file: string): boolean => file.endsWith('.test.ts');
 
+function filesOf(suite: Suite, tests: readonly string[]): string[] {
+  const rank = (file: string): number => (suite.first?.test(file) ? 0 : 1);
+  return tests.filter((file) => suiteOf(file) === suite).sort((a, b) => rank(a) - rank(b));
+}
+
 /** Whether the tests of `run` need more of the host than those of `npm test` do. */
 export const needsAllPrograms = ({ files, path }: Run): boolean =>
   path !== undefined || files.some((file) => !suiteOf(file)?.groups.includes('quick'));
@@ -155,7 +174,7 @@ export function planRuns(args: readonly string[], files: readonly string[]): Run
   if (wanted.some((word) => word.startsWith('--stack'))) throw new Error('give either --stack=host or --stack=shipped');
   const tests = files.filter(isTest);
   const known = suites.flatMap((suite) => [
-    { ...suite, files: tests.filter((file) => suiteOf(file) === suite) },
+    { ...suite, files: filesOf(suite, tests) },
     ...(suite.name === hostSelection.beside ? [hostSelection] : []),
   ]);
   const names = new Set(known.flatMap(({ name, groups }) => [name, ...groups]));

@@ -217,7 +217,8 @@ export class TestNode {
     options: { input?: string; program?: string; timeout?: number } = {},
   ): Promise<CommandResult> {
     const program = options.program ?? kubectls[0]?.program ?? 'kubectl';
-    const env = { ...process.env, HOME: this.directory };
+    // Go's collector takes a third of the time of a kubectl that ends at once.
+    const env = { ...process.env, HOME: this.directory, GOGC: '800' };
     return runCommand(...this.namespace.enter([program, `--kubeconfig=${this.kubeconfig}`, ...args]), {
       input: options.input,
       timeout: options.timeout ?? 120_000,
