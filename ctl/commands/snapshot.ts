@@ -131,7 +131,7 @@ const addRepositoryOptions = (command: Command): Command =>
     );
 
 async function restore(name: string | undefined, flags: RestoreFlags): Promise<void> {
-  const { member, clusterToken, replace = false, output, backupConfig: _, volumes, dryRun, ...own } = flags;
+  const { member, clusterToken, replace = false, output, backupConfig: _, volumes, dryRun, trial, ...own } = flags;
   const usesRepository = namesRepository(flags) || (name === undefined && flags.s3 !== true);
   // This form starts the service, so it must agree with it.
   const ofService = usesRepository && own.dataDir === undefined ? readOptions(serviceOptionsFile) : {};
@@ -141,8 +141,8 @@ async function restore(name: string | undefined, flags: RestoreFlags): Promise<v
     throw new UsageError('--member: restore one server from the repository, and let the others join it');
   if (usesRepository) return (await recovery()).restoreFromRepository(config, name, flags);
   if (name === undefined) throw new UsageError('name the snapshot: balsactl snapshot list --s3 shows them');
-  if (volumes !== undefined || dryRun)
-    throw new UsageError('--volumes and --dry-run need --backup-config or --repository');
+  if (volumes !== undefined || dryRun || trial)
+    throw new UsageError('--trial, --volumes and --dry-run need --backup-config or --repository');
   const named = member.map((text) => {
     const [name = '', address = ''] = text.split('=');
     if (name === '' || address === '') throw new UsageError(`--member ${text}: as in --member node-1=10.0.0.1`);
@@ -232,6 +232,7 @@ export function addSnapshot(program: Command): void {
       ).choices(['servers', 'all', 'none']),
     )
     .option('--dry-run', 'from a repository: only show the snapshot and the backups')
+    .option('--trial', 'from a repository: the restored cluster only reads it, so the original can go on')
     .option('--data-dir <directory>', "balsad's --data-dir (default: /var/lib/balsa)")
     .option('--node-name <name>', "balsad's --node-name (default: the host name)")
     .option('--node-ip <address>', "balsad's --node-ip (default: that of the default route)")

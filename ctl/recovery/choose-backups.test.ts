@@ -1,5 +1,5 @@
 import t from 'tap';
-import { chooseSnapshot, newestBackups } from './choose-backups.ts';
+import { backupsFor, chooseSnapshot } from './choose-backups.ts';
 
 /** Rows of `id cluster incarnation [volume]`, newest first. */
 const repository = (...rows: string[]) =>
@@ -25,12 +25,27 @@ t.test('the newest snapshot is chosen, unless another cluster uses the repositor
   t.throws(() => chooseSnapshot(repository('s3 c 1', 's2 c 1', 's1 d 5'), undefined), /several clusters.*s3.*s1/s);
   t.throws(() => chooseSnapshot(repository('s3 c 2', 's2 c 1', 's1 c 2'), undefined), /several clusters.*s3.*s2/s);
   t.equal(chooseSnapshot(repository('s4 c 1', 's3 c 1', 's2 c 2', 's1 c 1'), undefined).id, 's4', 'a trial has ended');
+  t.throws(() => chooseSnapshot(repository('v c 1 pvc', 's2 c 2', 's1 c 1'), undefined), /trial restore.*s1.*s2/s);
 });
 
 t.test("a volume gets neither another cluster's backup nor a trial restore's", async (t) => {
   const all = repository('other d 9 a', 'trial c 3 a', 'a2 c 2 a', 's c 2', 'a1 c 1 a', 'b1 c 1 b');
   t.same(
-    newestBackups(all, all[3]).map(({ id }) => id),
+    backupsFor(all, all[3]).map(({ id }) => id),
     ['a2', 'b1'],
   );
+});
+
+t.test('an older snapshot gets the volumes of its time, and names the later ones', async (t) => {
+  const all = repository('s3 c 1', 'b2 c 1 b', 'a3 c 1 a', 's2 c 1', 'b1 c 1 b', 'a2 c 1 a', 's1 c 1', 'a1 c 1 a');
+  t.match(backupsFor(all, all[6]), [
+    { id: 'b1', isAfterSnapshot: true, doubt: /newer than the snapshot/ },
+    { id: 'a1', isAfterSnapshot: false, doubt: /backup a3 .* has later ones/ },
+  ]);
+});
+
+t.test('a live copy is taken with a warning that names the last consistent backup', async (t) => {
+  const all = repository('s c 1', 'a2 c 1 a', 'a1 c 1 a');
+  all[1].consistency = 'Live';
+  t.match(backupsFor(all, all[0]), [{ id: 'a2', doubt: /database may be damaged.*backup a1/ }]);
 });

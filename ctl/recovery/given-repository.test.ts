@@ -30,3 +30,12 @@ t.test('the restored cluster has the given credentials, and its own rules', asyn
   await t.rejects(restoredWith({ RESTIC_REPOSITORY: '/mnt/copy' }), /RESTIC_PASSWORD/);
   await t.rejects(restoredWith({}), /name a snapshot file, or a repository/);
 });
+
+t.test('the cluster of a trial only reads the repository', async (t) => {
+  const given = await givenRepository({}, { RESTIC_REPOSITORY: '/mnt/copy', RESTIC_PASSWORD: 'p' });
+  const isReadOnly = (isTrial: boolean) =>
+    parseBackupConfig(
+      withRepository({ settings: {}, unsettled: [] }, given, 'test', isTrial).settings.backupConfig.text,
+    ).readOnly;
+  t.same([isReadOnly(true), isReadOnly(false)], [true, false]);
+});

@@ -62,13 +62,21 @@ function fieldsOf(text: string | undefined): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== '' && value !== null));
 }
 
-/** The settings with the repository as it was given. The cluster keeps its schedule, and other keys while the location is the same. */
-export function withRepository(record: SettingsRecord, { text }: GivenRepository, setBy: string): SettingsRecord {
+/**
+ * The settings with the repository as it was given. The cluster keeps its schedule, and other keys while the location is the same.
+ * The cluster of a trial only reads the repository.
+ */
+export function withRepository(
+  record: SettingsRecord,
+  { text }: GivenRepository,
+  setBy: string,
+  isTrial = false,
+): SettingsRecord {
   const setting = record.settings['backupConfig'];
   const [stored, given] = [fieldsOf(setting?.text), fieldsOf(text)];
   const isSamePlace = stored['repository'] === given['repository'];
   const kept = Object.entries(stored).filter(([key]) => isSamePlace || policyKeys.includes(key));
-  const merged = toText({ ...Object.fromEntries(kept), ...given });
+  const merged = toText({ ...Object.fromEntries(kept), ...given, ...(isTrial && { readOnly: true }) });
   const backupConfig = { value: setting?.value ?? '/backup.yaml', text: merged, origin: 'command', setBy } as const;
   return {
     ...record,

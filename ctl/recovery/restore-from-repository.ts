@@ -14,7 +14,7 @@ import { connect } from '../client/connection.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, tell, toJson } from '../output/output.ts';
 import { followRestores } from '../volumes/restore-node.ts';
-import { ageOf, chooseSnapshot, formatSnapshots, newestBackups } from './choose-backups.ts';
+import { ageOf, backupsFor, chooseSnapshot, formatSnapshots } from './choose-backups.ts';
 import { givenRepository, type RepositoryFlags, withRepository } from './given-repository.ts';
 import { requireRoom } from './room.ts';
 import { type PlanOptions, planVolumes, type VolumePlan } from './volume-plan.ts';
@@ -23,6 +23,7 @@ export interface RecoveryFlags extends OutputFlags, RepositoryFlags {
   readonly volumes?: PlanOptions['choice'];
   readonly replace?: boolean;
   readonly dryRun?: boolean;
+  readonly trial?: boolean;
 }
 
 const actionTexts = { restore: 'restore here', keep: 'keep the files on this disk', stay: 'stays', wait: 'see below' };
@@ -40,6 +41,12 @@ function formatPlan(snapshot: Backup, plans: readonly VolumePlan[], { nodeName }
   const directories = new Set(plans.flatMap(({ operation }) => (operation ? join(operation.target.path, '..') : [])));
   const notes = [
     ...plans.flatMap(({ namespace, claim, note }) => (note ? `${namespace}/${claim}: ${note}` : [])),
+    ...plans.flatMap(({ namespace, claim, action, backup }) =>
+      action === 'restore' && backup?.doubt ? `${namespace}/${claim}: ${backup.doubt}` : [],
+    ),
+    ...(plans.some(({ action, backup }) => action === 'restore' && backup?.doubt)
+      ? ['To take another backup afterwards: balsactl volume restore <claim> --backup <id>']
+      : []),
     ...[...staying].map(
       (node) => `If ${node} is lost too: balsactl volume restore --from-node ${node} --to ${nodeName}`,
     ),
@@ -84,8 +91,8 @@ export async function restoreFromRepository(config: Config, id: string | undefin
   const { plans, restored } = await withClusterSnapshot(given.repository, snapshot, async (path, label) => {
     const objects = await readSnapshotObjects(path);
     requireReadable(label, objects.hasUnreadableVolumes, flags);
-    const backups = objects.hasUnreadableVolumes ? [] : newestBackups(all, snapshot);
-    const plan = () => planVolumes({ config, snapshot, objects, servers: label?.servers ?? [], backups, choice });
+    const backups = objects.hasUnreadableVolumes ? [] : backupsFor(all, snapshot);
+    const plan = () => planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
     let plans = await plan();
     (flags.output === 'json' ? process.stderr : process.stdout).write(formatPlan(snapshot, plans, config));
     await requireRoom(plans, (backup) => bytesToRestore(given.repository, backup, {}));
@@ -97,7 +104,9 @@ export async function restoreFromRepository(config: Config, id: string | undefin
     }
     const changes = [
       ...plans.flatMap(({ changed }) => (changed ? putVolume(changed) : [])),
-      ...(objects.settings ? [putSettings(withRepository(objects.settings, given, 'balsactl snapshot restore'))] : []),
+      ...(objects.settings
+        ? [putSettings(withRepository(objects.settings, given, 'balsactl snapshot restore', flags.trial))]
+        : []),
     ];
     const servers = [{ name: nodeName, address: nodeIp }];
     return { plans, restored: await restoreCluster({ snapshot: path, label, config, servers, replace, changes }) };
@@ -109,6 +118,7 @@ export async function restoreFromRepository(config: Config, id: string | undefin
   if (dryRun) return;
   if (keptIn !== undefined) hint(`the previous data is kept in ${keptIn}`);
   hints.forEach(hint);
+  if (!flags.trial) hint('this cluster backs up into the same repository. To only try a restore, use --trial');
   if (!(await bringUp(config, plans)))
     hint('start balsad here: it restores the volumes, and then starts their pods. balsactl status shows how far it is');
 }

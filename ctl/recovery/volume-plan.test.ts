@@ -7,7 +7,6 @@ import { requireRoom } from './room.ts';
 import { planVolumes } from './volume-plan.ts';
 
 const directory = 'pvc-1_shop_data';
-const snapshot = { time: new Date(2000) };
 const nodes = ['server', 'agent'].map((name) => ({ metadata: { name } }));
 
 /** The plan for one volume of generation 2. `onDisk`: the generation of its directory on this machine. */
@@ -34,10 +33,10 @@ async function planOf(t: Test, situation) {
   const volume = { ...localPathObject({ volume: 'pvc-1', node, path }, spec), status: { phase: 'Bound' } };
   volume.metadata.uid = 'uid';
   Object.assign(volume.metadata.annotations, { 'balsa.io/directory-generation': '2', 'balsa.io/make-directory': '3' });
-  const backups = backup ? [{ id: 'abcdef', volume: 'pvc-1', node, time: new Date(3000), ...backup }] : [];
+  const backups = backup ? [{ id: 'abcdef', volume: 'pvc-1', node, isAfterSnapshot: true, ...backup }] : [];
   const config = { nodeName, dataDir, role: ['server', 'agent'] };
   const objects = { volumes: [volume], nodes, classes: [{ metadata: { name: 'disk' }, parameters: { path: parent } }] };
-  return { here, plans: await planVolumes({ config, snapshot, objects, servers: ['server'], backups, choice }) };
+  return { here, plans: await planVolumes({ config, objects, servers: ['server'], backups, choice }) };
 }
 
 const restores = { action: 'restore', operation: { type: 'Restore', backup: 'abcdef', isRecovery: true } };
@@ -58,7 +57,7 @@ for (const [title, situation, expected] of [
   ['an empty directory in its place', { nodeName: 'server', onDisk: 2, isEmptied: true }, unordered('wait', /Move it/)],
   ['no backup', { backup: null }, unordered('wait', /no backup/)],
   ['moved to an agent since', { backup: { node: 'agent' } }, unordered('wait', /accept pvc-1 --node agent/)],
-  ['moved from an agent before', { backup: { node: 'agent', time: new Date(1000) } }, restores],
+  ['moved from an agent before', { backup: { node: 'agent', isAfterSnapshot: false } }, restores],
   ['moved from an agent since', { node: 'agent', backup: { node: 'server' } }, restores],
   ['grown since', { backup: { size: '2Gi' } }, { changed: { spec: { capacity: { storage: '2Gi' } } } }],
   ["in its class's path", { parent: '/nonexistent' }, { operation: { target: { path: `/nonexistent/${directory}` } } }],

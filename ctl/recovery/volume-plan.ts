@@ -16,17 +16,16 @@ import type { Config } from '../../daemon/config/options.ts';
 import { defaultVolumesDirectory, exists } from '../../daemon/kubelet/volumes/local-path-directories.ts';
 import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/kubelet/volumes/local-path-identity.ts';
 import { imageOf } from '../../daemon/kubelet/volumes/local-path-image.ts';
-import type { Backup } from '../../daemon/restic/backups.ts';
 import { placeOn } from '../volumes/restore-node.ts';
+import type { ChosenBackup } from './choose-backups.ts';
 
 export interface PlanOptions {
   readonly config: Pick<Config, 'nodeName' | 'dataDir' | 'role'>;
-  readonly snapshot: Backup;
   readonly objects: Pick<SnapshotObjects, 'volumes' | 'nodes' | 'classes'>;
   /** The snapshot's servers. */
   readonly servers: readonly string[];
-  /** The newest of each volume. */
-  readonly backups: readonly Backup[];
+  /** One of each volume. */
+  readonly backups: readonly ChosenBackup[];
   /** Whose volumes come to this machine. */
   readonly choice: 'servers' | 'all' | 'none';
 }
@@ -36,7 +35,7 @@ export interface VolumePlan {
   readonly claim: string;
   /** Where the volume was. */
   readonly node: string;
-  readonly backup: Backup | undefined;
+  readonly backup: ChosenBackup | undefined;
   /** `keep`: the files on this disk are used. `stay`: the volume is another node's. `wait`: the user must decide. */
   readonly action: 'restore' | 'keep' | 'stay' | 'wait';
   readonly note?: string | undefined;
@@ -63,11 +62,15 @@ function comesHere({ choice, config, servers, objects }: PlanOptions, node: stri
   return choice === 'all' || (choice === 'servers' && (node === config.nodeName || !isAgent));
 }
 
-async function decide(options: PlanOptions, volume: PersistentVolume, backup: Backup | undefined): Promise<Decision> {
-  const { config, snapshot } = options;
+async function decide(
+  options: PlanOptions,
+  volume: PersistentVolume,
+  backup: ChosenBackup | undefined,
+): Promise<Decision> {
+  const { config } = options;
   const local = localPathOf(volume)!;
   const { namespace, name } = volume.spec.claimRef ?? {};
-  const movedTo = backup && backup.time > snapshot.time && backup.node !== local.node ? backup.node : undefined;
+  const movedTo = backup?.isAfterSnapshot && backup.node !== local.node ? backup.node : undefined;
   const moved = movedTo && `it went to node ${movedTo} after the snapshot`;
   const accept = `balsactl volume accept ${local.volume}`;
   const isOwn = local.node === config.nodeName;
@@ -110,7 +113,7 @@ async function decide(options: PlanOptions, volume: PersistentVolume, backup: Ba
 
 /** Reads this machine's disk, and changes nothing. */
 export async function planVolumes(options: PlanOptions): Promise<VolumePlan[]> {
-  const { objects, backups, snapshot } = options;
+  const { objects, backups } = options;
   const plans: VolumePlan[] = [];
   for (const volume of objects.volumes) {
     const local = localPathOf(volume);
@@ -122,7 +125,7 @@ export async function planVolumes(options: PlanOptions): Promise<VolumePlan[]> {
     plans.push({ namespace, claim, node: local.node, backup, ...decision });
   }
   const known = new Set(objects.volumes.map(({ metadata }) => metadata.name));
-  for (const backup of backups.filter(({ volume, time }) => !known.has(volume) && time > snapshot.time)) {
+  for (const backup of backups.filter(({ volume, isAfterSnapshot }) => !known.has(volume) && isAfterSnapshot)) {
     const { namespace = '', claim = '', node = '' } = backup;
     const note = `its volume is newer than the snapshot. If node ${node} still has its files, balsactl volume list shows them. Else, before you apply its workload: balsactl volume restore ${claim} -n ${namespace} --into ${claim}`;
     plans.push({ namespace, claim, node, backup, action: 'wait', note });

@@ -22,6 +22,24 @@ function describe(backup: VolumeBackup): string {
   return escapeControls(`backup ${shortIdOf(backup)} of ${claim} (${facts.join(', ')})`);
 }
 
+const adviceOn: Readonly<Record<string, (other: string, command: string) => string>> = {
+  'earlier claim': (other, command) =>
+    `The claim's own backups come first. An earlier claim of that name has ${other}. To take that: ${command}`,
+  consistent: (other, command) =>
+    `The latest backup comes first, but a database may be damaged in it. The last consistent one is ${other}. To take that: ${command}`,
+  'same moment': (other, command) =>
+    `Its pods have another claim, whose ${other} is of the same moment. A database needs both: ${command}`,
+};
+
+function printOthers({ others }: RestoreBackupResponse): void {
+  for (const { backup, relation } of others) {
+    const { claim, namespace } = backup!;
+    const command = escapeControls(`balsactl volume restore ${claim} -n ${namespace} --backup ${shortIdOf(backup!)}`);
+    const advice = adviceOn[relation]?.(describe(backup!), command);
+    if (advice !== undefined) process.stderr.write(`${advice}\n`);
+  }
+}
+
 /** `balsactl volume restore`. */
 export async function restore({ backups, volumes }: BackupClients, claim: string, flags: RestoreFlags): Promise<void> {
   const { namespace = 'default', into = '', force = false } = flags;
@@ -30,14 +48,18 @@ export async function restore({ backups, volumes }: BackupClients, claim: string
   const subject = `${namespace}/${into || claim}`;
   let id = flags.backup ?? '';
   if (into === '' && !flags.yes) {
-    const { backup, pods } = await order(id, true);
+    const tried = await order(id, true);
+    const { backup, pods } = tried;
     const stop = pods.length === 0 ? '' : `, and stops ${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
     process.stderr.write(`This replaces all files of ${subject} with ${describe(backup!)}${stop}.\n`);
+    printOthers(tried);
     if (!process.stdin.isTTY) throw new Error('nothing was changed: add --yes, or --into <name> for a new claim');
     await confirm('Restore?');
     id = backup!.id;
   }
-  const { backup, operation } = await order(id, false);
+  const ordered = await order(id, false);
+  const { backup, operation } = ordered;
+  if (into !== '' || flags.yes) printOthers(ordered);
   const { error = '', message = '' } = operation === undefined ? {} : await follow(volumes, operation);
   if (error !== '') throw new Error(`the restore of ${subject} failed: ${error}${message && `; ${message}`}`);
   const text =

@@ -30,11 +30,13 @@ export interface BackupConfig {
   readonly schedule: Schedule;
   /** `all`: nothing is pruned. */
   readonly keep: Keep | 'all';
+  /** The cluster restores from the repository, and neither backs up nor prunes. */
+  readonly readOnly: boolean;
 }
 
 const defaultSchedule = '0 2 * * *';
 const defaultKeep: Keep = { last: 3, daily: 7, weekly: 4, monthly: 6 };
-const keys = ['repository', 'password', 'schedule', 'keep', 'env', 'caCert', 'sshKey', 'knownHosts'];
+const keys = ['repository', 'password', 'schedule', 'keep', 'readOnly', 'env', 'caCert', 'sshKey', 'knownHosts'];
 const backends = ['s3', 'sftp', 'rest', 'b2', 'azure', 'gs', 'swift', 'rclone'];
 /** They would replace `repository` or `password`. */
 const reservedVariable = /^RESTIC_(REPOSITORY|PASSWORD)(_|$)/;
@@ -202,6 +204,14 @@ function readKeep(field: Field | undefined): BackupConfig['keep'] {
     : field.refuse('would keep no backup: to keep every one, write "keep: all"');
 }
 
+function readSwitch(field: Field | undefined): boolean {
+  if (field === undefined) return false;
+  return ['true', 'false'].includes(field.text()) ? field.text() === 'true' : field.refuse('must be true or false');
+}
+
+export const isReadOnlyMessage =
+  'the backup repository is read-only for this cluster, as after a trial restore: to back up, run balsactl config set backup-config=<file>';
+
 /** Throws InputError. */
 export function parseBackupConfig(text: string, file = '--backup-config'): BackupConfig {
   const root = readRoot(text, file);
@@ -217,6 +227,7 @@ export function parseBackupConfig(text: string, file = '--backup-config'): Backu
     },
     schedule: readSchedule(fields.get('schedule')),
     keep: readKeep(fields.get('keep')),
+    readOnly: readSwitch(fields.get('readOnly')),
   };
 }
 

@@ -3,7 +3,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupOriginOf } from '../client/volume-backups.ts';
 import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
-import { backupConfigOf } from '../config/backup-config.ts';
+import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { scheduleUser } from '../restic/backups.ts';
@@ -22,7 +22,9 @@ export async function startVolumeBackups(
 ): Promise<{ statuses(): ComponentStatus[] }> {
   const { config, logger } = context;
   const backupConfig = backupConfigOf(config)!;
-  const { repository } = backupConfig;
+  const { repository, readOnly } = backupConfig;
+  if (readOnly)
+    return { statuses: () => [{ name: 'repository', state: 'running', restarts: 0, message: isReadOnlyMessage }] };
   const client = leader.clientFor({ ...administrator, name: scheduleUser });
   const origin = () => backupOriginOf(client, running);
   const saveSnapshot = isExternal(running)
@@ -44,6 +46,7 @@ export async function startVolumeBackups(
 }
 
 export function startRoundWatch({ api }: NodeNeeds<'api'>, { config, node, logger }: NodeContext): RoundWatch {
-  const { schedule } = backupConfigOf(config)!;
+  const { schedule, readOnly } = backupConfigOf(config)!;
+  if (readOnly) return { problem: () => undefined, stop: async () => {} };
   return watchRounds({ client: api.clientFor(administrator), schedule, clock, logger, isLeader: () => node.isLeader });
 }

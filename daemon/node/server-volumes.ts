@@ -24,11 +24,11 @@ export async function startVolumeOperations(
   context: NodeContext,
 ): Promise<void> {
   const { config, logger, onStop } = context;
-  const repository = backupConfigOf(config)?.repository;
+  const backupConfig = backupConfigOf(config);
   const backups =
-    repository &&
+    backupConfig &&
     (await import('../volumes/backup-steps.ts')).backupSteps({
-      repository,
+      ...backupConfig,
       store: store.running,
       dataDir: config.dataDir,
     });

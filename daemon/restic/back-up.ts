@@ -118,6 +118,7 @@ export async function backUpDirectory(
     if (!isResticError(error, 'Incomplete')) throw error;
     if (errors.serious > 0 || errors.harmless === 0)
       throw await forgetIncomplete(repository, request, options, error.message);
+    options.onWarning?.(error.message);
   }
   if (snapshot === '') throw new ResticError('Failed', 'restic backup has named no snapshot');
   await confirmStored(repository, snapshot, options.signal);

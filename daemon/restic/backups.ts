@@ -1,5 +1,6 @@
 // Balsa's backups are restic snapshots with tags of the form `name=value`.
 import type { Repository } from '../config/backup-config.ts';
+import { newestFirst } from './descent.ts';
 import { type ResticOptions, runRestic } from './run-restic.ts';
 
 /** Each fact's tag. Backups outlive releases, so a name never changes. */
@@ -10,6 +11,10 @@ const tagNames = {
   cluster: 'cluster',
   /** Changes with each restore of the cluster. */
   incarnation: 'incarnation',
+  /** One more than the highest that the cluster had in the repository. It orders backups whatever the clocks say. */
+  sequence: 'sequence',
+  /** The sequence number of the incarnation's first backup, which may have been pruned. */
+  firstSequence: 'first-sequence',
   namespace: 'namespace',
   namespaceUid: 'namespace-uid',
   claim: 'claim',
@@ -22,11 +27,15 @@ const tagNames = {
   orderedBy: 'ordered-by',
   /** The ID of the volume's operation. */
   operation: 'operation',
+  /** How many volumes the operation backed up at one moment, if several. */
+  group: 'group',
   /** The volume's capacity, as a quantity. */
   size: 'size',
   storageClass: 'class',
   /** Joined by `+`. */
   accessModes: 'modes',
+  /** The claim's labels and annotations: see `encodeClaimMetadata`. */
+  claimMetadata: 'claim-metadata',
   /** What the files took on the disk. */
   usedBytes: 'used-bytes',
 } as const;
@@ -89,8 +98,6 @@ export async function listBackups(
   const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...tagFlags(filter)];
   const output = await runRestic(repository, args, options);
   const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
-  return snapshots
-    .map(backupOf)
-    .filter(({ kind }) => kind === 'volume' || kind === 'cluster')
-    .sort((a, b) => b.time.getTime() - a.time.getTime());
+  const backups = snapshots.map(backupOf).filter(({ kind }) => kind === 'volume' || kind === 'cluster');
+  return newestFirst(backups, Date.now());
 }

@@ -39,6 +39,7 @@ const failures: readonly { reason: ResticReason; exitCode: number; oldText?: Reg
 /** restic's texts for failures without an exit code. */
 const texts = {
   missingBucket: / returned error, retrying after .*The specified bucket does not exist\.?$/,
+  lockNotSaved: /Save\(<lock\/|unable to create lock/,
   noSftpSession: /unable to start the sftp session/,
 };
 
@@ -97,6 +98,9 @@ export function missingBucketIn(stderrLine: string, repository: Repository): Res
   if (!texts.missingBucket.test(stderrLine)) return undefined;
   return new ResticError('NoRepository', `the bucket of ${displayLocation(repository)} does not exist`);
 }
+
+/** restic retries that for 15 minutes too. */
+export const isLockNotSaved = (stderrLine: string): boolean => texts.lockNotSaved.test(stderrLine);
 
 export const isDirectory = ({ location }: Repository): boolean => /^(\/|local:)/.test(location);
 

@@ -3,12 +3,12 @@ import { resolve } from 'node:path';
 import type { Repository } from '../config/backup-config.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';
 import type { Backup } from './backups.ts';
-import { isResticError, parseMessage } from './errors.ts';
+import { isLockNotSaved, isResticError, parseMessage, ResticError } from './errors.ts';
 import { type ResticOptions, runRestic } from './run-restic.ts';
 import { findRestic } from './versions.ts';
 
 export type RestoredBackup = Pick<Backup, 'id' | 'path' | 'usedBytes'>;
-type Options = Pick<ResticOptions, 'signal' | 'dataDir'>;
+type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'onWarning'>;
 
 /** Stays empty on the host. */
 const target = '/run/balsa-volumes';
@@ -72,14 +72,16 @@ export async function restoreDirectory(
         ...['unshare', '-m', '--propagation', 'slave', '/bin/sh', '-c', mountScript, 'restore'],
         ...[directory, mountPoint, program, ...args],
       ],
-      onLine(line) {
+      onLine(line, stream) {
+        if (stream === 'stderr' && isLockNotSaved(line))
+          throw new ResticError('Locked', 'restic cannot lock the repository');
         const status = parseMessage<{ bytes_restored: number; total_bytes: number }>(line);
         if (status?.message_type !== 'status') return;
         doneBytes = status.bytes_restored ?? 0;
         onProgress(doneBytes, status.total_bytes ?? 0);
       },
     });
-  // A lock keeps a prune away, but a dead node's lock must not hold up a restore. restic checks what it reads.
+  // A lock keeps a prune away, but neither a dead node's lock nor a read-only or full repository may hold up a restore. restic checks what it reads.
   await restore().catch((error: unknown) =>
     isResticError(error, 'Locked') ? restore('--no-lock') : Promise.reject(error),
   );

@@ -52,6 +52,13 @@ t.test('an error has a reason and no secret', async (t) => {
   await t.rejects(runRestic(repository, ['12']), { reason: 'WrongPassword' });
 });
 
+t.test('the warnings of a run that succeeds are passed on, without secrets', async (t) => {
+  installRestic(t, 'echo "cannot set xattr with $RESTIC_PASSWORD" >&2');
+  const warnings: string[] = [];
+  await runRestic(repository, ['restore'], { onWarning: (text) => warnings.push(text) });
+  t.same(warnings, ['restic restore warns: cannot set xattr with ***']);
+});
+
 t.test('a stale lock is removed, unless locks are to be kept', async (t) => {
   const { calls } = installRestic(t, '[ $command != unlock ] || : > free; [ -e free ] || exit 11');
   await t.rejects(runRestic(repository, ['backup'], { keepsLocks: true }), { reason: 'Locked' });

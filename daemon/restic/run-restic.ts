@@ -3,7 +3,7 @@ import type { Repository } from '../config/backup-config.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import { type Access, withAccess } from './access.ts';
 import { withCache } from './cache.ts';
-import { errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
+import { causeOf, errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
 import { defaultProbeTimes, type ProbeTimes, type WatchedRun, watchRepository } from './reachability.ts';
 import { findRestic } from './versions.ts';
@@ -29,6 +29,8 @@ export interface ResticOptions {
   readonly keepsLocks?: boolean;
   /** Called before each wait for a lock. */
   onLocked?(): void;
+  /** Gets the end of the standard error of a run that has succeeded, without secrets. */
+  onWarning?(text: string): void;
   /** While it grows, the repository counts as reachable. */
   progress?(): number;
   readonly probeTimes?: ProbeTimes;
@@ -84,6 +86,8 @@ async function runOnce(session: Session, args: readonly string[], options: Resti
     const shell = ['/bin/sh', '-c', prelude, 'sh', stdin, stdout];
     const exit = await runProcess([...shell, ...command], { env, cwd, signal, onLine: read });
     if (exit.exitCode !== 0) throw errorOf(name, exit, repository);
+    const warning = causeOf(exit.stderr, repository);
+    if (warning !== '') options.onWarning?.(`restic ${name} warns: ${warning}`);
     return output;
   } finally {
     ending.abort();

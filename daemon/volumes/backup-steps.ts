@@ -1,7 +1,10 @@
 // The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
+import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { encodeClaimMetadata } from '../apimachinery/balsa/claim-metadata.ts';
 import { fillsNewVolume } from '../apimachinery/balsa/volume-operation.ts';
+import { persistentvolumeclaims } from '../apimachinery/types/resources.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../client/volume-backups.ts';
-import type { Repository } from '../config/backup-config.ts';
+import { isReadOnlyMessage, type Repository } from '../config/backup-config.ts';
 import { FairMutex } from '../lib/mutex.ts';
 import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups.ts';
 import { ResticError } from '../restic/errors.ts';
@@ -12,6 +15,7 @@ import type { DataSteps } from './steps.ts';
 
 export interface BackupStepOptions {
   readonly repository: Repository;
+  readonly readOnly: boolean;
   readonly dataDir: string;
   readonly store: StoreIdentity;
 }
@@ -19,10 +23,12 @@ export interface BackupStepOptions {
 /** Each claim that names a backup makes the leader run restic, and any user can make many. */
 const oneAtATime = new FairMutex();
 
-async function backUp({ repository, store }: BackupStepOptions, context: StepContext): Promise<string> {
+async function backUp({ repository, readOnly, store }: BackupStepOptions, context: StepContext): Promise<string> {
+  if (readOnly) throw new StepFailed(isReadOnlyMessage);
   const { client, volume, operation } = context;
   const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
   const { namespace = '', name, uid } = claimRef ?? {};
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: name ?? '' }));
   const facts = {
     kind: 'volume',
     ...(await backupOriginOf(client, store)),
@@ -36,6 +42,7 @@ async function backUp({ repository, store }: BackupStepOptions, context: StepCon
     size: capacity?.['storage'],
     storageClass: storageClassName,
     accessModes: accessModes?.join('+'),
+    claimMetadata: claim && encodeClaimMetadata(claim),
   } as const;
   const input: BackupInput = { repository, facts, now: Date.now() };
   const { id, consistency, notes } = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
@@ -57,10 +64,11 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
   throw new StepFailed(`the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups`);
 }
 
-async function fill(options: BackupStepOptions, context: StepContext): Promise<undefined> {
+async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
   const { id, path, usedBytes } = await backupFor(options, context);
   const input: RestoreInput = { repository: options.repository, backup: { id, path, usedBytes } };
-  await context.runJob(context.operation.target.node, 'restore', input);
+  const warnings = (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;
+  return warnings?.join('; ') || undefined;
 }
 
 export const backupSteps = (options: BackupStepOptions): DataSteps => ({

@@ -227,3 +227,18 @@ await t.test('a node that was given up keeps its volume only if it answers', asy
   t.notOk((await outcome('given-up', 500)).error);
   t.same([localPathOf(await read('given-up')).node, await hasPod()], ['b', false]);
 });
+
+await t.test("a restore stops a broken application's pod, whatever its budget says", async (t) => {
+  const { outcome } = await lead(t);
+  await boundVolume('broken');
+  await user('broken', true);
+  const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] };
+  await client.patch(
+    pods,
+    { namespace: 'default', name: 'broken' },
+    { status },
+    { type: 'merge', subresource: 'status' },
+  );
+  await orderOperation(client, 'broken', { type: 'Restore', orderedBy: 'test', backup: 'backup' });
+  t.equal((await outcome('broken', 60_000)).error, undefined);
+});

@@ -13,15 +13,17 @@ async function usersOf({ client, volume }: StepContext): Promise<Pod[]> {
   return podsUsing((await client.list(pods, { namespace })).items, name);
 }
 
-/** Rejects with an error that is retried while a disruption budget forbids it. */
-async function evict(client: ApiClient, { metadata }: Pod, atOnce: boolean): Promise<void> {
+/** An eviction rejects with an error that is retried while a disruption budget forbids it. */
+async function evict(client: ApiClient, { metadata }: Pod, how: 'Evict' | 'Delete' | 'DeleteAtOnce'): Promise<void> {
   const { namespace = '', name = '', uid = '' } = metadata;
   const deleteOptions = { preconditions: { uid } };
   const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name }, deleteOptions };
   try {
-    if (atOnce) await client.delete(pods, { namespace, name }, { ...deleteOptions, gracePeriodSeconds: 0 });
-    else if (metadata.deletionTimestamp === undefined)
-      await client.createSubresource(pods, { namespace, name }, 'eviction', eviction);
+    if (how === 'DeleteAtOnce')
+      await client.delete(pods, { namespace, name }, { ...deleteOptions, gracePeriodSeconds: 0 });
+    else if (metadata.deletionTimestamp !== undefined) return;
+    else if (how === 'Delete') await client.delete(pods, { namespace, name }, deleteOptions);
+    else await client.createSubresource(pods, { namespace, name }, 'eviction', eviction);
   } catch (cause) {
     if (isApiError(cause, 'TooManyRequests'))
       throw new Error(`a PodDisruptionBudget does not allow pod ${name} to stop`, { cause });
@@ -50,7 +52,11 @@ export async function stopPods(context: StepContext): Promise<undefined> {
       const problem = operation.force || isGivenUp ? undefined : whyPodStays(pod);
       if (problem !== undefined) throw new StepFailed(problem);
     }
-    for (const pod of users) await evict(client, pod, isGivenUp);
+    for (const pod of users) {
+      // A disruption budget refuses the eviction of a broken application's pods, which is when a restore is needed.
+      const isBroken = operation.type === 'Restore' && !isConditionTrue(pod.status?.conditions, 'Ready');
+      await evict(client, pod, isGivenUp ? 'DeleteAtOnce' : isBroken ? 'Delete' : 'Evict');
+    }
     await report({ waitingFor: `pod ${users[0]?.metadata.name} to stop` });
     await nextChange();
     isGivenUp = await isSourceGivenUp(context);
@@ -62,5 +68,5 @@ export async function stopPods(context: StepContext): Promise<undefined> {
 export async function evictStragglers(context: StepContext): Promise<void> {
   for (const pod of await usersOf(context))
     if (pod.spec.nodeName !== context.operation.target.node && whyPodStays(pod) === undefined)
-      await evict(context.client, pod, false);
+      await evict(context.client, pod, 'Evict');
 }

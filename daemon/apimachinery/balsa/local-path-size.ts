@@ -26,3 +26,7 @@ export const bytesOf = (text: string | undefined): number => Number(tryParseQuan
 /** The bytes that a volume has, and that its copy must have. A growth counts once the node has reported it. */
 export const sizeOf = ({ metadata, spec }: PersistentVolume): number =>
   Math.max(bytesOf(spec.capacity?.['storage']), bytesOf(metadata.annotations?.[grownAnnotation]));
+
+/** The larger size that a restore needs if files shared their blocks, which a backup does not record. A new volume has a tenth to spare. */
+export const sizeToRestore = (size: string | undefined, usedBytes: number): string | undefined =>
+  usedBytes > bytesOf(size) * 1.1 ? `${Math.ceil(usedBytes / 2 ** 20)}Mi` : undefined;

@@ -1,10 +1,11 @@
 // The cluster's snapshots in the restic repository of --backup-config. Each is a restic snapshot of one file, /cluster.snapshot.
-import { mkdir, realpath, rm } from 'node:fs/promises';
+import { mkdir, realpath, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Repository } from '../../config/backup-config.ts';
 import { Mutex } from '../../lib/mutex.ts';
-import { type Backup, type BackupFacts, shortId, tagFlags } from '../../restic/backups.ts';
+import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../restic/backups.ts';
+import { placeAfter } from '../../restic/descent.ts';
 import { parseMessage } from '../../restic/errors.ts';
 import { type ResticOptions, runRestic } from '../../restic/run-restic.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
@@ -33,7 +34,9 @@ export function saveClusterSnapshot(repository: Repository, { facts, take, ...op
     try {
       const path = join(directory, fileName);
       await writeSnapshot({ path, draft: `${path}.part` }, (await take()).bytes, signal);
-      const args = ['backup', '--json', '--quiet', '--force', ...tagFlags({ ...facts, kind: 'cluster' }), fileName];
+      const place = placeAfter(await listBackups(repository, { cluster: facts.cluster }, options), facts);
+      const tags = tagFlags({ ...facts, ...place, kind: 'cluster', usedBytes: String((await stat(path)).size) });
+      const args = ['backup', '--json', '--quiet', '--force', ...tags, fileName];
       const output = await runRestic(repository, args, { ...options, cwd: directory, isLowPriority: true });
       const id = output
         .split('\n')

@@ -4,6 +4,7 @@ import type { Schedule } from '../../apimachinery/cron/schedule.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { clockToleranceMs } from '../../restic/descent.ts';
 
 export const stateKey = { namespace: 'kube-system', name: 'balsa-volume-backups' } as const;
 export const deleteStateCommand = `kubectl delete configmap -n ${stateKey.namespace} ${stateKey.name}`;
@@ -66,9 +67,6 @@ export function withNewRound(state: BackupState, now: number): BackupState {
   const firstRoundAt = Math.min(state.firstRoundAt ?? now, now);
   return { ...state, firstRoundAt, round: now, snapshot: behind(state.snapshot), prune: behind(state.prune) };
 }
-
-/** Servers' clocks may differ by this much without an effect. */
-export const clockToleranceMs = 60_000;
 
 /** A round that began in the future is from before the clock was set back, and must not hold up the next. */
 export function nextRoundAt({ round }: BackupState, schedule: Schedule, now: number): number {

@@ -33,7 +33,8 @@ t.test('each rule keeps the newest backup of its latest periods', async (t) => {
   t.same(kept({ hourly: 2 }), ['03-11T12', '03-11T00']);
   t.same(kept({ daily: 2 }), ['03-11T12', '03-10T12']);
   t.same(kept({ weekly: 3 }), ['03-11T12', '03-08T12', '03-01T12'], 'a week ends on Sunday');
-  t.same(kept({ last: 2, monthly: 2, yearly: 5 }), ['03-11T12', '03-11T00', '02-28T12', '12-31T12']);
+  t.same(kept({ last: 2, monthly: 2, yearly: 2 }), ['03-11T12', '03-11T00', '02-28T12', '12-31T12']);
+  t.same(kept({ yearly: 3 }), ['03-11T12', '12-31T12', '12-02T00'], 'a count that is left keeps the oldest');
 });
 
 t.test('only this incarnation of this cluster loses backups', async (t) => {
@@ -60,4 +61,22 @@ t.test('wrong clocks cost no backup', async (t) => {
   t.notOk(forget([...three(), last], { lastOperations: new Set(['last']) }).includes(last), 'the last, dated first');
   t.same(forget(three(), { now: 0 }), [], "the leader's is behind");
   t.equal(forget(three(), { keep: { daily: 3 }, now: now * 2 }).length, 0, "the leader's is ahead");
+});
+
+t.test('live copies do not push out the last consistent backup', async (t) => {
+  const steady = ['2026-02-01T00:00', '2026-02-02T00:00'].map((time) => backup(time, { consistency: 'Instant' }));
+  t.same(idsOf(forget([...steady, ...three({ consistency: 'Live' })])), [
+    '2026-02-01T00:00',
+    '2026-03-01T00:00',
+    '2026-03-02T00:00',
+  ]);
+});
+
+t.test("the claims of a pod keep their last common moment while one's backups fail", async (t) => {
+  const of = (volume, day) => backup(`2026-03-0${day}T00:00`, { volume, claimUid: volume, operation: day, group: '2' });
+  const all = [of('log', '1'), of('table', '1'), of('log', '2'), of('table', '2'), of('log', '3'), of('log', '4')];
+  t.same(
+    forget(all).map(({ volume, operation }) => volume + operation),
+    ['log3', 'log1', 'table1'],
+  );
 });

@@ -1,7 +1,8 @@
 // Chooses the backups that pruning removes. `keep` applies as in `restic forget`, with periods in UTC.
 import { type Keep, keepRules } from '../../config/backup-config.ts';
+import { groupBy } from '../../lib/group-by.ts';
 import { type Backup, hasId } from '../../restic/backups.ts';
-import { clockToleranceMs } from './backup-state.ts';
+import { consistentBackups, isDatedAhead, newestFirst } from '../../restic/descent.ts';
 
 const dayMs = 86_400_000;
 
@@ -16,22 +17,23 @@ const periodOf: Readonly<Record<keyof Keep, (backup: Backup) => unknown>> = {
   yearly: ({ time }) => time.getUTCFullYear(),
 };
 
-/** The backups of one series that no rule keeps. Those that a wrong clock has dated after `now` stay, and push out no other. */
-function surplusOf(series: readonly Backup[], keep: Keep, now: number): Backup[] {
-  const newestFirst = series
-    .filter(({ time }) => time.getTime() <= now + clockToleranceMs)
-    .sort((a, b) => b.time.getTime() - a.time.getTime());
-  const kept = new Set(newestFirst.slice(0, 1));
+/**
+ * The backups of one series, newest first, that no rule keeps. A rule with counts left keeps the oldest, as restic's do. Backups that a
+ * wrong clock has dated after `now` stay, and push out no other. Nor does a live copy push out the last consistent backup.
+ */
+function surplusOf(series: readonly Backup[], { keep, now }: Pruning, consistent: ReadonlySet<Backup>): Backup[] {
+  const counted = series.filter((backup) => !isDatedAhead(backup, now));
+  const kept = new Set([counted[0], series.find((backup) => consistent.has(backup))]);
   for (const rule of keepRules) {
     const periods = new Set<unknown>();
-    for (const backup of newestFirst) {
+    for (const backup of counted) {
       const period = periodOf[rule](backup);
-      if (periods.size >= (keep[rule] ?? 0) || periods.has(period)) continue;
+      if (periods.size >= (keep[rule] ?? 0) || (periods.has(period) && backup !== counted.at(-1))) continue;
       periods.add(period);
       kept.add(backup);
     }
   }
-  return newestFirst.filter((backup) => !kept.has(backup));
+  return counted.filter((backup) => !kept.has(backup));
 }
 
 export interface Pruning {
@@ -47,20 +49,24 @@ export interface Pruning {
 
 /**
  * Each claim, by its UID, has a series of scheduled backups and one of those that users ordered, and so has the cluster's snapshot.
- * The rules count backups and never their age, so a deleted claim keeps what it had.
+ * The rules count backups and never their age, so a deleted claim keeps what it had. The backups of one moment go together.
  */
 export function backupsToForget(backups: readonly Backup[], pruning: Pruning): Backup[] {
-  const { keep, now, origin, beingRestored, lastOperations } = pruning;
-  const allSeries = new Map<string, Backup[]>();
-  for (const backup of backups) {
-    const { kind, cluster, incarnation, claimUid, orderedBy } = backup;
-    const isOwn = cluster !== undefined && cluster === origin.cluster && incarnation === origin.incarnation;
-    if (!isOwn || (kind === 'volume' && claimUid === undefined)) continue;
-    const key = `${kind} ${claimUid} ${orderedBy}`;
-    if (!allSeries.has(key)) allSeries.set(key, []);
-    allSeries.get(key)!.push(backup);
-  }
-  return [...allSeries.values()]
-    .flatMap((series) => surplusOf(series, keep, now))
-    .filter((backup) => !lastOperations.has(backup.operation ?? '') && !beingRestored.some((id) => hasId(backup, id)));
+  const { now, origin, beingRestored, lastOperations } = pruning;
+  const own = newestFirst(backups, now).filter(
+    ({ kind, cluster, incarnation, claimUid }) =>
+      cluster !== undefined &&
+      cluster === origin.cluster &&
+      incarnation === origin.incarnation &&
+      (kind !== 'volume' || claimUid !== undefined),
+  );
+  const consistent = consistentBackups(own);
+  const surplus = new Set(
+    [...groupBy(own, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
+      .flatMap((series) => surplusOf(series, pruning, consistent))
+      .filter((backup) => !beingRestored.some((id) => hasId(backup, id))),
+  );
+  const keptGroups = own.filter((backup) => backup.group !== undefined && !surplus.has(backup));
+  const keptOperations = new Set([...lastOperations, ...keptGroups.map(({ operation }) => operation)]);
+  return [...surplus].filter(({ operation = '' }) => !keptOperations.has(operation));
 }

@@ -22,7 +22,8 @@ import { backoffMs } from '../../lib/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { scheduleUser } from '../../restic/backups.ts';
-import { type BackupState, clockToleranceMs, overdueAt } from './backup-state.ts';
+import { clockToleranceMs } from '../../restic/descent.ts';
+import { type BackupState, overdueAt } from './backup-state.ts';
 import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volume-record.ts';
 
 const retryLimits = { initialMs: 15_000, maxMs: 3_600_000 };

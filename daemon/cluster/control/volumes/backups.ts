@@ -15,7 +15,7 @@ import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../
 import type { ApiClient } from '../../../client/api-client.ts';
 import { backupOriginOf } from '../../../client/volume-backups.ts';
 import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
-import { backupConfigOf, type Repository } from '../../../config/backup-config.ts';
+import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../../config/backup-config.ts';
 import type { Config } from '../../../config/options.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
 import { type Backup, listBackups } from '../../../restic/backups.ts';
@@ -45,6 +45,11 @@ export function repositoryOf({ config }: BackupServer): Repository {
   const repository = backupConfigOf(config)?.repository;
   if (repository !== undefined) return repository;
   throw apiError('BadRequest', 'no backup repository is set: balsactl config set backup-config=<file>');
+}
+
+export function writableRepositoryOf(server: BackupServer): Repository {
+  if (backupConfigOf(server.config)?.readOnly) throw apiError('BadRequest', isReadOnlyMessage);
+  return repositoryOf(server);
 }
 
 export const isForeign = ({ origin }: VisibleBackup): boolean =>
@@ -142,7 +147,7 @@ export async function orderBackup(
 ): Promise<CreateBackupResponse> {
   const { client } = server;
   const { local } = await localClaim(client, caller, 'update', request);
-  repositoryOf(server);
+  writableRepositoryOf(server);
   await requireReadyNode(client, local.node);
   const id = newOperationId();
   const operation = await orderOperation(client, local.volume, { id, type: 'Backup', orderedBy: caller.name });

@@ -6,13 +6,13 @@ import { staleLockMs } from '../../../restic/run-restic.ts';
 import { backUpCluster } from '../../backup/back-up-cluster.ts';
 import { isExternal } from '../../cluster-store.ts';
 import { requireAdministrator } from '../call-adapters.ts';
-import { type BackupServer, repositoryOf } from './backups.ts';
+import { type BackupServer, writableRepositoryOf } from './backups.ts';
 
 /** The last step of `balsactl volume backup --all`. */
 export async function saveSnapshot(server: BackupServer, caller: Identity): Promise<SaveClusterSnapshotResponse> {
   const { client, store, config } = server;
   requireAdministrator(caller, "save the cluster's snapshot");
-  const repository = repositoryOf(server);
+  const repository = writableRepositoryOf(server);
   if (isExternal(store)) return { id: '' };
   try {
     return {

@@ -6,8 +6,9 @@ import { pod } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { changeVolume, withOperation } from '../../../client/volume-operations.ts';
+import { latestOf, othersBeside } from './choose-backup.ts';
 import { cancelOperation } from './operations.ts';
-import { latestOf, orderRestore } from './restore.ts';
+import { orderRestore } from './restore.ts';
 
 const namespace = 'default';
 const backup = { id: 'backup', time: new Date(0), usedBytes: '1000', origin: '' };
@@ -76,4 +77,19 @@ t.test("another cluster's backup is not a claim's latest", async (t) => {
   t.equal(latestOf([foreign]), undefined);
   t.equal(latestOf([foreign, earlier]), earlier);
   t.equal(latestOf([foreign, earlier, backup]), backup);
+});
+
+t.test('a restore names the other backups that may be meant, or needed', async (t) => {
+  const of = (id: string, facts: object) => ({ ...backup, id, operation: id, claim: 'db', claimUid: '2', ...facts });
+  const all = [
+    of('live', { consistency: 'Live' }),
+    of('table', { operation: 'both', volume: 'a', group: '2' }),
+    of('log', { operation: 'both', volume: 'b', group: '2', claim: 'wal', claimUid: '3' }),
+    of('deleted', { claimUid: '1', origin: 'deleted claim' }),
+  ];
+  const others = (chosen, isNamed) =>
+    othersBeside(all, chosen, isNamed).map(({ backup, relation }) => `${backup.id}: ${relation}`);
+  t.same(others(all[0], false), ['deleted: earlier claim', 'table: consistent']);
+  t.same(others(all[1], true), ['log: same moment']);
+  t.same(others(all[3], false), []);
 });

@@ -9,6 +9,7 @@ import type {
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { decodeClaimMetadata } from '../../../apimachinery/balsa/claim-metadata.ts';
 import {
   classDirectoryOf,
   isLocalPathClass,
@@ -16,6 +17,7 @@ import {
   localPathRootOf,
 } from '../../../apimachinery/balsa/local-path.ts';
 import { freeBytesOf } from '../../../apimachinery/balsa/local-path-room.ts';
+import { enforceSizeParameter, sizeToRestore } from '../../../apimachinery/balsa/local-path-size.ts';
 import { whyNodeTakesNoVolume } from '../../../apimachinery/balsa/move-target.ts';
 import { backupSource, operationOf, outcomesOf } from '../../../apimachinery/balsa/volume-operation.ts';
 import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
@@ -33,9 +35,10 @@ import type { ApiClient } from '../../../client/api-client.ts';
 import { grantBackup } from '../../../client/volume-backups.ts';
 import { type Order, operationFor, orderOperation } from '../../../client/volume-operations.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
-import { type Backup, hasId, shortId } from '../../../restic/backups.ts';
+import { type Backup, shortId } from '../../../restic/backups.ts';
 import type { RestCaller } from '../rest-caller.ts';
-import { type BackupServer, backupReply, isForeign, type VisibleBackup, visibleBackups } from './backups.ts';
+import { type BackupServer, backupReply, isForeign, type VisibleBackup } from './backups.ts';
+import { chooseBackup } from './choose-backup.ts';
 import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 
@@ -50,35 +53,12 @@ export interface RestoreOrder extends ClaimName, Pick<Order, 'force' | 'isRecove
 /** How long the reply waits for the provisioner. */
 const provisionTimeoutMs = 10_000;
 
-/** A claim's own backups come before those of earlier claims of its name, and this cluster's before those of a copy of it. */
-export const latestOf = (backups: readonly VisibleBackup[]): VisibleBackup | undefined =>
-  backups.find(({ origin, isOfThisIncarnation }) => origin === '' && isOfThisIncarnation) ??
-  backups.find(({ origin }) => origin === '') ??
-  backups.find(({ origin }) => origin !== 'other cluster');
-
-/** The namespace's backup with that ID, or without one the claim's latest. */
-async function chooseBackup(
-  server: BackupServer,
-  caller: Identity,
-  name: ClaimName,
-  id: string,
-): Promise<VisibleBackup> {
-  const { namespace, claim } = name;
-  const backups = await visibleBackups(server, caller, { namespace, claim: id === '' ? claim : '' });
-  const backup = id === '' ? latestOf(backups) : backups.find((backup) => hasId(backup, id));
-  if (backup !== undefined) return backup;
-  const problem =
-    id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
-  const advice = `see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
-  throw apiError('NotFound', `${problem}: ${advice}`);
-}
-
 /** Orders the restore of a claim's own volume. Returns no operation for a dry run. */
 export async function orderRestore(
   client: ApiClient,
   caller: Identity,
   request: RestoreOrder,
-): Promise<RestoreBackupResponse> {
+): Promise<Omit<RestoreBackupResponse, 'others'>> {
   const { namespace, claim, backup, dryRun, ...rest } = request;
   const { volume, local } = await localClaim(client, caller, 'delete', request);
   const { target = local, force } = request;
@@ -108,7 +88,8 @@ async function allowDataSource(client: ApiClient, caller: Identity, backup: Visi
 
 export async function grant(server: BackupServer, caller: Identity, { namespace, backup }: GrantBackupRequest) {
   if (namespace === '' || backup === '') throw apiError('BadRequest', 'name a namespace and a backup');
-  await allowDataSource(server.client, caller, await chooseBackup(server, caller, { namespace, claim: '' }, backup));
+  const chosen = await chooseBackup(server, caller, { namespace, claim: '' }, backup);
+  await allowDataSource(server.client, caller, chosen.backup);
   return {};
 }
 
@@ -130,14 +111,18 @@ async function newClaim(client: ApiClient, backup: Backup, name: string): Promis
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
   const node = await nodeFor(client, backup, classDirectoryOf(storageClass));
+  // A copy under another name is not the application's, and a tool that prunes by label would delete it.
+  const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
+  const isEnforced = storageClass.parameters?.[enforceSizeParameter] === 'true';
+  const storage = (isEnforced && sizeToRestore(size, Number(backup.usedBytes))) || size;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { namespace, name, ...(node && { annotations: { [selectedNode]: node } }) },
+    metadata: { namespace, name, labels, annotations: { ...annotations, ...(node && { [selectedNode]: node }) } },
     spec: {
       storageClassName,
       accessModes: accessModes.split('+'),
-      resources: { requests: { storage: size } },
+      resources: { requests: { storage } },
       dataSourceRef: { ...backupSource, name: backup.id },
     },
   };
@@ -174,7 +159,8 @@ async function restoreInto(
   if (dryRun) return undefined;
   await allowDataSource(client, caller.identity, backup);
   await create();
-  return claim.metadata.annotations && firstOperationOf(client, { namespace, claim: into });
+  const hasNode = claim.metadata.annotations?.[selectedNode] !== undefined;
+  return hasNode ? firstOperationOf(client, { namespace, claim: into }) : undefined;
 }
 
 export async function restoreBackup(
@@ -186,13 +172,18 @@ export async function restoreBackup(
   const request = { ...given, namespace: given.namespace || 'default' };
   const { namespace, claim, into, force, dryRun } = request;
   if (claim === '') throw apiError('BadRequest', 'name a claim');
-  const backup = await chooseBackup(server, caller.identity, request, request.backup);
+  const { backup, others } = await chooseBackup(server, caller.identity, request, request.backup);
   if (into !== '')
-    return { backup: backupReply(backup), operation: await restoreInto(client, caller, backup, request), pods: [] };
+    return {
+      backup: backupReply(backup),
+      operation: await restoreInto(client, caller, backup, request),
+      pods: [],
+      others,
+    };
   if ((await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: claim }))) === undefined)
     throw apiError(
       'NotFound',
       `there is no claim ${namespace}/${claim}: balsactl volume restore ${claim} --into ${claim} creates it`,
     );
-  return orderRestore(client, caller.identity, { namespace, claim, backup, force, dryRun });
+  return { ...(await orderRestore(client, caller.identity, { namespace, claim, backup, force, dryRun })), others };
 }

@@ -1,7 +1,9 @@
+import { enforcesSize, sizeToRestore } from '../../../apimachinery/balsa/local-path-size.ts';
 import type { Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { backUpDirectory } from '../../../restic/back-up.ts';
 import { type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
+import { placeAfter } from '../../../restic/descent.ts';
 import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
 import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
 import { countLocalPath } from '../../volumes/local-path-measure.ts';
@@ -34,7 +36,7 @@ async function retag(repository: Repository, id: string, facts: BackupFacts, fro
 
 /** Backs the volume up into the repository of the job's input. */
 export async function backUp(context: JobContext): Promise<BackupResult> {
-  const { kubelet, operation, dataDir, signal, report } = context;
+  const { kubelet, operation, volume, dataDir, signal, report } = context;
   const { repository, facts: given, now } = context.input as BackupInput;
   const onLocked = (): void =>
     report(undefined, 'a prune or a check has locked the repository; a dead one, for 30 minutes');
@@ -46,13 +48,17 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
         kubelet.logger.debug({ err }, 'cannot remove stale locks'),
       );
   // This takes a lock, so that no hook runs while the repository is out of reach or locked.
-  const listing = listBackups(repository, { kind: 'volume', volume: given.volume }, { ...options, takesLock: true });
+  const listing = listBackups(repository, { cluster: given.cluster }, { ...options, takesLock: true });
   // The view says why a volume cannot be read.
   const measuring = countLocalPath(operation.source.path, 'bytes', { signal, isLowPriority: true }).catch(
     () => undefined,
   );
-  const [[parent], usedBytes] = await Promise.all([listing, measuring, unlocking]);
-  const facts = { ...given, operation: operation.id, usedBytes: usedBytes?.toString() };
+  const [earlier, usedBytes] = await Promise.all([listing, measuring, unlocking]);
+  const parent = earlier.find((backup) => backup.volume === given.volume);
+  const facts = { ...given, ...placeAfter(earlier, given), operation: operation.id, usedBytes: usedBytes?.toString() };
+  const warnings: string[] = [];
+  const size = enforcesSize(volume) && sizeToRestore(given.size, usedBytes ?? 0);
+  if (size) warnings.push(`its files share blocks, so a restore needs ${size}: grow the claim first, or use --into`);
   const { value, consistency, notes } = await withVolumeView(context, { steady: true }, async (view) => {
     const { path, wrap, expected } = view;
     const comparison = parent === undefined ? 'Content' : await view.comparisonWith(shortId(parent));
@@ -68,6 +74,7 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
       signal: view.signal,
       wrap,
       isLowPriority: true,
+      onWarning: (text) => void warnings.push(text),
     });
     view.recordAs(id);
     return { id, expected };
@@ -76,6 +83,6 @@ export async function backUp(context: JobContext): Promise<BackupResult> {
   return {
     id: consistency === expected ? id : await retag(repository, id, { ...facts, consistency }, expected, options),
     consistency,
-    notes,
+    notes: [...notes, ...warnings],
   };
 }

@@ -16,8 +16,8 @@ async function openEmptyStaging(context: JobContext, neededBytes: number): Promi
   return openStaging(context, neededBytes);
 }
 
-/** Fills the operation's staging directory from the backup of the job's input. */
-export async function restore(context: JobContext): Promise<void> {
+/** Fills the operation's staging directory from the backup of the job's input. Returns restic's warnings. */
+export async function restore(context: JobContext): Promise<string[]> {
   const { operation, dataDir, signal, report } = context;
   const { repository, backup } = context.input as RestoreInput;
   const restic = await findRestic(signal);
@@ -41,11 +41,14 @@ export async function restore(context: JobContext): Promise<void> {
       onProgress(Math.min(neededBytes, roomBytes - (await freeBytes())), neededBytes),
     ),
   ]);
+  const warnings: string[] = [];
+  const onWarning = (text: string): void => void warnings.push(text);
   try {
-    await restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress });
+    await restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress, onWarning });
   } finally {
     restored.abort();
     await estimating;
   }
   await closeStaging(context);
+  return warnings;
 }
