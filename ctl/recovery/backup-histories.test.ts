@@ -1,7 +1,7 @@
 // A model of a cluster with wrong clocks, restores, trial restores and recreated claims. It knows which backup is the right one.
 import fc from 'fast-check';
 import t from 'tap';
-import { newestFirst, placeAfter } from '../../daemon/restic/descent.ts';
+import { knowsIncarnation, newestFirst, placeAfter } from '../../daemon/restic/descent.ts';
 import { backupsToForget } from '../../daemon/volumes/backups/retention.ts';
 import { backupsFor, chooseSnapshot } from './choose-backups.ts';
 
@@ -30,7 +30,10 @@ class History {
     const id = String(++this.#count).padStart(8, '0');
     const time = new Date(this.now + this.skewMs);
     const common = { id, time, operation: id, cluster: 'c', incarnation: this.incarnation, orderedBy: 'schedule' };
-    const backup = { ...common, ...placeAfter(this.stored, { ...common, ...facts }), ...facts };
+    const given = { ...common, ...facts };
+    const related = this.stored.filter(({ kind, volume }) => kind === 'cluster' || volume === given.volume);
+    const seen = given.kind === 'volume' && knowsIncarnation(related, given) ? related : this.stored;
+    const backup = { ...given, ...placeAfter(seen, given) };
     this.stored.push(backup);
     if (backup.incarnation === this.incarnation) this.real.push(backup);
   }

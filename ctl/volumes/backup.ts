@@ -6,7 +6,7 @@ import type {
   CreateBackupResponse,
   SaveClusterSnapshotResponse,
 } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
@@ -25,27 +25,38 @@ export interface BackupFlags extends OutputFlags {
 }
 
 /** Without `-n`, the claims of all namespaces, or of their own for users who may not list those. */
-async function allClaims(client: BackupsClient, flags: BackupFlags): Promise<CreateBackupRequest[]> {
-  const list = async (namespace: string): Promise<CreateBackupRequest[]> =>
-    (await call<BackedUpClaimsResponse>((done) => client.listClaims({ namespace }, done))).claims;
+async function allClaims(client: BackupsClient, flags: BackupFlags): Promise<BackedUpClaimsResponse> {
+  const list = (namespace: string) => call<BackedUpClaimsResponse>((done) => client.listClaims({ namespace }, done));
   if (flags.namespace !== undefined && !flags.isNamespaceImplied) return list(flags.namespace);
   return list('').catch((error: ServiceError) =>
     error.code === status.PERMISSION_DENIED ? list(flags.namespace ?? 'default') : Promise.reject(error),
   );
 }
 
-async function backUpOne({ backups, volumes }: BackupClients, request: CreateBackupRequest, flags: BackupFlags) {
-  const order = () => call<CreateBackupResponse>((done) => backups.create(request, done));
-  let ordered = await order();
-  if (ordered.wasInFlight) {
-    await follow(volumes, ordered.operation!);
-    ordered = await order();
+const keyOf = ({ namespace, claim }: CreateBackupRequest): string => `${namespace}/${claim}`;
+
+/** Returns the operations of the claim and of the other claims of its pods. They have begun after this call. */
+async function order({ backups, volumes }: BackupClients, request: CreateBackupRequest): Promise<VolumeOperation[]> {
+  let earlier: string | undefined;
+  for (;;) {
+    const { operation, wasInFlight, others } = await call<CreateBackupResponse>((done) =>
+      backups.create(request, done),
+    );
+    earlier ??= operation!.id;
+    if (!wasInFlight || (operation!.id !== earlier && operation!.claim === request.claim))
+      return [operation!, ...others];
+    await follow(volumes, operation!);
   }
-  const { id, namespace, claim, error, message } = await follow(volumes, ordered.operation!);
+}
+
+async function report({ backups, volumes }: BackupClients, ordered: VolumeOperation, flags: BackupFlags | undefined) {
+  const { id, namespace, claim, error, message } = await follow(volumes, ordered);
   if (error !== '') throw new Error(error);
+  const line = escapeControls(`${namespace}/${claim}: ${message}`);
+  // Standard output has a line for each claim that was asked for.
+  if (flags === undefined) return void process.stderr.write(`also ${line}\n`);
   const made = flags.output === 'json' ? await backupsOf(backups, namespace, claim) : [];
-  const facts = { namespace, claim, ...made.find(({ operation }) => operation === id), message };
-  tell(flags, escapeControls(`${namespace}/${claim}: ${message}`), facts);
+  tell(flags, line, { namespace, claim, ...made.find(({ operation }) => operation === id), message });
 }
 
 /** A restore of the cluster then knows every volume that was backed up. Other users than administrators save none. */
@@ -58,14 +69,22 @@ async function saveClusterSnapshot(client: BackupsClient, flags: BackupFlags): P
 /** `balsactl volume backup`: one claim after the other. A failure does not keep the others from their backups. */
 export async function backUp(clients: BackupClients, names: readonly string[], flags: BackupFlags): Promise<void> {
   const { namespace = 'default' } = flags;
-  const requests = flags.all ? await allClaims(clients.backups, flags) : names.map((claim) => ({ namespace, claim }));
+  const { claims: requests, leftOut } = flags.all
+    ? await allClaims(clients.backups, flags)
+    : { claims: names.map((claim) => ({ namespace, claim })), leftOut: [] };
+  for (const each of leftOut) process.stderr.write(`${keyOf(each)} is not backed up: ${each.reason}\n`);
   if (requests.length === 0) process.stderr.write('No claim has a local-path volume to back up.\n');
   const failures: string[] = [];
-  for (const request of requests)
-    await backUpOne(clients, request, flags).catch((error: Error & Partial<ServiceError>) => {
-      if (requests.length === 1 && error.details !== undefined) throw error;
-      failures.push(`the backup of ${request.namespace}/${request.claim} failed: ${error.details ?? error.message}`);
-    });
+  const failed = (request: CreateBackupRequest) => (error: Error & Partial<ServiceError>) => {
+    if (requests.length === 1 && error.details !== undefined) throw error;
+    failures.push(`the backup of ${keyOf(request)} failed: ${error.details ?? error.message}`);
+  };
+  const waiting = new Set(requests.map(keyOf));
+  for (const request of requests) {
+    if (!waiting.has(keyOf(request))) continue;
+    for (const operation of (await order(clients, request).catch(failed(request))) ?? [])
+      await report(clients, operation, waiting.delete(keyOf(operation)) ? flags : undefined).catch(failed(operation));
+  }
   if (flags.all)
     await saveClusterSnapshot(clients.backups, flags).catch(({ code, details, message }: ServiceError) => {
       if (code !== status.PERMISSION_DENIED)

@@ -4,12 +4,13 @@ import type { Pod } from './types/core-v1.ts';
 export const claimsOf = ({ metadata, spec }: Pod): string[] =>
   (spec.volumes ?? []).flatMap((volume) => claimNameOf(metadata.name ?? '', volume) ?? []);
 
+/** The pod has a node, and has not finished. */
+export const isActive = ({ spec, status }: Pod): boolean =>
+  Boolean(spec.nodeName) && !['Succeeded', 'Failed'].includes(status?.phase ?? '');
+
 /** Those pods of a claim's namespace that have a node, have not finished, and name the claim. */
 export const podsUsing = (pods: readonly Pod[], claim: string): Pod[] =>
-  pods.filter(
-    (pod) =>
-      pod.spec.nodeName && !['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') && claimsOf(pod).includes(claim),
-  );
+  pods.filter((pod) => isActive(pod) && claimsOf(pod).includes(claim));
 
 /** Why a pod is not stopped for its volume's sake without `--force`; undefined if it is. */
 export function whyPodStays({ metadata }: Pod): string | undefined {

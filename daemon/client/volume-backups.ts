@@ -1,8 +1,10 @@
 // Whose a backup is. The control API and the leader decide alike.
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
+import { consistencyOf } from '../apimachinery/balsa/backup-consistency.ts';
+import type { ConfigMap, PersistentVolume, PersistentVolumeClaim } from '../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from './api-client.ts';
+import type { Order } from './volume-operations.ts';
 
 export const namespaceUidOf = async (client: ApiClient, name: string): Promise<string> =>
   (await client.get(namespaces, { name })).metadata.uid ?? '';
@@ -20,6 +22,15 @@ export const backupOriginOf = async (
 ): Promise<{ cluster: string; incarnation: string }> => ({
   cluster: await namespaceUidOf(client, 'kube-system'),
   incarnation: (clusterId || (await store.status()).clusterId).toString(16),
+});
+
+/** The order that each of the volumes gets, for a backup at one moment. */
+export const backupOrderFor = (
+  members: readonly { readonly claim: PersistentVolumeClaim; readonly volume: PersistentVolume }[],
+): Omit<Order, 'orderedBy'> => ({
+  type: 'Backup',
+  ...(members.length > 1 && { group: members.map(({ volume }) => volume.metadata.name ?? '') }),
+  ...(members.some(({ claim }) => consistencyOf(claim) === 'Stopped') && { stopsPods: true }),
 });
 
 /** In kube-system, where the namespace's users cannot write it. */

@@ -45,6 +45,7 @@ export function finished(
   volume: PersistentVolume,
   { id, type, error, isCancelled }: VolumeOperation,
   message?: string,
+  warning?: string,
 ) {
   const outcome: Outcome = {
     id,
@@ -53,6 +54,7 @@ export function finished(
     error,
     isCancelled,
     message: message?.slice(0, maxMessageLength),
+    warning,
   };
   const outcomes = JSON.stringify([outcome, ...outcomesOf(volume)].slice(0, keptOutcomes));
   const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
@@ -78,7 +80,10 @@ export async function changeVolume(
   }
 }
 
-export type Order = Pick<VolumeOperation, 'type' | 'orderedBy' | 'backup' | 'group' | 'force' | 'isRecovery'> & {
+export type Order = Pick<
+  VolumeOperation,
+  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery'
+> & {
   readonly id?: string;
   /** Default: the volume's next. */
   readonly generation?: number;

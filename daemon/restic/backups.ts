@@ -11,7 +11,7 @@ const tagNames = {
   cluster: 'cluster',
   /** Changes with each restore of the cluster. */
   incarnation: 'incarnation',
-  /** One more than the highest that the cluster had in the repository. It orders backups whatever the clocks say. */
+  /** Higher than that of each earlier backup of the volume, and ordered with the cluster's snapshots. It orders backups whatever the clocks say. */
   sequence: 'sequence',
   /** The sequence number of the incarnation's first backup, which may have been pruned. */
   firstSequence: 'first-sequence',
@@ -89,13 +89,13 @@ function backupOf({ id, time, paths = [], tags = [] }: Snapshot): Backup {
   return { ...Object.fromEntries(facts), id, time: new Date(time), path: paths[0] ?? '' };
 }
 
-/** Balsa's backups that have all the facts of `filter`, newest first. */
+/** Balsa's backups that have all the facts of `filter`, or of one of several filters, newest first. */
 export async function listBackups(
   repository: Repository,
-  filter: BackupFacts = {},
+  filter: BackupFacts | BackupFacts[] = {},
   { takesLock, ...options }: Omit<ResticOptions, 'onLine'> & { readonly takesLock?: boolean } = {},
 ): Promise<Backup[]> {
-  const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...tagFlags(filter)];
+  const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...[filter].flat().flatMap(tagFlags)];
   const output = await runRestic(repository, args, options);
   const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
   const backups = snapshots.map(backupOf).filter(({ kind }) => kind === 'volume' || kind === 'cluster');

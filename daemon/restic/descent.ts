@@ -13,15 +13,24 @@ const numberOf = (text = ''): number => (/^\d{1,15}$/.test(text) ? Number(text) 
 /** 0 for a backup without a sequence number. */
 const sequenceOf = ({ sequence }: Backup): number => numberOf(sequence);
 
-/** The facts that place a new backup after `backups`, which are all that its cluster has in the repository. */
+const firstSequenceIn = (backups: readonly Backup[], { incarnation }: BackupFacts): string | undefined =>
+  backups.find((backup) => backup.incarnation === incarnation && backup.firstSequence !== undefined)?.firstSequence;
+
+/**
+ * The facts that place a new backup after `backups`. For a snapshot or an incarnation's first backup, those must be all of the cluster's.
+ * Otherwise the volume's own and the cluster's snapshots will do, which are far fewer.
+ */
 export function placeAfter(
   backups: readonly Backup[],
-  { incarnation }: BackupFacts,
+  facts: BackupFacts,
 ): Pick<BackupFacts, 'sequence' | 'firstSequence'> {
   const sequence = String(backups.reduce((highest, backup) => Math.max(highest, sequenceOf(backup)), 0) + 1);
-  const earlier = backups.find((backup) => backup.incarnation === incarnation && backup.firstSequence !== undefined);
-  return { sequence, firstSequence: earlier?.firstSequence ?? sequence };
+  return { sequence, firstSequence: firstSequenceIn(backups, facts) ?? sequence };
 }
+
+/** Whether `placeAfter` needs no more than these backups of a volume and snapshots of its cluster. */
+export const knowsIncarnation = (backups: readonly Backup[], facts: BackupFacts): boolean =>
+  firstSequenceIn(backups, facts) !== undefined;
 
 /**
  * Sorts by sequence number. A backup without one goes before the numbered backups only if it is dated after all of them, as after a
@@ -47,7 +56,7 @@ export function newestFirst(backups: readonly Backup[], now: number): Backup[] {
  */
 export function descentOf(backups: readonly Backup[], incarnation: string | undefined): Backup[] {
   const own = backups.filter((backup) => backup.incarnation === incarnation);
-  const first = numberOf(own.find(({ firstSequence }) => firstSequence)?.firstSequence) || Number.POSITIVE_INFINITY;
+  const first = numberOf(firstSequenceIn(own, { incarnation })) || Number.POSITIVE_INFINITY;
   const began = backups.findLastIndex((backup) => backup.incarnation === incarnation || sequenceOf(backup) >= first);
   const earlier = backups.slice(began + 1);
   return earlier[0] === undefined ? own : [...own, ...descentOf(earlier, earlier[0].incarnation)];

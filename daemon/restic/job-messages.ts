@@ -8,6 +8,8 @@ export interface BackupInput {
   readonly facts: BackupFacts;
   /** By the leader's clock, in milliseconds since the epoch. */
   readonly now: number;
+  /** The claim accepts a live copy. */
+  readonly acceptsLive?: boolean;
 }
 
 export interface BackupResult {
@@ -15,6 +17,8 @@ export interface BackupResult {
   readonly id: string;
   readonly consistency: string;
   readonly notes: readonly string[];
+  /** Absent from release 0.3.0, which backs each volume of a group up at a moment of its own. */
+  readonly knowsGroups?: boolean;
 }
 
 export interface RestoreInput {

@@ -1,5 +1,6 @@
 // The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../apimachinery/balsa/backup-consistency.ts';
 import { encodeClaimMetadata } from '../apimachinery/balsa/claim-metadata.ts';
 import { fillsNewVolume } from '../apimachinery/balsa/volume-operation.ts';
 import { persistentvolumeclaims } from '../apimachinery/types/resources.ts';
@@ -10,8 +11,9 @@ import { type Backup, hasId, listBackups, scheduleUser } from '../restic/backups
 import { ResticError } from '../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../restic/job-messages.ts';
 import { StepFailed } from './node-jobs.ts';
-import type { StepContext } from './step-context.ts';
+import type { StepContext, StepResult } from './step-context.ts';
 import type { DataSteps } from './steps.ts';
+import { stopPodsForBackup } from './stop-pods.ts';
 
 export interface BackupStepOptions {
   readonly repository: Repository;
@@ -23,7 +25,7 @@ export interface BackupStepOptions {
 /** Each claim that names a backup makes the leader run restic, and any user can make many. */
 const oneAtATime = new FairMutex();
 
-async function backUp({ repository, readOnly, store }: BackupStepOptions, context: StepContext): Promise<string> {
+async function backUp({ repository, readOnly, store }: BackupStepOptions, context: StepContext): Promise<StepResult> {
   if (readOnly) throw new StepFailed(isReadOnlyMessage);
   const { client, volume, operation } = context;
   const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
@@ -44,9 +46,23 @@ async function backUp({ repository, readOnly, store }: BackupStepOptions, contex
     accessModes: accessModes?.join('+'),
     claimMetadata: claim && encodeClaimMetadata(claim),
   } as const;
-  const input: BackupInput = { repository, facts, now: Date.now() };
-  const { id, consistency, notes } = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
-  return [`backup ${id} (${consistency})`, ...notes].join('; ');
+  const asked = claim && consistencyOf(claim);
+  // No pod stops for a repository that is out of reach, or locked by a prune.
+  if (operation.stopsPods) await listBackups(repository, facts, { signal: context.signal, takesLock: true });
+  const staying = operation.stopsPods ? await stopPodsForBackup(context) : undefined;
+  const input: BackupInput = { repository, facts, now: Date.now(), acceptsLive: asked === 'Live' };
+  const result = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
+  const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
+  const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
+  const parts = [
+    `backup ${result.id} (${result.consistency})`,
+    warning,
+    isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
+    claim && asked === undefined && badConsistencyNote,
+    staying,
+    ...result.notes,
+  ];
+  return { message: parts.filter(Boolean).join('; '), warning };
 }
 
 /** Any user can name any ID in a new claim, so the answer does not tell another's backup from none. */

@@ -20,7 +20,7 @@ import { backoffMs } from '../lib/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { type Kubelets, runJob, StepFailed } from './node-jobs.ts';
-import type { StepContext } from './step-context.ts';
+import type { StepContext, StepResult } from './step-context.ts';
 import { commonSteps, type DataSteps } from './steps.ts';
 
 export interface RunOptions {
@@ -87,10 +87,10 @@ class StepRun {
     if (isReleased(this.#volume) && !['Undo', 'CleanUp'].includes(step)) return this.#fail('its claim was deleted');
     const action = dataSteps[`${type}/${step}`] ?? commonSteps[step];
     for (let failures = 0; ; failures++) {
-      let message: string | undefined;
+      let result: StepResult;
       try {
         if (action === undefined) throw new StepFailed('no backup repository is set: see --backup-config');
-        message = await action(this.#context());
+        result = await action(this.#context());
       } catch (error) {
         this.#signal.throwIfAborted();
         if (this.#givesUp(error)) return this.#fail(errorMessage(error));
@@ -100,7 +100,7 @@ class StepRun {
         await wait(clock, backoffMs(failures, isRefused ? refillLimits : retryLimits), this.#signal);
         continue;
       }
-      return this.#advance(message);
+      return this.#advance(typeof result === 'object' ? result : { message: result });
     }
   }
 
@@ -155,11 +155,11 @@ class StepRun {
     return written !== undefined;
   }
 
-  async #advance(message: string | undefined): Promise<void> {
+  async #advance({ message, warning }: Extract<StepResult, object>): Promise<void> {
     const { type, step } = this.#operation;
     const steps: readonly Step[] = stepsOf[type];
     const next = step === 'Undo' ? undefined : steps[steps.indexOf(step) + 1];
-    if (next === undefined) return this.#finish(message ?? this.#operation.note);
+    if (next === undefined) return this.#finish(message ?? this.#operation.note, warning);
     await this.#write((volume, now) => {
       const note = message?.slice(0, maxMessageLength) ?? now.note;
       const advanced = withOperation(volume, { ...now, step: next, note, progress: undefined, waitingFor: undefined });
@@ -176,12 +176,13 @@ class StepRun {
     await this.#write((volume, now) => withOperation(volume, failed(now, error)));
   }
 
-  async #finish(message: string | undefined): Promise<void> {
-    if (!(await this.#write((volume, now) => finished(volume, now, message)))) return;
+  async #finish(message: string | undefined, warning?: string): Promise<void> {
+    if (!(await this.#write((volume, now) => finished(volume, now, message, warning)))) return;
     const { type, error, target } = this.#operation;
     const done = `The volume on node ${target.node} has been ${participles[type]}`;
     const text = [error ?? done, message ?? []].flat().join('; ');
     this.#event(error === undefined ? 'Normal' : 'Warning', error === undefined ? 'Succeeded' : 'Failed', text);
+    if (warning !== undefined) this.#event('Warning', 'Inconsistent', message ?? warning);
   }
 
   #event(type: 'Normal' | 'Warning', result: string, message: string): void {

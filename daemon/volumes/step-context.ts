@@ -1,4 +1,4 @@
-import type { Progress, VolumeOperation } from '../apimachinery/balsa/volume-operation.ts';
+import type { Outcome, Progress, VolumeOperation } from '../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Kubelets } from './node-jobs.ts';
@@ -20,5 +20,8 @@ export interface StepContext {
   nextChange(): Promise<void>;
 }
 
-/** Does a step, which may have been begun or even completed before. Returns a message for the outcome. */
-export type StepAction = (context: StepContext) => Promise<string | undefined>;
+/** A message for the outcome. Only an operation's last step can add a warning. */
+export type StepResult = string | undefined | Pick<Outcome, 'message' | 'warning'>;
+
+/** Does a step, which may have been begun or even completed before. */
+export type StepAction = (context: StepContext) => Promise<StepResult>;

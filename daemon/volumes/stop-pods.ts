@@ -70,3 +70,18 @@ export async function evictStragglers(context: StepContext): Promise<void> {
     if (pod.spec.nodeName !== context.operation.target.node && whyPodStays(pod) === undefined)
       await evict(context.client, pod, 'Evict');
 }
+
+/** A pod that no controller would create again keeps running, and is frozen instead. Returns a note on those. */
+export async function stopPodsForBackup(context: StepContext): Promise<string | undefined> {
+  for (;;) {
+    const users = await usersOf(context);
+    const stopping = users.filter((pod) => whyPodStays(pod) === undefined);
+    if (stopping.length === 0)
+      return (
+        users[0] && `the pod ${users[0].metadata.name} was not stopped, because no controller would create it again`
+      );
+    for (const pod of stopping) await evict(context.client, pod, 'Evict');
+    await context.report({ waitingFor: `pod ${stopping[0]?.metadata.name} to stop` });
+    await context.nextChange();
+  }
+}

@@ -22,3 +22,7 @@ export function optsOutOfBackups(
     controllerOf(claim)?.kind === 'Pod'
   );
 }
+
+export const optedOutReason = 'it has opted out, or is ephemeral';
+
+export const otherVolumeReason = `its volume was not made by the local-path provisioner: back it up with another tool, and annotate the claim with ${backupKey}=false`;

@@ -6,7 +6,7 @@ type ClaimMetadata = Pick<PersistentVolumeClaim['metadata'], 'labels' | 'annotat
 /** These describe the claim's volume or an earlier manifest, and would mislead the binder or kubectl. */
 const leftOut = /^((pv|volume|volume\.(alpha|beta)|kubectl)\.kubernetes\.io\/|balsa\.io\/source-backup$)/;
 /** Every listing of the repository reads them. The shortest entries are kept. */
-const maxLength = 4096;
+const maxLength = 1024;
 
 function withinLimit(map: Readonly<Record<string, string>> = {}): Record<string, string> | undefined {
   const entries = Object.entries(map).filter(([key]) => !leftOut.test(key));

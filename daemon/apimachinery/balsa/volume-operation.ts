@@ -67,8 +67,10 @@ export interface VolumeOperation {
   readonly oldDirectory?: OldDirectory;
   /** The import ends with an empty volume, on an administrator's order. */
   readonly isGivenUp?: boolean;
-  /** The volumes that move together, because a pod uses several of them. */
+  /** The volumes that move or are backed up together, because a pod uses several of them. */
   readonly group?: readonly string[];
+  /** A backup stops the volume's pods, and holds the volume until it ends. */
+  readonly stopsPods?: boolean;
   /** Pods that no controller would create again may be deleted. */
   readonly force?: boolean;
   /** The volume's files were lost. The operation replaces none, and fails if they turn up. */
@@ -94,6 +96,8 @@ export interface Outcome {
   readonly isCancelled?: boolean | undefined;
   /** What else the user should know, such as the backup's ID or files that were left behind. */
   readonly message?: string | undefined;
+  /** Why a success may not be what the user needs. The message has it too. */
+  readonly warning?: string | undefined;
 }
 
 /** A damaged annotation orders nothing. */
@@ -188,7 +192,7 @@ export function holdOf(volume: PersistentVolume): VolumeOperation | undefined {
   if (operation === undefined || operation.step === 'CleanUp') return undefined;
   if (fillsNewVolume(operation)) return operation;
   if (operation.step === 'Undo') return isInPlace(operation) ? operation : undefined;
-  return ['Stop', 'Sync', 'Install', 'Commit'].includes(operation.step) ? operation : undefined;
+  return operation.stopsPods || ['Stop', 'Sync', 'Install', 'Commit'].includes(operation.step) ? operation : undefined;
 }
 
 /** The volume at the operation's target. This one write is the operation's commit. */

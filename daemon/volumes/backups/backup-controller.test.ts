@@ -456,3 +456,54 @@ function withResolvers() {
   let resolve = () => {};
   return { promise: new Promise((done) => (resolve = done)), resolve };
 }
+
+const usersOf = (name, claims) => ({
+  metadata: { name, namespace: 'ns' },
+  spec: {
+    nodeName: 'n1',
+    volumes: claims.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } })),
+  },
+});
+const asking = (consistency) => ({ annotations: { 'balsa.io/backup-consistency': consistency } });
+
+t.test('the claims that pods share are backed up together, unless one accepts a live copy', async (t) => {
+  const lab = new Lab(t, { table: 'n1', log: 'n1', other: 'n1' });
+  lab.addVolume('archive', 'n1', asking('Stopped'));
+  lab.addVolume('media', 'n1', asking('live'));
+  lab.client.seed(pods, usersOf('db', ['table', 'log', 'media']), usersOf('shipper', ['log', 'archive']));
+  await lab.start();
+  const turns = [];
+  for (let names = await lab.running(); names.length > 0; names = await lab.running()) {
+    const { group, stopsPods } = operationOf(await lab.client.get(persistentvolumes, { name: names[0] }));
+    turns.push(`${names.sort()} ${group?.length} ${stopsPods}`);
+    for (const name of names) await lab.finish(name);
+  }
+  t.same(turns.sort(), ['archive,log,table 3 true', 'media undefined undefined', 'other undefined undefined']);
+});
+
+t.test('status names a live copy and a claim that cannot be backed up, until their users accept that', async (t) => {
+  const lab = new Lab(t, { db: 'n1' });
+  const [nfs] = lab.client.seed(persistentvolumeclaims, {
+    metadata: { namespace: 'ns', name: 'nfs' },
+    spec: { volumeName: 'nfs' },
+  });
+  lab.client.seed(persistentvolumes, {
+    metadata: { name: 'nfs' },
+    spec: { claimRef: nfs.metadata },
+    status: { phase: 'Bound' },
+  });
+  await lab.start();
+  await changeVolume(lab.client, 'db', (volume) => finished(volume, operationOf(volume), 'backup', 'damaged'));
+  await lab.changeLeader();
+  t.match(backupStatuses(lab.controller.report()), [
+    { name: 'inconsistent', message: /^ns.db: .*damaged/ },
+    { name: 'not-backed-up', message: /^ns.nfs: .*local-path/ },
+  ]);
+  t.match(await metrics.metrics(), 'balsa_volume_backup_inconsistent{namespace="ns",persistentvolumeclaim="db"} 1');
+  const annotate = (name, metadata) =>
+    lab.client.patch(persistentvolumeclaims, { namespace: 'ns', name }, { metadata }, { type: 'merge' });
+  await annotate('db', asking('Live'));
+  await annotate('nfs', { annotations: { 'balsa.io/backup': 'false' } });
+  await lab.pass();
+  t.same(backupStatuses(lab.controller.report()), []);
+});

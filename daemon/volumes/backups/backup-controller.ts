@@ -2,6 +2,7 @@
 
 import { outcomesOf, runsVolumeJobs } from '../../apimachinery/balsa/volume-operation.ts';
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -101,6 +102,7 @@ export class BackupController {
       scheduleError: this.#error,
       savesSnapshots: this.#options.actions.saveSnapshot !== undefined,
       verdicts: this.#state === undefined ? [] : this.#volumes.verdicts(state),
+      unsupportedClaims: this.#volumes.unsupportedClaims().map(keyOf),
     };
   }
 
@@ -141,8 +143,8 @@ export class BackupController {
     ];
     if (opener.isPending || opener.hasFailed || isOutdated()) return Math.min(...waits);
     const mayOrder = this.#maintenance.startDue(state, { isRunning, isWaiting: ready.length > 0 });
-    for (const covered of mayOrder ? ready : [])
-      if (!(await this.#volumes.order(covered, state.round ?? 0))) waits.push(1000);
+    for (const group of mayOrder ? ready : [])
+      if (!(await this.#volumes.order(group, state.round ?? 0))) waits.push(1000);
     return Math.min(...waits, this.#maintenance.pauseMs || pollMs);
   }
 }

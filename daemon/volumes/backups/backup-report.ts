@@ -1,5 +1,6 @@
 // What `balsactl status`, the console and the metrics say about the scheduled backups.
 import { Gauge } from 'prom-client';
+import { otherVolumeReason } from '../../apimachinery/balsa/backup-opt-out.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
@@ -14,6 +15,8 @@ export interface BackupReport {
   readonly scheduleError: string | undefined;
   readonly savesSnapshots: boolean;
   readonly verdicts: readonly Verdict[];
+  /** As `namespace/name`. */
+  readonly unsupportedClaims: readonly string[];
 }
 
 const maxClaimsShown = 20;
@@ -49,6 +52,24 @@ function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus
   return [...rows.sort((a, b) => a.name.localeCompare(b.name)).slice(0, maxClaimsShown), ...rest];
 }
 
+/** These do not make the cluster unhealthy, since all that can be done is done. */
+function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentStatus[] {
+  const warned = verdicts.filter(({ warning }) => warning !== undefined);
+  const rowOf = (name: string, claims: readonly string[], text: string): ComponentStatus[] => {
+    const more = claims.length > maxClaimsShown ? ` and ${claims.length - maxClaimsShown} more` : '';
+    const shown = claims.toSorted().slice(0, maxClaimsShown).join(', ');
+    return claims.length === 0 ? [] : [row(name, 'running', `${shown}${more}: ${text}`)];
+  };
+  return [
+    ...rowOf(
+      'inconsistent',
+      warned.map(({ claim }) => keyOf(claim)),
+      `the last backup is a live copy: ${warned[0]?.warning}`,
+    ),
+    ...rowOf('not-backed-up', unsupportedClaims, otherVolumeReason),
+  ];
+}
+
 /** The rows below the component `volume-backups`. */
 export function backupStatuses(report: BackupReport): ComponentStatus[] {
   const { state, isOpening, repositoryError, scheduleError, savesSnapshots } = report;
@@ -64,6 +85,7 @@ export function backupStatuses(report: BackupReport): ComponentStatus[] {
     ...Object.entries(errors).flatMap(([name, error]) => (error ? [row(name, 'unhealthy', error)] : [])),
     ...(savesSnapshots ? [] : [row('snapshot', 'running', onExternalEtcd)]),
     ...claimRows(report),
+    ...warningRows(report),
   ];
 }
 
@@ -97,6 +119,12 @@ const gauges: readonly { name: string; help: string; labelNames: string[]; serie
     help: "Whether the claim's backup is overdue.",
     labelNames: claimLabels,
     series: ofClaims(({ overdue }) => Number(overdue !== undefined)),
+  },
+  {
+    name: 'balsa_volume_backup_inconsistent',
+    help: "Whether a database may be damaged in the claim's last backup, unless the claim accepts live copies.",
+    labelNames: claimLabels,
+    series: ofClaims(({ warning }) => Number(warning !== undefined)),
   },
   {
     name: 'balsa_backup_task_last_success_timestamp_seconds',

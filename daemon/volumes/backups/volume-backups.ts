@@ -1,5 +1,6 @@
 // Orders each volume's backup in a round, and knows how each volume fares.
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { claimsAtOneMoment, consistencyOf } from '../../apimachinery/balsa/backup-consistency.ts';
 import { optsOutOfBackups } from '../../apimachinery/balsa/backup-opt-out.ts';
 import { firstGeneration, isMissing, localPathOf, makeOrderOf } from '../../apimachinery/balsa/local-path.ts';
 import { claimsExcludedBy } from '../../apimachinery/balsa/velero-excludes.ts';
@@ -17,10 +18,12 @@ import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../a
 import type { ApiClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Lister } from '../../client/informer.ts';
+import { backupOrderFor } from '../../client/volume-backups.ts';
 import { changeVolume, orderOperation } from '../../client/volume-operations.ts';
 import { backoffMs } from '../../lib/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { groupBy } from '../../lib/group-by.ts';
 import { scheduleUser } from '../../restic/backups.ts';
 import { clockToleranceMs } from '../../restic/descent.ts';
 import { type BackupState, overdueAt } from './backup-state.ts';
@@ -56,6 +59,8 @@ export interface Covered {
 export interface Verdict extends Covered {
   /** Why the last attempt failed. */
   readonly error: string | undefined;
+  /** Why a database may be damaged in the last backup. */
+  readonly warning: string | undefined;
   /** What is late, and what it waits for. */
   readonly overdue: string | undefined;
 }
@@ -77,8 +82,8 @@ interface Memory {
 export interface Plan {
   /** Some backup runs and gets ahead. */
   readonly isRunning: boolean;
-  /** At most one for each node. */
-  readonly ready: readonly Covered[];
+  /** At most one for each node: the volumes that are backed up at one moment. */
+  readonly ready: readonly (readonly Covered[])[];
   readonly nextRetryMs: number;
 }
 
@@ -96,7 +101,8 @@ export class VolumeBackups {
     const { busy, lastTurns, isRunning } = this.#observe();
     const waiting: Covered[] = [];
     let nextRetryMs = Number.POSITIVE_INFINITY;
-    for (const covered of this.#covered(state)) {
+    const all = this.#covered(state);
+    for (const covered of all) {
       const { volume, record } = covered;
       const memory = this.#memoryOf(volume);
       if (clock.elapsed() < (memory.refusal?.retryAt ?? Number.NEGATIVE_INFINITY)) continue;
@@ -118,17 +124,37 @@ export class VolumeBackups {
         (b.record.round ?? 0) - (a.record.round ?? 0) ||
         (b.record.failures ?? 0) - (a.record.failures ?? 0),
     );
-    return { isRunning, ready: [...new Map(waiting.map((each) => [each.node, each])).values()], nextRetryMs };
+    const ready = [...groupBy(waiting, ({ node }) => node).values()].flatMap((ofNode) => {
+      for (const covered of ofNode.toReversed()) {
+        const group = this.#groupOf(covered, all);
+        if (group.every(({ volume }) => operationOf(volume) === undefined)) return [group];
+      }
+      return [];
+    });
+    return { isRunning, ready, nextRetryMs };
   }
 
-  /** Returns whether the backup is in flight. */
-  order({ volume }: Covered, round: number): Promise<boolean> {
-    const order = { id: operationIdFor(round), type: 'Backup', orderedBy: scheduleUser } as const;
-    return this.#write(volume, async () => {
-      const { id } = await orderOperation(this.#options.client, keyOf(volume), order);
-      const now = this.#options.clock.elapsed();
-      Object.assign(this.#memoryOf(volume), { ordered: id, progressAt: now, turnAt: now });
-    });
+  #groupOf({ claim, volume }: Covered, all: readonly Covered[]): Covered[] {
+    const near = all.filter((each) => shareOf(each.volume) === shareOf(volume));
+    const pods = this.#options.pods.list().filter(({ metadata }) => metadata.namespace === claim.metadata.namespace);
+    const claims = claimsAtOneMoment(
+      claim,
+      near.map((each) => each.claim),
+      pods,
+    );
+    return near.filter((each) => claims.includes(each.claim));
+  }
+
+  /** Returns whether the backups are in flight. */
+  async order(group: readonly Covered[], round: number): Promise<boolean> {
+    const order = { ...backupOrderFor(group), id: operationIdFor(round), orderedBy: scheduleUser };
+    const orderOne = ({ volume }: Covered): Promise<boolean> =>
+      this.#write(volume, async () => {
+        const { id } = await orderOperation(this.#options.client, keyOf(volume), order);
+        const now = this.#options.clock.elapsed();
+        Object.assign(this.#memoryOf(volume), { ordered: id, progressAt: now, turnAt: now });
+      });
+    return (await Promise.all(group.map(orderOne))).every(Boolean);
   }
 
   verdicts(state: BackupState): Verdict[] {
@@ -137,13 +163,30 @@ export class VolumeBackups {
     return this.#covered(state).map((covered) => {
       const { volume, record } = covered;
       const error = record.error ?? this.#memories.get(keyOf(volume))?.refusal?.error;
+      const warning = consistencyOf(covered.claim) === 'Live' ? undefined : record.warning;
       const last = record.success?.finishedAt;
       const since = last === undefined ? Math.max(createdAt(volume), state.firstRoundAt ?? now) : Date.parse(last);
-      if (!(now >= overdueAt(since, schedule))) return { ...covered, error, overdue: undefined };
+      if (!(now >= overdueAt(since, schedule))) return { ...covered, error, warning, overdue: undefined };
       const operation = operationOf(volume);
       const late = last === undefined ? 'the volume has no backup' : `the last backup is of ${last}`;
       const waits = operation?.waitingFor ? `, and waits for ${operation.waitingFor}` : '';
-      return { ...covered, error, overdue: operation ? `${late}; it ${describeOperation(operation)}${waits}` : late };
+      return {
+        ...covered,
+        error,
+        warning,
+        overdue: operation ? `${late}; it ${describeOperation(operation)}${waits}` : late,
+      };
+    });
+  }
+
+  /** The bound claims that Balsa cannot back up, and that have not opted out. */
+  unsupportedClaims(): PersistentVolumeClaim[] {
+    const { volumes, claims, pods } = this.#options;
+    const excluded = claimsExcludedBy(pods.list());
+    return claims.list().filter((claim) => {
+      const volume = volumes.get(claim.spec.volumeName ?? '');
+      const isBound = volume?.status?.phase === 'Bound' && volume.spec.claimRef?.uid === claim.metadata.uid;
+      return isBound && localPathOf(volume) === undefined && !optsOutOfBackups(claim, volume, excluded);
     });
   }
 

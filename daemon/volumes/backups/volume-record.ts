@@ -15,6 +15,8 @@ export interface VolumeRecord {
   readonly round?: number | undefined;
   /** The last outcome that was a success. */
   readonly success?: Pick<Outcome, 'id' | 'finishedAt'> | undefined;
+  /** Why a database may be damaged in that backup. */
+  readonly warning?: string | undefined;
   /** Of the last attempt, or why none could be made. */
   readonly error?: string | undefined;
   /** Failed attempts in a row. */
@@ -43,9 +45,10 @@ function storedRecord({ metadata }: PersistentVolume): Partial<VolumeRecord> {
 }
 
 function withOutcome(record: VolumeRecord, outcome: Outcome): VolumeRecord {
-  const { id, error, isCancelled, finishedAt } = outcome;
+  const { id, error, isCancelled, finishedAt, warning } = outcome;
   const tried = { ...record, outcome: id, round: roundOf(outcome) ?? record.round };
-  if (error === undefined) return { ...tried, success: { id, finishedAt }, error: undefined, failures: undefined };
+  if (error === undefined)
+    return { ...tried, success: { id, finishedAt }, warning, error: undefined, failures: undefined };
   return isCancelled ? tried : { ...tried, error, failures: (record.failures ?? 0) + 1 };
 }
 
@@ -60,8 +63,8 @@ export function recordOf(volume: PersistentVolume, repository: string): VolumeRe
 
 /** The volume with that record, or undefined if it has it already. */
 export function withRecord(volume: PersistentVolume, record: VolumeRecord): PersistentVolume | undefined {
-  const { repository, outcome, round, success, error, failures } = record;
-  const text = JSON.stringify({ repository, outcome, round, success, error, failures });
+  const { repository, outcome, round, success, warning, error, failures } = record;
+  const text = JSON.stringify({ repository, outcome, round, success, warning, error, failures });
   const { annotations } = volume.metadata;
   if (text === (annotations?.[recordAnnotation] ?? JSON.stringify({ repository }))) return undefined;
   return { ...volume, metadata: { ...volume.metadata, annotations: { ...annotations, [recordAnnotation]: text } } };

@@ -23,6 +23,8 @@ export interface Rig {
   readonly cgroup: string;
   annotations?: Record<string, string>;
   isPrivileged?: boolean;
+  /** Of the operation. Only a backup copies the volume. */
+  type?: string;
   isRunning: boolean;
 }
 
@@ -74,6 +76,7 @@ export function contextOf(rig: Rig, signal = new AbortController().signal) {
   const kubelet = {
     cgroups,
     freezes: new PodFreezes(),
+    settings: { eviction: { thresholds: [] } },
     paths: { root: join(dataDir, 'kubelet') },
     logger: createLogger('test', 'error'),
     events: { pod: (_pod, _type, reason, message) => events.push(`${reason}: ${message}`) },
@@ -88,7 +91,15 @@ export function contextOf(rig: Rig, signal = new AbortController().signal) {
   };
   const source = { volume: `pvc-${uid}`, node: 'n', path };
   const workers = { get: () => ({ state }) };
-  return { kubelet, workers, dataDir, signal, events, operation: { source }, volume: { metadata: {} } };
+  return {
+    kubelet,
+    workers,
+    dataDir,
+    signal,
+    events,
+    operation: { id: uid, type: rig.type, source, target: source },
+    volume: { metadata: {}, spec: {} },
+  };
 }
 
 /** Runs a script in the view's directory. */

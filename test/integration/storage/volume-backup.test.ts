@@ -7,6 +7,8 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
+  statfsSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -82,8 +84,8 @@ await t.test('plain restic reads a backup', async (t) => {
   backup = await volume('backup', 'db');
 
   t.notOk(locks().includes(staleLock), "it has removed a killed restic's lock");
-  t.match(backup, { namespace: 'default', claim: 'db', node: node.name, consistency: 'Live', scheduled: false });
-  t.match(restic('snapshots', '--no-lock', backup.id), /consistency=Live/);
+  t.match(backup, { namespace: 'default', claim: 'db', node: node.name, consistency: 'Instant', scheduled: false });
+  t.match(restic('snapshots', '--no-lock', backup.id), /consistency=Instant/);
   restic('restore', '--no-lock', backup.id, '--target', join(node.directory, 'plain'));
   t.equal(readFileSync(join(node.directory, 'plain/run/balsa-volumes/default/db/plain'), 'utf8'), 'plain\n');
 });
@@ -123,6 +125,43 @@ await t.test('a restore goes into a new claim, or replaces the files', async (t)
   t.ok(existsSync(join(path, 'later')));
   await volume('restore', 'db', '--backup', backup.id.slice(0, 8), '--yes');
   t.strictSame(manifestOf(path), original);
+});
+
+await t.test(
+  'a copy that does not fit is a live one, with a warning, unless the claim has its pods stopped',
+  async (t) => {
+    const { bavail, bsize } = statfsSync(disk);
+    execFileSync('fallocate', ['-l', String(Math.round(bavail * bsize * 0.6)), join(path, 'large')]);
+    const warning = /a database may be damaged.*balsa.io\/backup-consistency=Stopped.*too little room/;
+    t.match(await volume('backup', 'db'), { consistency: 'Live', message: warning });
+    const events = () => node.kubectl(['get', 'events', '--field-selector=reason=BackupInconsistent']);
+    await eventually('the claim has an event', async () => warning.test(await events()));
+    rmSync(join(path, 'large'));
+    t.match(
+      (await node.balsactl('volume', 'restore', 'db')).stderr,
+      `last consistent one is backup ${backup.id.slice(0, 8)}`,
+    );
+
+    const pod = await podUid();
+    await node.kubectl(['annotate', 'pvc', 'db', 'balsa.io/backup-consistency=Stopped']);
+    t.match(await volume('backup', 'db'), { consistency: 'Stopped' });
+    await inVolume(node, 'db', 'true');
+    t.not(await podUid(), pod);
+  },
+);
+
+await t.test('a deleted claim comes back from a read-only repository, with its labels and annotations', async (t) => {
+  await node.kubectl(['label', 'pvc', 'copy', 'app.kubernetes.io/managed-by=Helm']);
+  await node.kubectl(['annotate', 'pvc', 'copy', 'meta.helm.sh/release-name=a, "b"', 'balsa.io/backup=false']);
+  await volume('backup', 'copy');
+  await node.kubectl(['delete', 'pvc', 'copy']);
+  execFileSync('mount', ['-o', 'bind,ro', repository, repository]);
+  await volume('restore', 'copy', '--into', 'copy').finally(() => execFileSync('umount', [repository]));
+  t.match(JSON.parse(await node.kubectl(['get', 'pvc', 'copy', '-o', 'json'])).metadata, {
+    labels: { 'app.kubernetes.io/managed-by': 'Helm' },
+    annotations: { 'meta.helm.sh/release-name': 'a, "b"' },
+  });
+  t.strictSame(manifestOf((await volumeOf(node, 'copy')).path), original);
 });
 
 await t.test("a namespace's user reaches only its backups", async (t) => {

@@ -8,8 +8,10 @@ import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
 import { surveySource } from '../../../daemon/kubelet/volume-jobs/copy/checks.ts';
 import { send } from '../../../daemon/kubelet/volume-jobs/copy/copy-jobs.ts';
 import { freezeOfPods, whileFrozen } from '../../../daemon/kubelet/volume-jobs/view/freezer.ts';
+import { joinGroup } from '../../../daemon/kubelet/volume-jobs/view/group-instant.ts';
 import { undoLeftovers } from '../../../daemon/kubelet/volume-jobs/view/leftovers.ts';
 import { ViewRecord } from '../../../daemon/kubelet/volume-jobs/view/view-record.ts';
+import { withVolumeView } from '../../../daemon/kubelet/volume-jobs/view/volume-view.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { makeFileSystem, manifestOf, mountFileSystem, writeOddFiles } from '../../harness/volumes.ts';
 import {
@@ -31,7 +33,7 @@ t.setTimeout(300_000);
 const disks = {
   xfs: mountFileSystem(t, 'xfs', 800),
   btrfs: mountFileSystem(t, 'btrfs', 800),
-  ext4: mountFileSystem(t, 'ext4', 32),
+  ext4: mountFileSystem(t, 'ext4', 64),
 };
 const soon = (what: string, check: () => unknown) => eventually(what, check, 60_000, 10);
 const sh = (script: string, cwd: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
@@ -68,9 +70,10 @@ for (const [disk, kind] of [
   ['btrfs', 'a directory with a subvolume'],
   ['xfs', 'an image'],
   ['btrfs', 'an image'],
+  ['ext4', 'a directory'],
 ])
   await t.test(`${kind} on ${disk} is read as of one instant`, async (t) => {
-    const rig = { ...createRig(t, disks[disk]), annotations: logged };
+    const rig = { ...createRig(t, disks[disk]), annotations: logged, type: 'Backup' };
     if (kind === 'an image') moveIntoImage(t, rig, disk === 'btrfs');
     sh(`${kind.endsWith('subvolume') ? 'btrfs subvolume create' : 'mkdir'} inner; echo kept >inner/file`, rig.path);
     if (kind === 'a directory' && disk === 'btrfs') sh('touch nocow; chattr +C nocow; echo a >nocow', rig.path);
@@ -89,6 +92,60 @@ for (const [disk, kind] of [
     t.match([value.length, String(changes)], [300, /^(-1)?$/]);
     t.same(leftovers(rig), []);
   });
+
+await t.test('a copy on ext4 has the odd files, and all that changed until the freeze', async (t) => {
+  const rig = { ...createRig(t, disks.ext4), type: 'Backup' };
+  writeOddFiles(rig.path);
+  sh(
+    'mkdir a b gone; echo 1 >a/f; echo 2 >b/f; echo 3 >same; ln same twin; touch -d 2001-01-01 a/f b/f same',
+    rig.path,
+  );
+  const changes = 'mv a c; mv b a; rmdir gone; echo 4 >same; touch -d 2001-01-01 same; ln -s /etc b; chmod 600 c/f';
+  rig.annotations = hooks(`cd ${rig.path}; ${changes}`, 'true');
+  await startPod(t, rig);
+  const { value, ...result } = await viewOf(rig, async () => {
+    const [snapshot] = namesIn(join(disks.ext4, '.balsa-snapshots'));
+    return manifestOf(join(disks.ext4, '.balsa-snapshots', snapshot, 'snapshot'));
+  });
+  t.same(value, manifestOf(rig.path));
+  t.same([result, leftovers(rig)], [{ consistency: 'Instant', notes: [] }, []]);
+});
+
+/** A pod with a volume on each of the disks. Returns the views that the jobs of their backups have. */
+async function groupOn(t, [first, second]: string[], use) {
+  const rigs = [first, second].map((disk) => ({ ...createRig(t, disk), type: 'Backup', annotations: logged }));
+  const [log, table] = rigs.map(({ path }) => join(path, 'n'));
+  const write = `const fs = require('fs'), files = ['${log}', '${table}'].map((path) => fs.openSync(path, 'w'));
+    for (let n = 1e8; ; n++) for (const file of files) fs.writeSync(file, n + '\\n', 0);`;
+  await startPod(t, rigs[0], [process.execPath, '-e', write]);
+  await soon('the pod writes', () => fs.readFileSync(table, 'utf8'));
+  const context = contextOf(rigs[0]);
+  const sources = rigs.map((rig) => contextOf(rig).operation.source);
+  const view = (source) => {
+    const operation = { ...context.operation, source, target: source, group: sources.map(({ volume }) => volume) };
+    const own = { ...context, operation, workers: contextOf({ ...rigs[0], path: source.path }).workers };
+    return withVolumeView(own, { steady: true, seat: joinGroup(own) }, use);
+  };
+  return { rig: rigs[0], views: await Promise.all(sources.map(view)) };
+}
+
+await t.test("a pod's volumes are of one instant, on any disks and between one pair of hooks", async (t) => {
+  const { rig, views } = await groupOn(t, [disks.xfs, disks.ext4], (view) => inView(view, 'cat n'));
+  t.match(views, [{ consistency: 'Instant' }, { consistency: 'Instant' }]);
+  t.match(String(views[0].value - views[1].value), /^[01]$/);
+  t.same([logOf(rig), leftovers(rig)], ['pre post', []]);
+});
+
+await t.test("without room for one volume's copy, both volumes of its pod say so", async (t) => {
+  const full = mountFileSystem(t, 'ext4', 16);
+  const { bavail, bsize } = fs.statfsSync(full);
+  sh(`fallocate -l ${bavail * bsize - 100 * 1024} filler`, full);
+  const { views } = await groupOn(t, [disks.xfs, full], async ({ expected }) => expected);
+  t.match(views, [
+    { value: 'Live', consistency: 'Live', notes: [/not of one moment with the other claims/] },
+    { value: 'Live', consistency: 'Live', notes: [/nearly full/] },
+  ]);
+});
 
 await t.test('a reflink copy has the odd files, and hides no change from the next backup', async (t) => {
   const rig = createRig(t, disks.xfs);

@@ -10,7 +10,9 @@ export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapte
   listClaims: unary(async ({ identity }, { namespace }) =>
     (await backups()).listBackedUpClaims(server(), identity, namespace),
   ),
-  create: unary(async ({ identity }, request) => (await backups()).orderBackup(server(), identity, request)),
+  create: unary(async ({ identity }, request) =>
+    (await import('./order-backup.ts')).orderBackup(server(), identity, request),
+  ),
   saveClusterSnapshot: unary(async ({ identity }) =>
     (await import('./cluster-snapshot.ts')).saveSnapshot(server(), identity),
   ),

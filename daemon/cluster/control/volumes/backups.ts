@@ -1,28 +1,26 @@
-// The backups that a caller may see, and the order for a new one.
+// The backups that a caller may see, and the claims that get them.
 import {
   type BackedUpClaimsResponse,
-  type CreateBackupResponse,
   type ListBackupsRequest,
   type ListBackupsResponse,
   VolumeBackup,
 } from '../../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import { optsOutOfBackups } from '../../../apimachinery/balsa/backup-opt-out.ts';
+import { optedOutReason, optsOutOfBackups, otherVolumeReason } from '../../../apimachinery/balsa/backup-opt-out.ts';
 import { localPathOf } from '../../../apimachinery/balsa/local-path.ts';
 import { claimsExcludedBy } from '../../../apimachinery/balsa/velero-excludes.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
 import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { backupOriginOf } from '../../../client/volume-backups.ts';
-import { newOperationId, orderOperation } from '../../../client/volume-operations.ts';
 import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../../config/backup-config.ts';
 import type { Config } from '../../../config/options.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
 import { type Backup, listBackups } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
 import type { ClusterStore } from '../../cluster-store.ts';
-import { type ClaimName, isAllowed, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
-import { replyFor } from './operations.ts';
+import { type ClaimName, isAllowed, requireAllowed } from './claims.ts';
 
 export interface BackupServer {
   /** Acts as the administrator. */
@@ -120,6 +118,27 @@ export const listVolumeBackups = async (
   backups: (await visibleBackups(server, caller, request)).map(backupReply),
 });
 
+export interface BoundClaim {
+  readonly claim: PersistentVolumeClaim;
+  readonly volume: PersistentVolume;
+  /** Why the schedule does not back it up. */
+  readonly leftOutBecause: string | undefined;
+}
+
+/** An empty `namespace` means all. */
+export async function boundClaims(client: ApiClient, namespace: string): Promise<{ bound: BoundClaim[]; pods: Pod[] }> {
+  const volumes = new Map((await client.list(persistentvolumes)).items.map((each) => [each.spec.claimRef?.uid, each]));
+  const { items } = await client.list(pods, inNamespace(namespace));
+  const excluded = claimsExcludedBy(items);
+  const bound = (await client.list(persistentvolumeclaims, inNamespace(namespace))).items.flatMap((claim) => {
+    const volume = volumes.get(claim.metadata.uid);
+    if (volume?.status?.phase !== 'Bound') return [];
+    const unless = localPathOf(volume) === undefined ? otherVolumeReason : undefined;
+    return { claim, volume, leftOutBecause: optsOutOfBackups(claim, volume, excluded) ? optedOutReason : unless };
+  });
+  return { bound, pods: items };
+}
+
 export async function listBackedUpClaims(
   server: BackupServer,
   caller: Identity,
@@ -128,28 +147,10 @@ export async function listBackedUpClaims(
   const { client } = server;
   await requireAllowed(client, caller, { verb: 'list', resource: claims, ...inNamespace(namespace) });
   repositoryOf(server);
-  const local = (await client.list(persistentvolumes)).items.filter((volume) => localPathOf(volume) !== undefined);
-  const volumes = new Map(local.map((volume) => [volume.spec.claimRef?.uid, volume]));
-  const excluded = claimsExcludedBy((await client.list(pods, inNamespace(namespace))).items);
-  const wanted = (await client.list(persistentvolumeclaims, inNamespace(namespace))).items.filter((claim) => {
-    const volume = volumes.get(claim.metadata.uid);
-    return volume?.status?.phase === 'Bound' && !optsOutOfBackups(claim, volume, excluded);
-  });
-  return {
-    claims: wanted.map(({ metadata }) => ({ namespace: metadata.namespace ?? '', claim: metadata.name ?? '' })),
-  };
-}
-
-export async function orderBackup(
-  server: BackupServer,
-  caller: Identity,
-  request: ClaimName,
-): Promise<CreateBackupResponse> {
-  const { client } = server;
-  const { local } = await localClaim(client, caller, 'update', request);
-  writableRepositoryOf(server);
-  await requireReadyNode(client, local.node);
-  const id = newOperationId();
-  const operation = await orderOperation(client, local.volume, { id, type: 'Backup', orderedBy: caller.name });
-  return { operation: replyFor(request, operation), wasInFlight: operation.id !== id };
+  const named = (await boundClaims(client, namespace)).bound.map(({ claim: { metadata }, leftOutBecause = '' }) => ({
+    namespace: metadata.namespace ?? '',
+    claim: metadata.name ?? '',
+    reason: leftOutBecause,
+  }));
+  return { claims: named.filter(({ reason }) => reason === ''), leftOut: named.filter(({ reason }) => reason !== '') };
 }

@@ -19,11 +19,11 @@ export interface Receiver {
 }
 
 /** In place, so that an interrupted file is resumed, and a changed one needs no room and only its changed blocks written. */
-const commonOptions = [
+export const commonOptions = [
   ...['--links', '--perms', '--times', '--owner', '--group', '--numeric-ids', '--devices', '--specials'],
   ...['--hard-links', '--sparse', '--inplace', '--force', '--modify-window=-1'],
 ];
-const scopes = {
+export const scopes = {
   bulk: ['--recursive', '--delete'],
   all: ['--recursive', '--checksum', '--acls', '--xattrs'],
   some: ['--from0', '--ignore-missing-args', '--ignore-times', '--acls', '--xattrs'],
@@ -36,13 +36,18 @@ const remoteShell = `sh -c 'echo "$*" >&3; exec 4<&0; cat <&4 >&3 & exec cat <&3
  * rsync refuses absolute names and `..`, and this mount keeps it from following a link or opening a device that the sender has made.
  * RSYNC_OLD_ARGS turns off a check of the received names against the requested ones, which takes quadratic time.
  */
-const confined = `mount -n -o bind "$1" "$1"
+export const confined = `mount -n -o bind "$1" "$1"
 mount -n -o remount,bind,nodev,nosuid,noexec,nosymfollow none "$1"
 cd "$1"
 shift
 RSYNC_OLD_ARGS=1 exec rsync "$@"`;
 
-async function run({ path, lists, signal }: Receiver, script: string, ...args: string[]): Promise<string> {
+/** Runs a script of staged-copy.ts, and returns its output. */
+export async function run(
+  { path, lists, signal }: Pick<Receiver, 'path' | 'lists' | 'signal'>,
+  script: string,
+  ...args: string[]
+): Promise<string> {
   const exit = await runCopyProgram(shell(script, path, lists, ...args), signal);
   return printable(succeeded('cannot compare the files', exit));
 }

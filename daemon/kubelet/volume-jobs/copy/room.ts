@@ -27,7 +27,7 @@ async function spaceAtTarget({ kubelet, operation }: JobContext) {
   return { directory, availableBytes: space.availableBytes, keptBytes };
 }
 
-async function requireOnDisk(context: JobContext, neededBytes: number): Promise<void> {
+export async function requireOnDisk(context: JobContext, neededBytes: number): Promise<void> {
   const { directory, availableBytes, keptBytes } = await spaceAtTarget(context);
   if (neededBytes <= availableBytes - keptBytes) return;
   const kept = keptBytes > 0 ? `, and pods are evicted below ${mebibytes(keptBytes)}` : '';

@@ -4,7 +4,7 @@ import type { CopyPass } from '../../../apimachinery/balsa/volume-copy.ts';
 import { relay } from '../../../lib/bulk-chunks.ts';
 import type { CommandLine, Wrap } from '../view/view-mount.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';
-import { printRecord } from './listing.ts';
+import { listLive, listStopped } from './listing.ts';
 
 export interface Sender {
   readonly stream: Duplex;
@@ -19,20 +19,7 @@ const maxLineLength = 1000;
 const allowedOption =
   /^(-[lHogDtpAXrcSIRdz]+e\d*\.\d*[A-Za-z]*|--(server|sender|numeric-ids|inplace|from0|files-from=-|ignore-missing-args))$/;
 
-/**
- * Files are read only after the pause, which is longer than a tick of the kernel's clock, and after the sync, which makes the next
- * write to a shared mapping fault. So each later change gives a file another ctime than the listing has.
- */
-const listLive = `cd "$1"
-find . -ignore_readdir_race ${printRecord} >&3 || [ $? = 1 ]
-sleep 0.02
-sync -f .
-printf 'end\\0' >&3`;
-const listStopped = `cd "$1"
-find . ${printRecord} >&3
-printf 'end\\0' >&3`;
-
-const wrapped = (wrap: Wrap, [program, ...args]: CommandLine): CommandLine => wrap(program, args);
+export const wrapped = (wrap: Wrap, [program, ...args]: CommandLine): CommandLine => wrap(program, args);
 
 async function readLine(stream: Duplex): Promise<string> {
   let text = '';
@@ -63,7 +50,7 @@ export async function sendPass(sender: Sender, { kind }: CopyPass): Promise<void
   const signal = AbortSignal.any([sender.signal, broken.signal]);
   const send = (socket: Duplex): Promise<void> => relay(socket, stream);
   if (kind !== 'Bulk') {
-    const list = wrapped(wrap, shell(kind === 'Last' ? listStopped : listLive, path));
+    const list = wrapped(wrap, shell(`${kind === 'Last' ? listStopped : listLive}\nprintf 'end\\0' >&3`, path));
     succeeded('cannot list the files', await runCopyProgram(list, signal, send));
   }
   const line = await readLine(stream);

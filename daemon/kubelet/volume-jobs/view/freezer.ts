@@ -23,6 +23,8 @@ export interface Freeze {
   readonly paths: readonly string[];
 }
 
+/** Less than the 15 s of a leader's lease in client-go. */
+export const freezeLimitSeconds = 10;
 const pollIntervalMs = 5;
 const lastTryTimeoutMs = 30_000;
 

@@ -6,15 +6,13 @@ import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { every } from '../../../lib/periodic.ts';
 import type { DirectoryWatch } from '../../volumes/pod-freezes.ts';
 import type { JobContext } from '../job.ts';
-import { type Freeze, freezeOfPods, thaw, whileFrozen } from './freezer.ts';
+import { type Freeze, freezeLimitSeconds, freezeOfPods, thaw, whileFrozen } from './freezer.ts';
 import { lock, within } from './locks.ts';
-import { type Method, methodsFor, type Place, removeScratch } from './snapshots.ts';
+import { type Method, type Place, removeScratch } from './snapshots.ts';
 import { runBriefly } from './view-mount.ts';
 import type { ViewRecord } from './view-record.ts';
-import { usersOf } from './volume-users.ts';
+import { usersOf, type VolumeUser } from './volume-users.ts';
 
-/** Less than the 15 s of a leader's lease in client-go. */
-const freezeLimitSeconds = 10;
 const startTimeoutMs = 10_000;
 const roomIntervalMs = 1000;
 
@@ -28,9 +26,14 @@ export interface InstantOptions {
 export const noSnapshot = (cause: unknown): string => `no snapshot of the volume was taken: ${errorMessage(cause)}`;
 
 /** A snapshot takes space as the pods overwrite their files. It must leave them 2% of the disk, or 512 MiB. */
-async function hasRoom({ scratch, signal }: Place, reserves: number): Promise<boolean> {
-  const { bavail, blocks, bsize } = await isolatedFiles(scratch, { signal }).statfs(scratch);
-  return bavail * bsize >= reserves * Math.min(blocks * bsize * 0.02, 512 * 2 ** 20);
+export async function reserveBytesAt({ scratch, signal }: Place): Promise<number> {
+  const { blocks, bsize } = await isolatedFiles(scratch, { signal }).statfs(scratch);
+  return Math.min(blocks * bsize * 0.02, 512 * 2 ** 20);
+}
+
+async function hasRoom(place: Place, reserves: number): Promise<boolean> {
+  const { bavail, bsize } = await isolatedFiles(place.scratch, place).statfs(place.scratch);
+  return bavail * bsize >= reserves * (await reserveBytesAt(place));
 }
 
 /** Calls `onFull` when a snapshot should give its space back. Returns the end of the watch. */
@@ -45,10 +48,9 @@ export function watchRoom({ kubelet: { logger } }: JobContext, place: Place, onF
 const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
   isolatedFiles(path, { signal }).mkdir(path, { recursive: true, mode: 0o700 });
 
-/** Does all that needs no freeze. Returns the methods to try, and notes why there is none on a file system that has some. */
-export async function prepareInstant({ place, record, notes }: InstantOptions): Promise<Method[]> {
+/** Does all that needs no freeze. Returns those of `methods` that are left to try, and notes why none is. */
+export async function prepareInstant({ place, record, notes }: InstantOptions, methods: Method[]): Promise<Method[]> {
   const { directory, scratch, signal } = place;
-  const methods = await methodsFor(place);
   try {
     if (methods.length === 0) return [];
     await makeDirectory(dirname(scratch), signal);
@@ -62,6 +64,7 @@ export async function prepareInstant({ place, record, notes }: InstantOptions): 
   } catch (error) {
     signal.throwIfAborted();
     notes.push(noSnapshot(error));
+    if (record.debts.scratch !== undefined) await removeScratch(scratch, signal);
     return [];
   }
 }
@@ -79,28 +82,57 @@ async function firstThatPasses(methods: Method[], signal: AbortSignal): Promise<
   }
 }
 
-async function takeFrozen(context: JobContext, { place, record, watch }: InstantOptions, method: Method) {
-  const { kubelet, operation, volume, signal, dataDir } = context;
+/** A volume that is ready for its snapshot. */
+export interface Prepared {
+  readonly context: JobContext;
+  readonly options: InstantOptions;
+  readonly method: Method;
+}
+
+async function withFreeze(freeze: Freeze, record: ViewRecord, signal: AbortSignal, task: Method['take']) {
+  await record.owe({ freeze });
+  await whileFrozen(freeze, freezeLimitSeconds, signal, task).finally(async () => {
+    // The watchdog may have been killed.
+    await thaw(freeze);
+    await record.settle('freeze');
+  });
+}
+
+const takeOne = ({ options: { place, record }, method }: Prepared, signal: AbortSignal): Promise<unknown> =>
+  method.freezes === 'pods'
+    ? method.take(signal)
+    : withFreeze({ kind: 'file-system', paths: [place.directory] }, record, signal, method.take);
+
+/** Rejects only when all have ended. */
+export async function allEnded(tasks: readonly (Promise<unknown> | undefined)[]): Promise<void> {
+  for (const result of await Promise.allSettled(tasks)) if (result.status === 'rejected') throw result.reason;
+}
+
+/** The pods of all the volumes, each once. */
+export async function usersOfAll(volumes: readonly Prepared[]): Promise<VolumeUser[]> {
+  const users = (await Promise.all(volumes.map(({ context }) => usersOf(context, context.operation.source)))).flat();
+  users.sort((a, b) => Number(a.uid > b.uid) - Number(a.uid < b.uid) || Number(a.mayWrite) - Number(b.mayWrite));
+  return [...new Map(users.map((user) => [user.uid, user])).values()];
+}
+
+/** Takes the snapshots of one namespace's volumes in one freeze. `record` notes the freeze of their pods. */
+export async function takeFrozen(volumes: readonly Prepared[], record: ViewRecord, signal: AbortSignal): Promise<void> {
+  const [{ context, method }] = volumes as [Prepared];
+  const { kubelet, volume, dataDir } = context;
   // One freeze at a time on the node, and the namespaces take turns.
   const unlock = await lock([`${dataDir}/${volume.spec.claimRef?.namespace}`, dataDir], signal);
+  const watches = volumes.map(({ options }) => options.watch);
   try {
-    if (!(await unlessAborted(within(startTimeoutMs, watch.close()), signal)))
+    if (!(await unlessAborted(within(startTimeoutMs, Promise.all(watches.map((watch) => watch.close()))), signal)))
       throw new Error('a container is still starting');
-    const uids = (await usersOf(context, operation.source)).map(({ uid }) => uid);
-    const freeze: Freeze =
-      method.freezes === 'pods'
-        ? freezeOfPods(uids, kubelet.cgroups)
-        : { kind: 'file-system', paths: [place.directory] };
-    await record.owe({ freeze });
+    const uids = (await usersOfAll(volumes)).map(({ uid }) => uid);
+    const takeAll: Method['take'] = (signal) => allEnded(volumes.map((each) => takeOne(each, signal)));
+    const freezesPods = volumes.length > 1 || method.freezes === 'pods';
     await kubelet.freezes.during(uids, () =>
-      whileFrozen(freeze, freezeLimitSeconds, signal, method.take).finally(async () => {
-        // The watchdog may have been killed.
-        await thaw(freeze);
-        await record.settle('freeze');
-      }),
+      freezesPods ? withFreeze(freezeOfPods(uids, kubelet.cgroups), record, signal, takeAll) : takeAll(signal),
     );
   } finally {
-    watch.open();
+    for (const watch of watches) watch.open();
     unlock();
   }
 }
@@ -114,7 +146,7 @@ export async function takeInstant(
   if (method === undefined) return undefined;
   const { place, notes } = options;
   try {
-    await takeFrozen(context, options, method);
+    await takeFrozen([{ context, options, method }], options.record, context.signal);
     return method;
   } catch (error) {
     place.signal.throwIfAborted();

@@ -110,3 +110,16 @@ export async function undoLeftovers(host: JobHost, signal?: AbortSignal): Promis
     return true;
   });
 }
+
+/** Ends a view. What fails here is tried again later, and takes nothing from the backup. */
+export async function cleanUp({ kubelet, workers, nodeName, dataDir }: JobHost, record: ViewRecord): Promise<void> {
+  const { scratch } = record.debts;
+  try {
+    if (scratch !== undefined) await removeScratch(scratch);
+    await record.settle('scratch');
+  } catch (err) {
+    kubelet.logger.warn({ err, path: scratch }, 'cannot remove the snapshot of a volume; retrying');
+  }
+  record.close();
+  if (Object.keys(record.debts).length > 0) void undoLeftovers({ kubelet, workers, nodeName, dataDir });
+}

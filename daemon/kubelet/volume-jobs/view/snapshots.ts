@@ -15,6 +15,8 @@ export interface Method {
   readonly freezes: 'pods' | 'file-system';
   /** Runs before any hook. Rejects with the reason why `take` should not be tried. */
   check(): Promise<void>;
+  /** Shortens `take`, after a wait since `check`. Rejects as `check` does. */
+  catchUp?(signal: AbortSignal): Promise<void>;
   take(signal: AbortSignal): Promise<unknown>;
   readonly snapshot: ViewSource;
   /** If the snapshot has new inodes: the file that gets the list of the volume's own. */
@@ -51,7 +53,7 @@ export async function placeOf(path: string, name: string, signal: AbortSignal): 
   return { directory, image, scratch: join(isImage ? parent : dirname(directory), snapshotsName, name), signal };
 }
 
-const snapshotIn = (scratch: string): string => join(scratch, 'snapshot');
+export const snapshotIn = (scratch: string): string => join(scratch, 'snapshot');
 
 /** The root of the btrfs subvolume that holds a directory, unless a mount hides it. */
 async function subvolumeOf({ directory, signal }: Place): Promise<string | undefined> {

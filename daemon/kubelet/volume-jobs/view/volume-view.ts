@@ -7,9 +7,12 @@ import { inspectVolume, whyMissing } from '../../volumes/local-path-identity.ts'
 import type { JobContext } from '../job.ts';
 import { withHooks } from './backup-hooks.ts';
 import { type Comparison, comparisonWith, mappedInodes, rememberBackup } from './changes.ts';
+import { copySnapshot } from './copy-snapshot.ts';
+import { type GroupSeat, NotTogether } from './group-instant.ts';
+import { hookOf } from './hook-annotations.ts';
 import { type InstantOptions, noSnapshot, prepareInstant, takeInstant, watchRoom } from './instant.ts';
-import { releasePods, undoLeftovers } from './leftovers.ts';
-import { hasOwnFileSystem, type Method, placeOf, removeScratch } from './snapshots.ts';
+import { cleanUp, releasePods } from './leftovers.ts';
+import { hasOwnFileSystem, type Method, methodsFor, placeOf, removeScratch } from './snapshots.ts';
 import { blocksLinks, runBriefly, type ViewSource, viewPathOf, type Wrap, wrapperFor } from './view-mount.ts';
 import { ViewRecord } from './view-record.ts';
 import { usersOf, type VolumeUser } from './volume-users.ts';
@@ -103,6 +106,8 @@ async function readSnapshot<T>(context: JobContext, options: InstantOptions, met
 const containerIds = (users: readonly VolumeUser[]): string =>
   String(users.flatMap(({ containers }) => containers.map(({ id }) => id)).sort());
 
+const hasWriter = (users: readonly VolumeUser[]): boolean => users.some(({ mayWrite }) => mayWrite);
+
 async function readInPlace<T>(
   context: JobContext,
   options: InstantOptions,
@@ -115,8 +120,8 @@ async function readInPlace<T>(
   const mappedBefore = steady ? await mappedInodes(context, users) : [];
   // The next write to a clean page shows in the file's times.
   if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
-  const quiet = users.length === 0 ? 'Stopped' : 'Hooks';
-  const expected = (users.length === 0 || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
+  const quiet = hasWriter(users) ? 'Hooks' : 'Stopped';
+  const expected = (!hasWriter(users) || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
   const { value, backup, followsLinks } = await show(context, options, { source: { directory }, expected }, use);
   const after = await usersOf(context, context.operation.source);
   if (backup !== undefined) {
@@ -141,36 +146,66 @@ async function readSteadily<T>(context: JobContext, options: InstantOptions, met
   return 'value' in taken ? taken : readSnapshot(context, options, taken, use);
 }
 
-async function read<T>(context: JobContext, options: InstantOptions, use: Use<T>): Promise<Reading<T>> {
+/** The methods that may work, the best first. A clone is a copy already, and a privileged hook may freeze a file system of the volume's own. */
+async function methodsOf(context: JobContext, { place }: InstantOptions, users: VolumeUser[], wanted: ViewOptions) {
+  const mayFsfreeze = users.some(({ pod }) => hookOf(pod, 'pre')?.isPrivileged);
+  const isCopied =
+    context.operation.type === 'Backup' &&
+    hasWriter(users) &&
+    !wanted.acceptsLive &&
+    !(mayFsfreeze && wanted.seat === undefined && (await hasOwnFileSystem(place, context.dataDir)));
+  return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, place)] : [])];
+}
+
+/** Reads a volume at another moment than the other claims of its pods. */
+async function readApart<T>(context: JobContext, options: InstantOptions, methods: Method[], use: Use<T>) {
+  const { value } = await readSteadily(context, options, methods, (view) => use({ ...view, expected: 'Live' }));
+  return { value, consistency: 'Live' } as const;
+}
+
+async function readPrepared<T>(context: JobContext, options: InstantOptions, wanted: ViewOptions, use: Use<T>) {
+  const { seat } = wanted;
+  const users = await usersOf(context, context.operation.source);
+  const methods = await prepareInstant(options, await methodsOf(context, options, users, wanted));
+  if (seat === undefined) return readSteadily(context, options, methods, use);
+  const [method] = methods;
+  if (method === undefined && hasWriter(users)) seat.leave();
   try {
-    return await readSteadily(context, options, await prepareInstant(options), use);
+    await seat.takeTogether(method && { context, options, method });
+  } catch (error) {
+    context.signal.throwIfAborted();
+    if (!(error instanceof NotTogether)) throw error;
+    options.notes.push(`it is not of one moment with the other claims of its pods: ${error.message}`);
+    if (!error.wasTried || method === undefined) return readApart(context, options, methods, use);
+    await removeScratch(options.place.scratch, context.signal);
+    return readApart(context, options, [], use);
+  }
+  return method === undefined ? readSteadily(context, options, [], use) : readSnapshot(context, options, method, use);
+}
+
+async function read<T>(context: JobContext, options: InstantOptions, wanted: ViewOptions, use: Use<T>) {
+  try {
+    return await readPrepared(context, options, wanted, use);
   } catch (error) {
     if (error !== diskIsFull) throw error;
     options.notes.push(noSnapshot(error));
     await removeScratch(options.place.scratch, context.signal);
-    return readSteadily(context, options, [], use);
+    return (wanted.seat === undefined ? readSteadily : readApart)(context, options, [], use);
   }
 }
 
-/** What fails here is tried again later, and takes nothing from the backup. */
-async function cleanUp({ kubelet, workers, nodeName, dataDir }: JobContext, record: ViewRecord): Promise<void> {
-  const { scratch } = record.debts;
-  try {
-    if (scratch !== undefined) await removeScratch(scratch);
-    await record.settle('scratch');
-  } catch (err) {
-    kubelet.logger.warn({ err, path: scratch }, 'cannot remove the snapshot of a volume; retrying');
-  }
-  record.close();
-  if (Object.keys(record.debts).length > 0) void undoLeftovers({ kubelet, workers, nodeName, dataDir });
+export interface ViewOptions {
+  /** Without it there is no hook, freeze or snapshot. */
+  readonly steady: boolean;
+  /** The volume is not copied where its file system takes no snapshot. */
+  readonly acceptsLive?: boolean | undefined;
+  /** With the other claims of its pods. */
+  readonly seat?: GroupSeat | undefined;
 }
 
-/** Lets `use` read the operation's source. With `steady: false` there is no hook, freeze or snapshot. */
-export async function withVolumeView<T>(
-  context: JobContext,
-  { steady }: { readonly steady: boolean },
-  use: Use<T>,
-): Promise<ViewResult<T>> {
+/** Lets `use` read the operation's source. */
+export async function withVolumeView<T>(context: JobContext, wanted: ViewOptions, use: Use<T>): Promise<ViewResult<T>> {
+  const { steady } = wanted;
   const { kubelet, operation, volume, dataDir, signal } = context;
   const { source } = operation;
   const generation = source.volume === volume.metadata.name ? generationOf(volume) : 0;
@@ -188,7 +223,7 @@ export async function withVolumeView<T>(
   const options = { place, record, watch, notes };
   try {
     const reading = steady
-      ? await read(context, options, use)
+      ? await read(context, options, wanted, use)
       : await readInPlace(context, options, { users: await usersOf(context, source), isQuiesced: false, steady }, use);
     return { ...reading, notes: [...new Set(notes)] };
   } finally {
