@@ -1,0 +1,12 @@
+import t from 'tap';
+import { startBanks } from '../../backups/judge.ts';
+import { builtPrograms, requireRoot } from '../../harness/test-node.ts';
+
+/** The short form of `npm run test:backups`. */
+requireRoot();
+t.setTimeout(600_000);
+
+await t.test('on ext4, a backup of a busy PostgreSQL with two claims and of a SQLite is sound', async (t) => {
+  const judge = await startBanks(t, 'ext4', builtPrograms);
+  t.match(await judge(), { consistency: /^Instant$/, warning: undefined, postgres: Number, sqlite: Number });
+});
