@@ -65,9 +65,9 @@ const suites: readonly Suite[] = [
   {
     name: 'slow-unit',
     match:
-      /^daemon\/(api\/(customresources\/with-controllers|client-node)|apimachinery\/cel\/program|plugins\/plugin-host)\./,
+      /^daemon\/(api\/(customresources\/with-controllers|client-node|unreadable-objects|history\/history)|apimachinery\/cel\/program|plugins\/plugin-host|store\/embedded\/(embedded|native)|kubelet\/kubelet|node\/components)\./,
     groups: ['slow'],
-    jobs: 2,
+    jobs: 3,
     precompiled: true,
   },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 3, precompiled: true },

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { createRepository } from '../harness/restic-repository.ts';
 import { createTestNodesOf, type Programs, type TestNode } from '../harness/test-node.ts';
 import { type FileSystemType, inVolume, localPathClass, mountFileSystem, volumeOf } from '../harness/volumes.ts';
 import { bankObjects, checkPostgres, checkSqlite } from './banks.ts';
@@ -29,6 +30,7 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
   const [node] = createTestNodesOf(scope, programs, 1);
   const config = join(node.directory, 'backup.yaml');
   const repository = join(node.directory, 'repository');
+  createRepository(repository, 'secret');
   writeFileSync(config, JSON.stringify({ repository, password: 'secret', schedule: '1000d', keep: 'all' }));
   await node.start(90_000, ['--disable=ingress', `--backup-config=${config}`]);
   await node.apply(localPathClass('disk', { path }), ...bankObjects('bank', 'disk'));

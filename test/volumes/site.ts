@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { leaderOf } from '../chaos/chaos.ts';
 import { runCommand } from '../harness/commands.ts';
+import { createRepository } from '../harness/restic-repository.ts';
 import {
   builtPrograms,
   type CommandResult,
@@ -70,7 +71,7 @@ export class Site {
   async start(): Promise<void> {
     const [first, ...others] = this.machines;
     this.shareDisk.mount();
-    mkdirSync(this.repository);
+    createRepository(this.repository, 'secret');
     for (const machine of this.machines) machine.mountEmptyDisks();
     const backupConfig = join(this.scratch, 'backup.yaml');
     writeFileSync(backupConfig, `repository: ${this.repository}\npassword: secret\nschedule: 0 0 29 2 *\nkeep: all\n`);

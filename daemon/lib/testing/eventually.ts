@@ -9,6 +9,10 @@ const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 /** The default pause grows with the wait: a check that starts kubectl five times a second takes half a core from what it waits for. */
 const pauseAfter = (waitedMs: number): number => Math.min(Math.max(waitedMs / 5, 200), 1000);
 
+/** On a busy machine a check that starts a program takes long, and repeating it soon would slow all the rest. Short pauses are meant. */
+const givingWay = (pauseMs: number, checkMs: number): number =>
+  pauseMs < 200 ? pauseMs : Math.max(pauseMs, Math.min(2 * checkMs, 2000));
+
 /** Polls until `check` returns a value. A check that throws is tried again; the timeout's error quotes the last one. */
 export async function eventually<T>(
   what: string,
@@ -20,13 +24,14 @@ export async function eventually<T>(
   const end = start + timeoutMs * slowness;
   let last: unknown;
   do {
+    const began = Date.now();
     try {
       const value = await check();
       if (value !== undefined && value !== false) return value;
     } catch (error) {
       last = error;
     }
-    await delay(intervalMs ?? pauseAfter(Date.now() - start));
+    await delay(givingWay(intervalMs ?? pauseAfter(Date.now() - start), Date.now() - began));
   } while (Date.now() < end);
   throw new Error(`not within ${timeoutMs * slowness} ms: ${what}${last instanceof Error ? `\n${last.message}` : ''}`);
 }

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { killProcesses, runCommand } from '../../harness/commands.ts';
+import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNodes, eventually, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, volumeOf } from '../../harness/volumes.ts';
 
@@ -12,6 +13,7 @@ const options = { timeout: 300_000, skip: onEtcd && 'an external etcd has no sna
 
 const [server, agent, spare] = createTestNodes(t, 3);
 const repository = join(spare.directory, 'repository');
+createRepository(repository, 'secret');
 
 async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await node.balsactl(...args);

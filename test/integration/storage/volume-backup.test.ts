@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { readPair } from '../../../daemon/cluster/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
   claim,
@@ -38,7 +39,7 @@ const xfs = mountFileSystem(t, 'xfs', 300);
 const [repository, password] = [join(node.directory, 'repository'), 'correct-horse'];
 const env = { ...process.env, RESTIC_REPOSITORY: repository, RESTIC_PASSWORD: password };
 const restic = (...args: string[]) => execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8' });
-restic('init');
+createRepository(repository, password);
 writeFileSync(join(node.directory, 'backup.yaml'), JSON.stringify({ repository, password, keep: 'all' }));
 await node.start(90_000, [`--backup-config=${join(node.directory, 'backup.yaml')}`]);
 
