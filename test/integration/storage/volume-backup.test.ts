@@ -138,10 +138,9 @@ await t.test(
     const events = () => node.kubectl(['get', 'events', '--field-selector=reason=BackupInconsistent']);
     await eventually('the claim has an event', async () => warning.test(await events()));
     rmSync(join(path, 'large'));
-    t.match(
-      (await node.balsactl('volume', 'restore', 'db')).stderr,
-      `last consistent one is backup ${backup.id.slice(0, 8)}`,
-    );
+    const offer = async () =>
+      /consistent one is backup (\w+)/.exec((await node.balsactl('volume', 'restore', 'db')).stderr)?.[1];
+    t.equal(await eventually('the node reports its room again', offer, 180_000), backup.id.slice(0, 8));
 
     const pod = await podUid();
     await node.kubectl(['annotate', 'pvc', 'db', 'balsa.io/backup-consistency=Stopped']);
