@@ -81,3 +81,9 @@ t.test('a location is shown without its password', async (t) => {
   t.equal(displayLocation({ location: 'rest:https://me:a@b/c@host:8000/r' }), 'rest:https://me:***@host:8000/r');
   t.equal(displayLocation({ location: 'sftp:me@host:/r' }), 'sftp:me@host:/r');
 });
+
+t.test('readOnly is true or false, in any case', async (t) => {
+  const read = (value: string) => parseBackupConfig(`repository: /r\npassword: p\nreadOnly: ${value}`).readOnly;
+  t.same(['True', 'false', ''].map(read), [true, false, false]);
+  t.throws(() => read('maybe'), /readOnly must be true or false/);
+});

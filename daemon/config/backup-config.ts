@@ -206,7 +206,8 @@ function readKeep(field: Field | undefined): BackupConfig['keep'] {
 
 function readSwitch(field: Field | undefined): boolean {
   if (field === undefined) return false;
-  return ['true', 'false'].includes(field.text()) ? field.text() === 'true' : field.refuse('must be true or false');
+  const word = field.text().toLowerCase();
+  return ['true', 'false'].includes(word) ? word === 'true' : field.refuse('must be true or false');
 }
 
 export const isReadOnlyMessage =
