@@ -1,9 +1,11 @@
 // `balsactl volume backup` beside plain restic: the same files, each into a new repository on the same disk.
 import { execFileSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freezeOfPods } from '../../daemon/kubelet/volume-jobs/view/freezer.ts';
 import { createTestNode, eventually } from '../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, volumeOf } from '../harness/volumes.ts';
+import { cgroups } from '../integration/storage/view-rig.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
@@ -23,14 +25,35 @@ async function secondsOf(path: string, work: () => Promise<unknown>): Promise<nu
   return (performance.now() - began) / 1000;
 }
 
+/** The pod's pre hook rewrites a hundredth of the volume in whole files, which the freeze then has to copy. */
+const changes = {
+  large: `for f in $(ls log.* | head -n ${Math.ceil(loads.largeMiB / 1600)}); do dd if=/dev/zero of=$f bs=1M count=16; done`,
+  small: 'touch */0',
+};
+
+/** Returns the end of the watch, which returns for how many seconds the pod was frozen. */
+function watchFreeze(uid: string): () => number {
+  const [file] = freezeOfPods([uid], cgroups).paths;
+  let [frozenMs, polledAt] = [0, performance.now()];
+  const timer = setInterval(() => {
+    if (!/^(THAWED|0)/.test(readFileSync(file, 'utf8'))) frozenMs += performance.now() - polledAt;
+    polledAt = performance.now();
+  }, 20);
+  return () => {
+    clearInterval(timer);
+    return frozenMs / 1000;
+  };
+}
+
 printNote(
-  `${execFileSync('restic', ['version'], { encoding: 'utf8' }).trim()}. Goal: a first backup takes at most 1.2x.`,
+  `${execFileSync('restic', ['version'], { encoding: 'utf8' }).trim()}. Goal: a first backup takes at most 1.5x, and freezes its pod for under 2 s.`,
 );
 printHeader([
   'volume',
   'restic s',
   'Balsa s',
   'ratio',
+  'frozen s',
   'CPU s of balsad and its restic',
   'MiB of balsad: before, peak',
 ]);
@@ -50,7 +73,13 @@ for (const name of options.choices('only', ['large', 'small'] as const))
     execFileSync('cp', ['-a', plain, ours]);
     writeFileSync(config, JSON.stringify({ repository: ours, password, keep: 'all' }));
     await node.start(90_000, [`--backup-config=${config}`]);
-    await node.apply(claim(name, { annotations: { 'balsa.io/backup': 'false' } }), deploymentWithClaim(name));
+    const podAnnotations = {
+      'pre.hook.backup.velero.io/command': JSON.stringify(['sh', '-ec', `cd /data; ${changes[name]}`]),
+    };
+    await node.apply(
+      claim(name, { annotations: { 'balsa.io/backup': 'false' } }),
+      deploymentWithClaim(name, { podAnnotations }),
+    );
     await inVolume(node, name, 'true');
     const { path } = await volumeOf(node, name);
     const hasSnapshot = async () => (await restic(`--repo=${ours}`, '--no-lock', 'list', 'snapshots')) !== '';
@@ -64,6 +93,7 @@ for (const name of options.choices('only', ['large', 'small'] as const))
     const sampler = setInterval(() => {
       peak = Math.max(peak, anonymousMebibytes(node.pid));
     }, 500);
+    const endWatch = watchFreeze(await node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[0].metadata.uid}']));
     const command = [...node.programs.balsactl, `--kubeconfig=${node.kubeconfig}`, 'volume', 'backup', name];
     const seconds = await secondsOf(path, () => node.namespace.exec(command, { timeout: 3_600_000 })).finally(() =>
       clearInterval(sampler),
@@ -72,6 +102,7 @@ for (const name of options.choices('only', ['large', 'small'] as const))
       loads[name].title,
       ...[resticSeconds, seconds].map(figure),
       `${(seconds / resticSeconds).toFixed(2)}x`,
+      figure(endWatch()),
       figure(cpuSeconds(node.pid) - cpu),
       `${Math.round(before)}, ${Math.round(peak)}`,
     ]);
