@@ -59,8 +59,7 @@ const typeScriptFlags: Record<Stack, readonly string[]> = {
 export async function precompiledArguments(files: readonly string[], outdir: string): Promise<NodeArguments> {
   const compiled = await precompile(projectRoot, files, outdir);
   await bundleTap(projectRoot, outdir);
-  // V8 would grow its young generation step by step, which takes a tenth of a short test's time.
-  return (file) => ['--enable-source-maps', '--min-semi-space-size=16', seedModule, compiled(file)];
+  return (file) => ['--enable-source-maps', seedModule, compiled(file)];
 }
 
 async function nodeArguments(run: Run): Promise<NodeArguments> {
