@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -47,12 +47,16 @@ export function runFuzzer(
     platform: 'node',
     packages: 'external',
   });
-  const options = { cwd: directory, encoding: 'utf8', maxBuffer: 1 << 28, env: { PATH: process.env['PATH'] } } as const;
+  const options = { cwd: directory, encoding: 'utf8', env: { PATH: process.env['PATH'] } } as const;
   const seeded = spawnSync(process.execPath, ['-e', writeSeeds, outfile, corpus], options);
   if (seeded.status !== 0) return { passed: false, output: seeded.stderr };
   const jazzer = [join(root, 'node_modules/@jazzer.js/core/dist/cli.js'), outfile, corpus, '--sync', '--timeout=60000'];
   const flags = ['--disableBugDetectors=.*', '--', '-max_len=1024', '-print_final_stats=1', ...libFuzzerFlags];
   const [program, ...args] = [...nodeCommand(), ...jazzer, ...flags];
-  const { status, stdout, stderr } = spawnSync(program!, args, options);
-  return { passed: status === 0, output: stdout + stderr };
+  // Node makes a pipe non-blocking, and libFuzzer drops what a slow reader leaves no space for.
+  const logPath = join(directory, 'fuzzer.log');
+  const log = openSync(logPath, 'w');
+  const { status } = spawnSync(program!, args, { ...options, stdio: ['ignore', log, log] });
+  closeSync(log);
+  return { passed: status === 0, output: readFileSync(logPath, 'utf8') };
 }
