@@ -1,4 +1,4 @@
-import type { LocalPath } from '../../daemon/apimachinery/balsa/local-path.ts';
+import type { LocalPath } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawJson } from '../client/raw.ts';
 

@@ -1,7 +1,7 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import { describeVolumes } from '../../daemon/cluster/control/volumes/stranded.ts';
+import { describeVolumes } from '../../daemon/local-path/control-api/stranded.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import {
   type DrainNodeResponse,

@@ -1,5 +1,5 @@
-import { isMissing, localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { isMissing, localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
-import { isMissing, type LocalPath, localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { describeOperation, operationOf, outcomesOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { describeOperation, operationOf, outcomesOf } from '../../daemon/local-path/rules/operation.ts';
+import { isMissing, type LocalPath, localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { list } from './objects.ts';

@@ -1,8 +1,8 @@
 // A model of a cluster with wrong clocks, restores, trial restores and recreated claims. It knows which backup is the right one.
 import fc from 'fast-check';
 import t from 'tap';
+import { backupsToForget } from '../../daemon/local-path/leader/backups/retention.ts';
 import { knowsIncarnation, newestFirst, placeAfter } from '../../daemon/restic/descent.ts';
-import { backupsToForget } from '../../daemon/volumes/backups/retention.ts';
 import { backupsFor, chooseSnapshot } from './choose-backups.ts';
 
 const dayMs = 86_400_000;

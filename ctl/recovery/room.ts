@@ -1,6 +1,6 @@
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { stagingDirectoryOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import { stagingDirectoryOf } from '../../daemon/local-path/rules/operation.ts';
 import type { Backup } from '../../daemon/restic/backups.ts';
 import { formatBytes } from '../output/columns.ts';
 import type { VolumePlan } from './volume-plan.ts';

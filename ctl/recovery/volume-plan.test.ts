@@ -1,8 +1,8 @@
 import { mkdirSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { generationOf, localPathObject, makeOrderOf } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { writeIdentity } from '../../daemon/kubelet/volumes/local-path-identity.ts';
+import { writeIdentity } from '../../daemon/local-path/node/disk/identity.ts';
+import { generationOf, localPathObject, makeOrderOf } from '../../daemon/local-path/rules/volume.ts';
 import { requireRoom } from './room.ts';
 import { planVolumes } from './volume-plan.ts';
 

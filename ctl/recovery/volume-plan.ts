@@ -1,4 +1,14 @@
 // Decides what a restore of the cluster does with each local-path volume.
+
+import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
+import type { Config } from '../../daemon/config/options.ts';
+import { defaultVolumesDirectory, exists } from '../../daemon/local-path/node/disk/directories.ts';
+import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/local-path/node/disk/identity.ts';
+import { imageOf } from '../../daemon/local-path/node/disk/image.ts';
+import { operationAnnotation, type VolumeOperation } from '../../daemon/local-path/rules/operation.ts';
+import { type Order, operationFor, withOperation } from '../../daemon/local-path/rules/operation-writes.ts';
 import {
   acceptOrderFor,
   firstGeneration,
@@ -6,16 +16,7 @@ import {
   generationOf,
   localPathOf,
   makeOrderAnnotation,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import { operationAnnotation, type VolumeOperation } from '../../daemon/apimachinery/balsa/volume-operation.ts';
-import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts';
-import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { type Order, operationFor, withOperation } from '../../daemon/client/volume-operations.ts';
-import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
-import type { Config } from '../../daemon/config/options.ts';
-import { defaultVolumesDirectory, exists } from '../../daemon/kubelet/volumes/local-path-directories.ts';
-import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/kubelet/volumes/local-path-identity.ts';
-import { imageOf } from '../../daemon/kubelet/volumes/local-path-image.ts';
+} from '../../daemon/local-path/rules/volume.ts';
 import { placeOn } from '../volumes/restore-node.ts';
 import type { ChosenBackup } from './choose-backups.ts';
 
@@ -46,7 +47,7 @@ export interface VolumePlan {
 
 type Decision = Pick<VolumePlan, 'action' | 'note' | 'operation' | 'changed'>;
 
-/** With a generation and without an order to make it, no node takes an empty directory for the volume. */
+/** The volume gets a generation and loses any request for a new directory, so that no node mistakes an empty directory for it. */
 function ordered(volume: PersistentVolume, order: Omit<Order, 'orderedBy'>, size?: string) {
   const { [operationAnnotation]: _, [makeOrderAnnotation]: __, ...others } = volume.metadata.annotations ?? {};
   const annotations = { ...others, [generationAnnotation]: String(Math.max(generationOf(volume), firstGeneration)) };

@@ -1,11 +1,7 @@
 // The last backup of a deleted claim's volume. A claim that names it as its data source has those files before its first pod starts.
 import { credentials, status } from '@grpc/grpc-js';
-import {
-  backupNamedBy,
-  backupSource,
-  sourceBackupAnnotation,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,

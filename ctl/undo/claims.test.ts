@@ -1,11 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import {
-  backupNamedBy,
-  backupSource,
-  sourceBackupAnnotation,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
 import { planClaim } from './claims.ts';
 
 const backupOf = (id: string, isOfThisIncarnation = true) => ({ id, volume: 'pvc-1', isOfThisIncarnation });

@@ -1,18 +1,5 @@
 // The fields that the cluster sets. An undo takes them from the present object, or leaves them out if there is none.
 
-import {
-  deleteOrderAnnotation,
-  generationAnnotation,
-  localPathOf,
-  makeOrderAnnotation,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/balsa/local-path-size.ts';
-import {
-  backupNamedBy,
-  operationAnnotation,
-  outcomesAnnotation,
-  sourceBackupAnnotation,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import { servingLabel } from '../../daemon/apimachinery/ingress-class.ts';
 import { copyJson, isObject, type JsonObject } from '../../daemon/apimachinery/json-value.ts';
 import { accountUidAnnotation } from '../../daemon/apimachinery/legacy-token.ts';
@@ -27,6 +14,19 @@ import {
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
+import {
+  backupNamedBy,
+  operationAnnotation,
+  outcomesAnnotation,
+  sourceBackupAnnotation,
+} from '../../daemon/local-path/rules/operation.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../daemon/local-path/rules/size.ts';
+import {
+  deleteOrderAnnotation,
+  generationAnnotation,
+  localPathOf,
+  makeOrderAnnotation,
+} from '../../daemon/local-path/rules/volume.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';
 import { type ApiObject, groupKind, type Subject } from './api.ts';

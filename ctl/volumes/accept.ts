@@ -1,14 +1,5 @@
-import {
-  acceptOrderFor,
-  isMissing,
-  localPathOf,
-  makeOrderAnnotation,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import {
-  awaitedDirectoryOf,
-  describeOperation,
-  operationOf,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { acceptOrderFor, isMissing, localPathOf, makeOrderAnnotation } from '../../daemon/local-path/rules/volume.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';

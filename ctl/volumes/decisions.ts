@@ -1,7 +1,7 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
 import { status } from '@grpc/grpc-js';
-import { awaitedDirectoryOf, operationOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { awaitedDirectoryOf, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';

@@ -1,5 +1,6 @@
 // Takes the import of a volume on, once its files have been sent or given up.
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
   awaitedDirectoryOf,
   holdOf,
@@ -7,8 +8,7 @@ import {
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
-import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+} from '../../daemon/local-path/rules/operation.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, patch } from '../objects/objects.ts';
 

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import { localPathObject } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { operationAnnotation } from '../../daemon/apimachinery/balsa/volume-operation.ts';
+import { operationAnnotation } from '../../daemon/local-path/rules/operation.ts';
+import { localPathObject } from '../../daemon/local-path/rules/volume.ts';
 import { printVolumes } from './list.ts';
 
 const placeOn = (node: string) => ({ volume: `pvc-${node}`, node, path: `/v/pvc-${node}_x_a` });

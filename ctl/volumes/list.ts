@@ -1,6 +1,6 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { operationOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { operationOf } from '../../daemon/local-path/rules/operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';

@@ -1,9 +1,9 @@
 // The volumes' part in `balsactl node drain`.
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { enforcesSize, sizeOf } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ClaimName } from '../../daemon/cluster/control/volumes/claims.ts';
+import type { ClaimName } from '../../daemon/local-path/control-api/claims.ts';
+import { enforcesSize, sizeOf } from '../../daemon/local-path/rules/size.ts';
+import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { NodesClient, NodeVolume, NodeVolumesResponse } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import type { MoveResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';

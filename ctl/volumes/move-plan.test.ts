@@ -1,6 +1,6 @@
 import t from 'tap';
-import { localPathRootAnnotation } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { roomAnnotation } from '../../daemon/apimachinery/balsa/local-path-room.ts';
+import { roomAnnotation } from '../../daemon/local-path/rules/free-space.ts';
+import { localPathRootAnnotation } from '../../daemon/local-path/rules/volume.ts';
 import { planMoves } from './move-plan.ts';
 
 const nodeWith = (name: string, freeBytes: number) => {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject, orphansAnnotation } from '../../daemon/apimachinery/balsa/local-path.ts';
+import { localPathObject, orphansAnnotation } from '../../daemon/local-path/rules/volume.ts';
 import { accept } from './accept.ts';
 import { orderRemoval, remove, waitForRemoval } from './remove.ts';
 

@@ -1,11 +1,11 @@
+import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
   directoryRemoved,
   isMissing,
   localPathObject,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+} from '../../daemon/local-path/rules/volume.ts';
 import {
   type ApplyResponse,
   type ControlClient,

@@ -1,20 +1,20 @@
 // `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
 import { basename, dirname, join } from 'node:path';
+import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
+import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
+import { classOf } from '../../daemon/apimachinery/volume-match.ts';
+import { diskOf } from '../../daemon/local-path/rules/free-space.ts';
+import { whyNodeTakesNoVolume } from '../../daemon/local-path/rules/move-target.ts';
+import { describeOperation, operationOf, withoutOperation } from '../../daemon/local-path/rules/operation.ts';
+import { operationFor } from '../../daemon/local-path/rules/operation-writes.ts';
 import {
   classDirectoryOf,
   isMissing,
   type LocalPath,
   localPathOf,
   localPathRootOf,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import { diskOf } from '../../daemon/apimachinery/balsa/local-path-room.ts';
-import { whyNodeTakesNoVolume } from '../../daemon/apimachinery/balsa/move-target.ts';
-import { describeOperation, operationOf, withoutOperation } from '../../daemon/apimachinery/balsa/volume-operation.ts';
-import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
-import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
-import { classOf } from '../../daemon/apimachinery/volume-match.ts';
-import { operationFor } from '../../daemon/client/volume-operations.ts';
+} from '../../daemon/local-path/rules/volume.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';

@@ -1,13 +1,14 @@
 // `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
-import { acceptOrderFor, localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
+
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import {
   operationAnnotation,
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../daemon/apimachinery/balsa/volume-operation.ts';
-import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { type Order, operationFor } from '../../daemon/client/volume-operations.ts';
+} from '../../daemon/local-path/rules/operation.ts';
+import { type Order, operationFor } from '../../daemon/local-path/rules/operation-writes.ts';
+import { acceptOrderFor, localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import type { VolumeRow } from './volume-rows.ts';

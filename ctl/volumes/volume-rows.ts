@@ -1,3 +1,6 @@
+import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
+import { leftoversAnnotation, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import {
   generationOf,
   isMissing,
@@ -7,10 +10,7 @@ import {
   orphansOf,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/apimachinery/balsa/local-path.ts';
-import { leftoversAnnotation, operationOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
-import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
+} from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';

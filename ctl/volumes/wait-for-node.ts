@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LocalPath, makeOrderOf } from '../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { type LocalPath, makeOrderOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { list } from '../objects/objects.ts';
 

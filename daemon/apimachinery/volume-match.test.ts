@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject } from './balsa/local-path.ts';
+import { localPathObject } from '../local-path/rules/volume.ts';
 import { nodeMatchesVolume } from './volume-match.ts';
 
 t.test("a node does not get another's local-path volume by taking its hostname label", async (t) => {

@@ -1,5 +1,5 @@
 import { own } from '../lib/own-keys.ts';
-import { localPathOf } from './balsa/local-path.ts';
+import { localPathOf } from '../local-path/rules/volume.ts';
 import { labelSelectorMatcher } from './label-selector.ts';
 import { nodeMatchesTerm } from './node-selector.ts';
 import { parseQuantity, type Quantity } from './quantity.ts';

@@ -1,7 +1,9 @@
-import { classPathsOf, diskOf } from '../apimachinery/balsa/local-path-room.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
+import { LocalPathVolumes } from '../local-path/node/disk/reclaim.ts';
+import { podsUsingDirectory } from '../local-path/node/disk/users.ts';
+import { classPathsOf, diskOf } from '../local-path/rules/free-space.ts';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
 import { namesIn, removeTree } from './files.ts';
@@ -18,8 +20,6 @@ import { removeDeadLogLinks, removeLogsOf } from './pod-logs.ts';
 import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
 import type { PodWorkers } from './pods/pod-workers.ts';
 import { traitsOf } from './runtime-traits.ts';
-import { LocalPathVolumes } from './volumes/local-path-reclaim.ts';
-import { podsUsingDirectory } from './volumes/local-path-users.ts';
 
 /** How long a run of an overlapping chore holds up the next one, and any run the stop. */
 const choreWaitMs = 3000;

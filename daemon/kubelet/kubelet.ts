@@ -1,5 +1,4 @@
 import type { ComponentReport } from '../apimachinery/balsa/component-report.ts';
-import type { StreamJobs } from '../apimachinery/balsa/volume-job.ts';
 import type { Pod, Taint } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
@@ -8,6 +7,7 @@ import { defaultKubeletSettings, type KubeletSettings } from '../config/kubelet-
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { StreamJobs } from '../local-path/rules/job.ts';
 import { awaitingComponents } from './components/awaiting-runtime.ts';
 import type { OfflineOptions } from './components/offline.ts';
 import { type KubeletEnv, type KubeletParts, kubeletComponents } from './components/table.ts';

@@ -1,17 +1,17 @@
 // The wiring of the scheduled backups. It is loaded only where --backup-config is set.
 import { createEventRecorder } from '../client/event-recorder.ts';
-import { backupOriginOf } from '../client/volume-backups.ts';
 import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
+import { BackupController } from '../local-path/leader/backups/backup-controller.ts';
+import { backupStatuses } from '../local-path/leader/backups/backup-report.ts';
+import { resticActions } from '../local-path/leader/backups/repository-actions.ts';
+import { type RoundWatch, watchRounds } from '../local-path/leader/backups/round-watch.ts';
+import { backupOriginOf } from '../local-path/rules/backup-ownership.ts';
 import { scheduleUser } from '../restic/backups.ts';
 import { staleLockMs } from '../restic/run-restic.ts';
-import { BackupController } from '../volumes/backups/backup-controller.ts';
-import { backupStatuses } from '../volumes/backups/backup-report.ts';
-import { resticActions } from '../volumes/backups/repository-actions.ts';
-import { type RoundWatch, watchRounds } from '../volumes/backups/round-watch.ts';
 import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';

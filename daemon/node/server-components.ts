@@ -2,7 +2,7 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import type { ApiAddressHolder } from '../cluster/api-address.ts';
 import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
-import type { RoundWatch } from '../volumes/backups/round-watch.ts';
+import type { RoundWatch } from '../local-path/leader/backups/round-watch.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
 import { setNetworkEncryption } from './network-encryption.ts';

@@ -1,13 +1,13 @@
-import type { StreamJobs } from '../apimachinery/balsa/volume-job.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
+import { cloneSteps } from '../local-path/leader/copy/clone-steps.ts';
+import { importSteps } from '../local-path/leader/copy/import-steps.ts';
+import { moveSteps } from '../local-path/leader/copy/move-steps.ts';
+import { VolumeOperationController } from '../local-path/leader/operations/operation-controller.ts';
+import { secondCopySteps } from '../local-path/leader/operations/second-copies.ts';
+import type { StreamJobs } from '../local-path/rules/job.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
-import { cloneSteps } from '../volumes/copy/clone-steps.ts';
-import { importSteps } from '../volumes/copy/import-steps.ts';
-import { moveSteps } from '../volumes/copy/move-steps.ts';
-import { VolumeOperationController } from '../volumes/operation-controller.ts';
-import { secondCopySteps } from '../volumes/second-copies.ts';
 import { administrator } from './identities.ts';
 import { withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
@@ -27,7 +27,7 @@ export async function startVolumeOperations(
   const backupConfig = backupConfigOf(config);
   const backups =
     backupConfig &&
-    (await import('../volumes/backup-steps.ts')).backupSteps({
+    (await import('../local-path/leader/backups/backup-steps.ts')).backupSteps({
       ...backupConfig,
       store: store.running,
       dataDir: config.dataDir,

@@ -8,9 +8,9 @@ import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '..
 import { unmountBelow, unshareMounts } from '../kubelet/mount-table.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
-import { interruptedBackupsOf } from '../kubelet/volume-jobs/view/interrupted-backups.ts';
-import { unmountImages } from '../kubelet/volumes/local-path-image.ts';
 import type { Logger } from '../lib/logger.ts';
+import { unmountImages } from '../local-path/node/disk/image.ts';
+import { interruptedBackupsOf } from '../local-path/node/view/interrupted-backups.ts';
 import { removeDataPlane } from './clean.ts';
 import { withRuntime } from './resume-runtime.ts';
 import { findRunRecord, ownNetworkNamespace } from './run-record.ts';

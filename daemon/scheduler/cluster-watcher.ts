@@ -1,10 +1,10 @@
-import { roomAnnotation } from '../apimachinery/balsa/local-path-room.ts';
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../apimachinery/types/resource-v1.ts';
 import type { Informer } from '../client/informer.ts';
+import { roomAnnotation } from '../local-path/rules/free-space.ts';
 import type { ClusterEventKind } from './cluster-event.ts';
 import type { NominatedPods } from './nominated-pods.ts';
 import { podInfoOf } from './pod-info.ts';

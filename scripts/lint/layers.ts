@@ -13,17 +13,20 @@ interface Violation {
 /** Each entry of a top folder, and what it may import, types included: its neighbours by name, anything else by its path. */
 type Layers = Readonly<Record<string, readonly string[] | 'anything'>>;
 
+const localPath = (part: string): string => `daemon/local-path/${part}`;
+const storageRules = localPath('rules');
+
 /** What a component may import: it reaches the cluster through the API, as any client does. */
-const belowComponents = ['client', 'restic', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
+const belowComponents = [storageRules, 'client', 'restic', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
 
 const daemonLayers: Layers = {
   'main.ts': 'anything',
   node: 'anything',
 
   plugins: belowComponents,
-  scheduler: belowComponents,
-  controllers: belowComponents,
-  kubelet: belowComponents,
+  scheduler: [...belowComponents, localPath('leader/scheduling')],
+  controllers: [...belowComponents, localPath('leader/provisioner')],
+  kubelet: [...belowComponents, localPath('node')],
   proxy: belowComponents,
   network: belowComponents,
   dns: belowComponents,
@@ -34,12 +37,17 @@ const daemonLayers: Layers = {
   helm: belowComponents,
   // It moves the Ingresses between the built-in proxy and a Helm release.
   traefik: [...belowComponents, 'helm', 'ingress', 'gateway'],
-  volumes: belowComponents,
   haproxy: belowComponents,
   loadbalancer: belowComponents,
-  cluster: [...belowComponents, 'store'],
+  cluster: [...belowComponents, 'store', localPath('control-api')],
 
-  api: ['store', 'client', 'transport', 'apimachinery', 'lib'],
+  // Each part of local-path storage runs inside other components. The parts share only the rules.
+  'local-path/leader': [...belowComponents, 'controllers', 'scheduler'],
+  'local-path/node': [...belowComponents, 'kubelet'],
+  'local-path/control-api': [...belowComponents, 'cluster'],
+  'local-path/rules': ['client', 'apimachinery', 'lib'],
+
+  api: [storageRules, 'store', 'client', 'transport', 'apimachinery', 'lib'],
   store: ['raft', 'transport', 'lib'],
   raft: ['transport', 'lib'],
 
@@ -47,7 +55,8 @@ const daemonLayers: Layers = {
   client: ['apimachinery', 'lib'],
   config: ['apimachinery', 'lib'],
 
-  apimachinery: ['lib'],
+  // The match of a volume and a node has a rule for local-path volumes.
+  apimachinery: [localPath('rules/volume.ts'), 'lib'],
   transport: ['lib'],
   netlink: ['lib'],
   lib: [],
@@ -55,7 +64,7 @@ const daemonLayers: Layers = {
 
 const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
 /** What any client of a cluster may use. */
-const clientSide = inDaemon('client', 'restic', 'config', 'transport', 'apimachinery', 'lib');
+const clientSide = inDaemon('local-path/rules', 'client', 'restic', 'config', 'transport', 'apimachinery', 'lib');
 const belowFeatures = ['objects', 'cluster', 'client', 'installation', 'output', 'command-line', ...clientSide];
 
 const ctlLayers: Layers = {
@@ -65,18 +74,23 @@ const ctlLayers: Layers = {
 
   console: [...belowFeatures, 'why', 'history', 'undo', 'daemon/api/table'],
   // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
-  why: [...belowFeatures, 'history', 'undo', ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress')],
+  why: [
+    ...belowFeatures,
+    'history',
+    'undo',
+    ...inDaemon('scheduler', 'local-path/leader/scheduling', 'kubelet', 'network', 'haproxy', 'ingress'),
+  ],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
   // It restores a stopped server, and starts its service.
-  recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'restic', 'node/service.ts')],
+  recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'local-path/node', 'node/service.ts')],
   // It makes the report of a node whose balsad does not answer.
   'support-bundle': [...belowFeatures, ...inDaemon('cluster', 'node/support', 'node/run-record.ts')],
   kubeconfig: belowFeatures,
   // `migrate check` runs the daemon's own rules too.
-  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'volumes', 'dns', 'haproxy', 'ingress')],
+  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'local-path', 'dns', 'haproxy', 'ingress')],
   upgrade: belowFeatures,
-  volumes: [...belowFeatures, 'daemon/cluster'],
+  volumes: [...belowFeatures, 'daemon/cluster', localPath('control-api')],
   trace: [...belowFeatures, 'history'],
   undo: [...belowFeatures, 'history', 'volumes', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],
@@ -175,7 +189,7 @@ function cruise(root: string, files: readonly string[]): Violation[] {
 /** Returns the imports that break the layers, and the folders that the table lacks. `files` are relative to `root`. */
 export function layerProblems(root: string, files: readonly string[]): string[] {
   const code = files.filter((file) => /\/.*\.[cm]?[jt]sx?$/.test(file) && !file.startsWith('docs/'));
-  const folders = new Set(code.map((file) => /^((daemon|ctl|sdk)\/)?[^/]+/.exec(file)![0]));
+  const folders = new Set(code.map((file) => /^((daemon\/local-path|daemon|ctl|sdk)\/)?[^/]+/.exec(file)![0]));
   const unknown = [...folders].filter(
     (folder) => !otherFolders.includes(folder) && !layers.has(folder.replace('.test.ts', '.ts')),
   );

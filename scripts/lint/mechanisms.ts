@@ -16,8 +16,9 @@ interface Mechanism {
 const productSource = /^(?!.*(\/testing\/|\.test\.ts$))(daemon|ctl|sdk)\/.*\.ts$/;
 const testSource = /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/;
 
-const kubeletSource = /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/.*\.ts$/;
+const kubeletSource = /^(?!.*(\/testing\/|\.test\.ts$))daemon\/(kubelet|local-path\/node)\/.*\.ts$/;
 const inKubelet = (...names: string[]): string[] => names.map((name) => `daemon/kubelet/${name}`);
+const inLocalPath = (...names: string[]): string[] => names.map((name) => `daemon/local-path/node/${name}`);
 
 const mechanisms: readonly Mechanism[] = [
   // Processes and files
@@ -54,7 +55,7 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/kubelet/log-rotation.ts',
       // These renames are repeated at the next start if a power cut undoes them.
       'daemon/kubelet/volumes/atomic-writer.ts',
-      'daemon/kubelet/volumes/local-path-directories.ts',
+      'daemon/local-path/node/disk/directories.ts',
     ],
   },
   {
@@ -68,7 +69,8 @@ const mechanisms: readonly Mechanism[] = [
         (name) => `daemon/kubelet/volumes/${name}.ts`,
       ),
     ],
-    files: /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file))/,
+    files:
+      /^(?!.*(\/testing\/|\.test\.ts$))daemon\/(local-path\/node\/disk\/|kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file)))/,
   },
   {
     copy: /^(?!import type )(import [\w*]|\}|.*\b(readFile|readdir|open|createReadStream|rm|cp)(Sync)?\b).* from 'node:fs/,
@@ -77,15 +79,17 @@ const mechanisms: readonly Mechanism[] = [
       // These read only the host's configuration, /proc and /sys.
       ...inKubelet('container/cgroup', 'container/dns.ts', 'container/security-context.ts', 'container/swap.ts'),
       ...inKubelet('diagnosis/executable-format.ts', 'diagnosis/probes.ts', 'pods/host-support.ts'),
-      ...inKubelet('pods/start-container.ts', 'volumes/project-quota.ts', 'volumes/xfs-image.ts'),
+      ...inKubelet('pods/start-container.ts'),
+      ...inLocalPath('disk/project-quota.ts', 'disk/xfs-image.ts'),
       // These keep records, links and mount points in directories that no container has.
       ...inKubelet('container/sub-path.ts', 'container/user-namespace.ts', 'pods/bandwidth.ts', 'pods/old-runs.ts'),
       ...inKubelet('volumes/device-link.ts', 'volumes/runtime-image-volume.ts'),
-      ...['directories', 'disks', 'fence'].map((name) => `daemon/kubelet/volumes/local-path-${name}.ts`),
+      ...inLocalPath('disk/directories.ts', 'disk/disks.ts', 'disk/fence.ts'),
       // These write volumes that containers get read-only.
       ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload.ts', 'volumes/ownership.ts'),
     ],
-    files: /^(?!.*(\/testing\/|\.test\.ts$))daemon\/kubelet\/(container|diagnosis|pods|probes|volumes)\//,
+    files:
+      /^(?!.*(\/testing\/|\.test\.ts$))daemon\/(local-path\/node\/disk|kubelet\/(container|diagnosis|pods|probes|volumes))\//,
   },
   {
     copy: /\.(readFile|readdir)\(|\bO_(PATH|NOFOLLOW)\b/,
@@ -95,7 +99,8 @@ const mechanisms: readonly Mechanism[] = [
       // This resolves links as the container does, across layers and mounts, by the same rules.
       'daemon/kubelet/diagnosis/container-files.ts',
       // These list and read what lies beside volumes, or a copy that no pod has yet.
-      ...inKubelet('files.ts', 'volumes/local-path-', 'volume-jobs/'),
+      'daemon/kubelet/files.ts',
+      'daemon/local-path/node/',
     ],
     files: kubeletSource,
   },
@@ -106,7 +111,7 @@ const mechanisms: readonly Mechanism[] = [
       // The administrator or the code gives all of these arguments.
       ...inKubelet('images/credential-provider.ts', 'node/host-probes.ts', 'shipped-crun.ts'),
       // This wraps command lines in one another. Their operands are absolute paths.
-      'daemon/kubelet/volume-jobs/view/view-mount.ts',
+      'daemon/local-path/node/view/view-mount.ts',
     ],
     files: kubeletSource,
   },

@@ -3,13 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { localPathObject, makeOrderAnnotation } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { enforceSizeAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
-import { LocalPathGuard } from '../../daemon/kubelet/volumes/local-path-guard.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
+import { LocalPathGuard } from '../../daemon/local-path/node/disk/guard.ts';
+import { enforceSizeAnnotation, growOrderAnnotation } from '../../daemon/local-path/rules/size.ts';
+import { localPathObject, makeOrderAnnotation } from '../../daemon/local-path/rules/volume.ts';
 
 export const MiB = 2 ** 20;
 

@@ -3,13 +3,13 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { sizeOf } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import {
   backingOf,
   makeDirectory,
   removeDirectory,
   renameDirectory,
-} from '../../daemon/kubelet/volumes/local-path-backing.ts';
+} from '../../daemon/local-path/node/disk/backing.ts';
+import { sizeOf } from '../../daemon/local-path/rules/size.ts';
 import { unmountBelow } from '../harness/namespace.ts';
 import { MiB, sh, sizedVolumes } from '../harness/sized-volumes.ts';
 

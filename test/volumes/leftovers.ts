@@ -1,10 +1,10 @@
 // What must be gone once no operation is in flight. Each row returns what it finds.
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { enforcesSize } from '../../daemon/apimachinery/balsa/local-path-size.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
+import { enforcesSize } from '../../daemon/local-path/rules/size.ts';
+import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import { eventually } from '../harness/test-node.ts';
 import { loopDevicesBelow, type Machine } from './machine.ts';
 import { commandLineOf, processesNamed } from './processes.ts';

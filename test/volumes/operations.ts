@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
-import { localPathOf } from '../../daemon/apimachinery/balsa/local-path.ts';
-import { bytesOf, enforcesSize } from '../../daemon/apimachinery/balsa/local-path-size.ts';
-import { stepsOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import { persistentvolumeclaims } from '../../daemon/apimachinery/types/resources.ts';
+import { bytesOf, enforcesSize } from '../../daemon/local-path/rules/size.ts';
+import { stepsOf } from '../../daemon/local-path/rules/step-table.ts';
+import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { CommandResult } from '../harness/test-node.ts';
 import type { Random } from '../simulation/random.ts';
 import { assertIsOfBackup, Copy, listBackups } from './backups.ts';

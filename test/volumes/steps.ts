@@ -1,6 +1,6 @@
-import { bytesOf, grownAnnotation, growOrderAnnotation } from '../../daemon/apimachinery/balsa/local-path-size.ts';
-import { operationOf } from '../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { bytesOf, grownAnnotation, growOrderAnnotation } from '../../daemon/local-path/rules/size.ts';
 
 /** What a write does: the step that it ends and the one that it begins, each as `<type>/<step>`. */
 export interface Transition {

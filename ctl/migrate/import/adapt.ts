@@ -6,7 +6,6 @@ import {
   helmControllerName,
   managedByAnnotation,
 } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
-import { localPathProvisioner } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { accountUidAnnotation, tokenSecretType } from '../../../daemon/apimachinery/legacy-token.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
@@ -19,6 +18,7 @@ import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-
 import { configmaps, daemonsets, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
+import { localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
 import { nodeAddressesOf } from '../traefik-need.ts';
 import type { Notes } from './notes.ts';

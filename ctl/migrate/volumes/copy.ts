@@ -2,17 +2,17 @@
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceError } from '@grpc/grpc-js';
-import { freeBytesOf, roomTolerance } from '../../../daemon/apimachinery/balsa/local-path-room.ts';
+import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { copyBulk, copyLive, copyRest } from '../../../daemon/local-path/leader/copy/passes.ts';
+import { requireRsync } from '../../../daemon/local-path/node/copy/source-facts.ts';
+import { freeBytesOf, roomTolerance } from '../../../daemon/local-path/rules/free-space.ts';
 import {
   awaitedDirectoryOf,
   operationOf,
   type Progress,
   type VolumeOperation,
-} from '../../../daemon/apimachinery/balsa/volume-operation.ts';
-import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { requireRsync } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
-import { errorMessage } from '../../../daemon/lib/errors.ts';
-import { copyBulk, copyLive, copyRest } from '../../../daemon/volumes/copy/passes.ts';
+} from '../../../daemon/local-path/rules/operation.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { type ConnectionFlags, connect } from '../../client/connection.ts';

@@ -1,14 +1,14 @@
 // The PersistentVolume that waits for the files of an old one.
 import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
+import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { withOperation } from '../../../daemon/local-path/rules/operation-writes.ts';
 import {
   firstGeneration,
   localPathFinalizer,
   localPathObject,
   makeOrderAnnotation,
-} from '../../../daemon/apimachinery/balsa/local-path.ts';
-import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { withOperation } from '../../../daemon/client/volume-operations.ts';
+} from '../../../daemon/local-path/rules/volume.ts';
 import { type CopiedVolume, isProvisioned } from './old-volumes.ts';
 
 /** Release 0.2.0 knows no hold, and would make an empty directory for a pod. Nobody can make one here. */

@@ -1,17 +1,12 @@
 // An old volume's directory on this machine. Programs read it only through a read-only mount, so not even access times change.
 import { readFile, realpath, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { CopySource } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
-import type { OldDirectory } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
-import { shell } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
-import { holeBytesIn, isSparse, tracksChanges } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
-import {
-  runBriefly,
-  viewsDirectory,
-  type Wrap,
-  wrapperFor,
-} from '../../../daemon/kubelet/volume-jobs/view/view-mount.ts';
+import { shell } from '../../../daemon/local-path/node/copy/copy-program.ts';
+import { holeBytesIn, isSparse, tracksChanges } from '../../../daemon/local-path/node/copy/source-facts.ts';
+import { runBriefly, viewsDirectory, type Wrap, wrapperFor } from '../../../daemon/local-path/node/view/view-mount.ts';
+import type { CopySource } from '../../../daemon/local-path/rules/copy-pass.ts';
+import type { OldDirectory } from '../../../daemon/local-path/rules/operation.ts';
 import { isThisMachine } from './this-machine.ts';
 
 const walkTimeoutMs = 3_600_000;

@@ -1,11 +1,11 @@
 // Which volumes of an export are copied, and what becomes of the files of the others.
 import { posix } from 'node:path';
-import { directoryOf, localPathProvisioner } from '../../../daemon/apimachinery/balsa/local-path.ts';
-import type { OldDirectory } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeMatchesVolume, provisionedBy } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import type { OldDirectory } from '../../../daemon/local-path/rules/operation.ts';
+import { directoryOf, localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterExport, objectsOf } from '../export-file.ts';
 import { hostnameLabel } from './node-names.ts';
 

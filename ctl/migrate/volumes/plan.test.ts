@@ -1,7 +1,7 @@
 import t from 'tap';
-import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
-import { holdOf } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
-import { withoutRememberedOrder } from '../../../daemon/cluster/backup/remembered-operations.ts';
+import { holdOf } from '../../../daemon/local-path/rules/operation.ts';
+import { withoutRememberedOrder } from '../../../daemon/local-path/rules/remembered-operations.ts';
+import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import { exportOf, object } from '../testing/old-cluster.ts';
 import { planVolumes } from './plan.ts';
 

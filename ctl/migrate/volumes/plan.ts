@@ -1,12 +1,12 @@
 // The checks of an import's volumes before anything is written, and the objects that are stored for them.
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { directoryOf, localPathProvisioner, localPathRootOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
-import { runsVolumeJobs } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { runsVolumeJobs } from '../../../daemon/local-path/rules/operation.ts';
+import { directoryOf, localPathProvisioner, localPathRootOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
 import { list } from '../../objects/objects.ts';

@@ -1,11 +1,11 @@
 // balsactl as the source of a copy: the sender of `volume move`, over the control API.
 import { Duplex } from 'node:stream';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import type { CopyPass, PassResult } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
-import type { Progress } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
-import { ifInterrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
-import { sendPass } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
-import type { CopyEnds } from '../../../daemon/volumes/copy/passes.ts';
+import type { CopyEnds } from '../../../daemon/local-path/leader/copy/passes.ts';
+import { ifInterrupted } from '../../../daemon/local-path/node/copy/copy-program.ts';
+import { sendPass } from '../../../daemon/local-path/node/copy/sender.ts';
+import type { CopyPass, PassResult } from '../../../daemon/local-path/rules/copy-pass.ts';
+import type { Progress } from '../../../daemon/local-path/rules/operation.ts';
 import type { FillResponse, VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { type FoundDirectory, survey, viewPath } from './old-directory.ts';
 

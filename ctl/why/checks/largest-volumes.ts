@@ -1,5 +1,5 @@
-import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import { readUsages } from '../../cluster/volume-usage.ts';
 import { formatBytes } from '../../output/columns.ts';
 import type { Finding } from '../explanation.ts';

@@ -1,13 +1,13 @@
-import { isMissing, localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import {
   awaitedDirectoryOf,
   describeOperation,
   fillsNewVolume,
   holdOf,
-} from '../../../daemon/apimachinery/balsa/volume-operation.ts';
-import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+} from '../../../daemon/local-path/rules/operation.ts';
+import { isMissing, localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import type { Check } from '../walk.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject } from '../../../daemon/apimachinery/balsa/local-path.ts';
+import { localPathObject } from '../../../daemon/local-path/rules/volume.ts';
 import { checkScheduling } from './scheduling.ts';
 
 const node = (name: string, taint?: string) => ({

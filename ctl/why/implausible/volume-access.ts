@@ -1,8 +1,8 @@
 /** A program that is denied access, against the owners that its volumes have. Its message need not name the path. */
 
-import { localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import type { Volume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import { type Doubt, type Inspected, type Inspection, logged } from './doubt.ts';
 
 const quiet = { quiet: true };

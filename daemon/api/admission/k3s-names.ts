@@ -1,7 +1,8 @@
 // What would work in k3s and cannot work here is refused or gets a warning, with Balsa's way.
-import { rancherProvisioner } from '../../apimachinery/balsa/local-path.ts';
+
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { rancherProvisioner } from '../../local-path/rules/volume.ts';
 import { k3sNamesAdvice } from '../k3s-advice.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';

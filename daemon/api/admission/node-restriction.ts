@@ -1,16 +1,11 @@
-import {
-  generationAnnotation,
-  generationOf,
-  makeOrderAnnotation,
-  makeOrderOf,
-} from '../../apimachinery/balsa/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { apiReferenceOf, isMirrorPod, mirrorAnnotation } from '../../apimachinery/mirror-pod.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../local-path/rules/size.ts';
+import { generationAnnotation, generationOf, makeOrderAnnotation, makeOrderOf } from '../../local-path/rules/volume.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';

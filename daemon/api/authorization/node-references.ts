@@ -1,11 +1,11 @@
-import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
-import { operationOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { isMirrorPod } from '../../apimachinery/mirror-pod.ts';
 import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
+import { operationOf } from '../../local-path/rules/operation.ts';
+import { localPathOf } from '../../local-path/rules/volume.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
 /** Secrets that a node needs to mount a volume, as `secrets namespace/name`. */

@@ -1,11 +1,4 @@
 import t from 'tap';
-import {
-  deleteOrderAnnotation,
-  generationAnnotation,
-  localPathObject,
-  makeOrderAnnotation,
-} from '../../apimachinery/balsa/local-path.ts';
-import { grownAnnotation, growOrderAnnotation } from '../../apimachinery/balsa/local-path-size.ts';
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -19,6 +12,13 @@ import {
   serviceaccounts,
   volumeattachments,
 } from '../../apimachinery/types/resources.ts';
+import { grownAnnotation, growOrderAnnotation } from '../../local-path/rules/size.ts';
+import {
+  deleteOrderAnnotation,
+  generationAnnotation,
+  localPathObject,
+  makeOrderAnnotation,
+} from '../../local-path/rules/volume.ts';
 import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();

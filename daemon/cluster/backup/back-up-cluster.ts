@@ -1,7 +1,7 @@
 import type { ApiClient } from '../../client/api-client.ts';
-import { backupOriginOf } from '../../client/volume-backups.ts';
 import type { Repository } from '../../config/backup-config.ts';
 import type { Config } from '../../config/options.ts';
+import { backupOriginOf } from '../../local-path/rules/backup-ownership.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { type SaveOptions, saveClusterSnapshot } from './repository-snapshots.ts';
 import { requireRoom } from './snapshot-directory.ts';

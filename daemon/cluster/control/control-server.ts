@@ -53,6 +53,10 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { backupHandlers } from '../../local-path/control-api/backup-handlers.ts';
+import type { RunVolumeJob } from '../../local-path/control-api/fill.ts';
+import { volumeHandlers } from '../../local-path/control-api/handlers.ts';
+import { volumesOn } from '../../local-path/control-api/stranded.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
@@ -86,11 +90,6 @@ import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, 
 import { clusterStatus } from './status.ts';
 import { type ReportRouting, routeReportRequest } from './support.ts';
 import { routeUpgradeStep } from './upgrades.ts';
-
-import { backupHandlers } from './volumes/backup-handlers.ts';
-import type { RunVolumeJob } from './volumes/fill.ts';
-import { volumeHandlers } from './volumes/handlers.ts';
-import { volumesOn } from './volumes/stranded.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };

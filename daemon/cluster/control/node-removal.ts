@@ -7,13 +7,13 @@ import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { describeVolumes, volumesOn } from '../../local-path/control-api/stranded.ts';
 import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
-import { describeVolumes, volumesOn } from './volumes/stranded.ts';
 
 export interface NodeRemoval {
   /** May do everything. */

@@ -1,22 +1,4 @@
 import t from 'tap';
-import {
-  directoryRemoved,
-  generationAnnotation,
-  hasDeleteOrder,
-  identitiesAnnotation,
-  localPathFinalizer,
-  localPathObject,
-  localPathRootAnnotation,
-  makeOrderOf,
-  orderedVolumesAnnotation,
-} from '../../apimachinery/balsa/local-path.ts';
-import {
-  enforceSizeAnnotation,
-  enforcesSize,
-  grownAnnotation,
-  growOrderAnnotation,
-} from '../../apimachinery/balsa/local-path-size.ts';
-import { operationOf, volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
   nodes,
@@ -27,6 +9,24 @@ import {
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
+import { operationOf, volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
+import {
+  enforceSizeAnnotation,
+  enforcesSize,
+  grownAnnotation,
+  growOrderAnnotation,
+} from '../../local-path/rules/size.ts';
+import {
+  directoryRemoved,
+  generationAnnotation,
+  hasDeleteOrder,
+  identitiesAnnotation,
+  localPathFinalizer,
+  localPathObject,
+  localPathRootAnnotation,
+  makeOrderOf,
+  orderedVolumesAnnotation,
+} from '../../local-path/rules/volume.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [

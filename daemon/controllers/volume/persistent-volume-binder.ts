@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { generationOf, localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -29,14 +28,15 @@ import {
 import type { ObjectKey } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { tellClassPaths } from '../../local-path/leader/provisioner/classes.ts';
+import { clonedClaimOf } from '../../local-path/leader/provisioner/data-source.ts';
+import { isRancherProvisioner } from '../../local-path/leader/provisioner/rancher.ts';
+import { LocalPathReclaimer } from '../../local-path/leader/provisioner/reclaimer.ts';
+import { generationOf, localPathOf } from '../../local-path/rules/volume.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { bindClaim, setClaimPhase, setVolumePhase, unbindVolume } from './binding-writes.ts';
-import { tellClassPaths } from './local-path-classes.ts';
-import { LocalPathReclaimer } from './local-path-reclaimer.ts';
-import { clonedClaimOf } from './local-path-source.ts';
 import { provision } from './provision.ts';
-import { isRancherProvisioner } from './rancher-local-path.ts';
 import { claimKeys } from './volume-protection.ts';
 
 /** A claim reports that it waits for a pod only if the scheduler has not selected a node by then. */

@@ -1,17 +1,5 @@
 import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import {
-  directoryOf,
-  directoryParameterOf,
-  firstGeneration,
-  identitiesAnnotation,
-  localPathOf,
-  localPathProvisioner,
-  localPathRootOf,
-  makeOrderAnnotation,
-} from '../../apimachinery/balsa/local-path.ts';
-import { freeBytesOf } from '../../apimachinery/balsa/local-path-room.ts';
-import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../apimachinery/balsa/local-path-size.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -22,11 +10,28 @@ import {
   selectedNode,
   storageProvisioner,
 } from '../../apimachinery/volume-match.ts';
-import { withOperation } from '../../client/volume-operations.ts';
+import { firstFillOf } from '../../local-path/leader/provisioner/data-source.ts';
+import {
+  localPathVolume,
+  unsupportedByLocalPath,
+  volumeTypeOf,
+  whySizeIsRefused,
+} from '../../local-path/leader/provisioner/provisioner.ts';
+import { chooseDirectory, provisionerFor, standInAdvice } from '../../local-path/leader/provisioner/rancher.ts';
+import { freeBytesOf } from '../../local-path/rules/free-space.ts';
+import { withOperation } from '../../local-path/rules/operation-writes.ts';
+import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../local-path/rules/size.ts';
+import {
+  directoryOf,
+  directoryParameterOf,
+  firstGeneration,
+  identitiesAnnotation,
+  localPathOf,
+  localPathProvisioner,
+  localPathRootOf,
+  makeOrderAnnotation,
+} from '../../local-path/rules/volume.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { localPathVolume, unsupportedByLocalPath, volumeTypeOf, whySizeIsRefused } from './local-path.ts';
-import { firstFillOf } from './local-path-source.ts';
-import { chooseDirectory, provisionerFor, standInAdvice } from './rancher-local-path.ts';
 
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(

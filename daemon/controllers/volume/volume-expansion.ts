@@ -1,12 +1,12 @@
-import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { requestOf } from '../../apimachinery/volume-match.ts';
+import { expandLocalPath } from '../../local-path/leader/provisioner/expansion.ts';
+import { localPathOf } from '../../local-path/rules/volume.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { preResizeCapacity } from './binding-writes.ts';
-import { expandLocalPath } from './local-path-expansion.ts';
 
 const capacityOf = ({ status }: PersistentVolumeClaim): Quantity => parseQuantity(status?.capacity?.['storage'] ?? '0');
 

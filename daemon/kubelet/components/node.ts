@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kubernetesVersion } from '../../lib/version.ts';
+import { defaultVolumesDirectory } from '../../local-path/node/disk/directories.ts';
+import { VolumeRoom } from '../../local-path/node/disk/free-space-report.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
 import { findFileSystems } from '../node/file-systems.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
 import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
-import { VolumeRoom } from '../node/volume-room.ts';
 import type { Image } from '../runtime.ts';
 import { noFeatures } from '../runtime-features.ts';
-import { defaultVolumesDirectory } from '../volumes/local-path-directories.ts';
 
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 

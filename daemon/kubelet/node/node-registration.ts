@@ -5,10 +5,7 @@ import {
   componentsAnnotation,
   lastComponentReportOf,
 } from '../../apimachinery/balsa/component-report.ts';
-import { identitiesAnnotation, localPathRootAnnotation } from '../../apimachinery/balsa/local-path.ts';
-import { roomAnnotation } from '../../apimachinery/balsa/local-path-room.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
-import { volumeJobsAnnotation } from '../../apimachinery/balsa/volume-operation.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -16,6 +13,10 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
+import type { VolumeRoom } from '../../local-path/node/disk/free-space-report.ts';
+import { roomAnnotation } from '../../local-path/rules/free-space.ts';
+import { volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
+import { identitiesAnnotation, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ObjectReader, WatchedObjects } from '../watched-objects.ts';
 import {
@@ -31,7 +32,6 @@ import { DuplicateMachineError, type DuplicateMachineGuard } from './duplicate-m
 import { architecture } from './host-facts.ts';
 import { differs, type NodeFacts, nodeStatus } from './node-status.ts';
 import type { PodRanges } from './pod-ranges.ts';
-import type { VolumeRoom } from './volume-room.ts';
 
 const checkMs = 10_000;
 /** Until the node is ready and whenever something changed about it, changes are reported this soon. */

@@ -1,9 +1,9 @@
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { PodFreezes } from '../../local-path/node/view/pod-freezes.ts';
 import { annotations } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime.ts';
-import type { PodFreezes } from '../volumes/pod-freezes.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from './pod-runtime.ts';

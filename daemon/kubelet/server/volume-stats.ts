@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isMissing, localPathOf, parseDirectoryName } from '../../apimachinery/balsa/local-path.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { LocalPathFigures } from '../../local-path/node/disk/usage.ts';
+import { isMissing, localPathOf, parseDirectoryName } from '../../local-path/rules/volume.ts';
 import type { KubeletContext } from '../context.ts';
-import type { LocalPathFigures } from '../volumes/local-path-usage.ts';
 import type { VolumeUsage } from '../volumes/plugin.ts';
 
 const apiTimeoutMs = 1000;

@@ -1,8 +1,8 @@
-import { localPathOf } from '../../apimachinery/balsa/local-path.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
 import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
+import { localPathOf } from '../../local-path/rules/volume.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
 import { type MountedVolume, VolumeError, type VolumeRequest } from './plugin.ts';
 

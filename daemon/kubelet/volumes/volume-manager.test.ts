@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { localPathObject } from '../../apimachinery/balsa/local-path.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { localPathObject } from '../../local-path/rules/volume.ts';
 import { volumesDirectory } from '../paths.ts';
 import { configMap } from './api-volumes.ts';
 import { hugePageSize } from './empty-dir.ts';

@@ -1,6 +1,7 @@
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
+import type { LocalPathGuard } from '../../local-path/node/disk/guard.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
@@ -10,7 +11,6 @@ import { type ClaimedVolume, claimedVolume } from './claimed-volume.ts';
 import { linkDevice } from './device-link.ts';
 import { emptyDir } from './empty-dir.ts';
 import { hostPath } from './host-path.ts';
-import type { LocalPathGuard } from './local-path-guard.ts';
 import { mountOptionsOf } from './mount.ts';
 import { checkFirstMount, checkResponding, type OwnNode } from './mount-checks.ts';
 import { nfs } from './nfs.ts';

@@ -1,5 +1,4 @@
 import { claimNameOf, ownershipProblem } from '../../apimachinery/attached-volume.ts';
-import { describeOperation, holdOf } from '../../apimachinery/balsa/volume-operation.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -15,6 +14,8 @@ import {
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
+import { NewLocalVolumes } from '../../local-path/leader/scheduling/free-space.ts';
+import { describeOperation, holdOf } from '../../local-path/rules/operation.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,
@@ -26,7 +27,6 @@ import {
 } from '../plugin.ts';
 import type { ClaimBinding } from '../volumes/assumed-bindings.ts';
 import { reserveBindings } from '../volumes/bind-volumes.ts';
-import { NewLocalVolumes } from '../volumes/local-path-room.ts';
 
 const nodeConflict = rejection("node(s) didn't match PersistentVolume's node affinity", true);
 const bindConflict = rejection("node(s) didn't find available persistent volumes to bind", true);

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { mountImageOf } from '../../../daemon/kubelet/volumes/local-path-image.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { mountImageOf } from '../../../daemon/local-path/node/disk/image.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { localPathClass } from '../../harness/volumes.ts';
 

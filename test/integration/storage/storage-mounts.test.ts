@@ -15,10 +15,10 @@ import t, { type Test } from 'tap';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
 import { removeTree } from '../../../daemon/kubelet/files.ts';
 import { isMountPoint, unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
-import { inspectVolume, writeIdentity } from '../../../daemon/kubelet/volumes/local-path-identity.ts';
 import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
+import { inspectVolume, writeIdentity } from '../../../daemon/local-path/node/disk/identity.ts';
+import { planVolumes } from '../../../daemon/local-path/node/disk/uninstall.ts';
 import { removeState } from '../../../daemon/node/clean.ts';
-import { planVolumes } from '../../../daemon/node/clean-volumes.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 
 function sandbox(t: Test) {

@@ -6,11 +6,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { labels } from '../../../daemon/kubelet/container/labels.ts';
-import { type VolumeView, withVolumeView } from '../../../daemon/kubelet/volume-jobs/view/volume-view.ts';
-import { PodFreezes } from '../../../daemon/kubelet/volumes/pod-freezes.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { PodFreezes } from '../../../daemon/local-path/node/view/pod-freezes.ts';
+import { type VolumeView, withVolumeView } from '../../../daemon/local-path/node/view/volume-view.ts';
 
 type Test = { teardown(handler: () => unknown): void };
 

@@ -6,12 +6,12 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { CopyPass } from '../../../daemon/apimachinery/balsa/volume-copy.ts';
-import { Interrupted } from '../../../daemon/kubelet/volume-jobs/copy/copy-program.ts';
-import { receivePass } from '../../../daemon/kubelet/volume-jobs/copy/receiver.ts';
-import { sendPass, serverOptionsOf } from '../../../daemon/kubelet/volume-jobs/copy/sender.ts';
-import { holeBytesIn } from '../../../daemon/kubelet/volume-jobs/copy/source-facts.ts';
-import { wrapperFor } from '../../../daemon/kubelet/volume-jobs/view/view-mount.ts';
+import { Interrupted } from '../../../daemon/local-path/node/copy/copy-program.ts';
+import { receivePass } from '../../../daemon/local-path/node/copy/receiver.ts';
+import { sendPass, serverOptionsOf } from '../../../daemon/local-path/node/copy/sender.ts';
+import { holeBytesIn } from '../../../daemon/local-path/node/copy/source-facts.ts';
+import { wrapperFor } from '../../../daemon/local-path/node/view/view-mount.ts';
+import type { CopyPass } from '../../../daemon/local-path/rules/copy-pass.ts';
 import { manifestOf, writeOddFiles } from '../../harness/volumes.ts';
 
 t.setTimeout(300_000);

@@ -3,26 +3,21 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { makeOrderAnnotation } from '../../../daemon/apimachinery/balsa/local-path.ts';
-import { roomAnnotation } from '../../../daemon/apimachinery/balsa/local-path-room.ts';
-import { grownAnnotation, sizeOf } from '../../../daemon/apimachinery/balsa/local-path-size.ts';
-import { operationAnnotation } from '../../../daemon/apimachinery/balsa/volume-operation.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { openStaging } from '../../../daemon/kubelet/volume-jobs/staging.ts';
 import { checkHostPath } from '../../../daemon/kubelet/volumes/host-path.ts';
 import {
   backingOf,
   makeDirectory,
   removeDirectory,
   renameDirectory,
-} from '../../../daemon/kubelet/volumes/local-path-backing.ts';
-import {
-  imageOf,
-  linkNewImage,
-  mountImageOf,
-  unmountImages,
-} from '../../../daemon/kubelet/volumes/local-path-image.ts';
-import { leftoverDirectories } from '../../../daemon/kubelet/volumes/local-path-leftovers.ts';
+} from '../../../daemon/local-path/node/disk/backing.ts';
+import { imageOf, linkNewImage, mountImageOf, unmountImages } from '../../../daemon/local-path/node/disk/image.ts';
+import { leftoverDirectories } from '../../../daemon/local-path/node/disk/leftovers.ts';
+import { openStaging } from '../../../daemon/local-path/node/jobs/staging.ts';
+import { roomAnnotation } from '../../../daemon/local-path/rules/free-space.ts';
+import { operationAnnotation } from '../../../daemon/local-path/rules/operation.ts';
+import { grownAnnotation, sizeOf } from '../../../daemon/local-path/rules/size.ts';
+import { makeOrderAnnotation } from '../../../daemon/local-path/rules/volume.ts';
 import { fill, MiB, sh, sizedVolumes } from '../../harness/sized-volumes.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';

@@ -1,19 +1,19 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pino } from 'pino';
+import type { PersistentVolume, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../daemon/client/api-client.ts';
+import { LocalPathGuard } from '../../../daemon/local-path/node/disk/guard.ts';
+import { identitiesName } from '../../../daemon/local-path/node/disk/identity.ts';
+import { LocalPathVolumes } from '../../../daemon/local-path/node/disk/reclaim.ts';
 import {
   directoryOf,
   directoryRemoved,
   hasDeleteOrder,
   identitiesAnnotation,
   localPathRootAnnotation,
-} from '../../../daemon/apimachinery/balsa/local-path.ts';
-import type { PersistentVolume, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
-import type { ApiClient } from '../../../daemon/client/api-client.ts';
-import { LocalPathGuard } from '../../../daemon/kubelet/volumes/local-path-guard.ts';
-import { identitiesName } from '../../../daemon/kubelet/volumes/local-path-identity.ts';
-import { LocalPathVolumes } from '../../../daemon/kubelet/volumes/local-path-reclaim.ts';
+} from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterState, volumesOf } from './cluster-state.ts';
 
 type OnBroken = (invariant: string, volume: string) => void;

@@ -1,6 +1,5 @@
 import { isApiError } from '../../../daemon/apimachinery/api-error.ts';
 import { attachedVolumeName } from '../../../daemon/apimachinery/attached-volume.ts';
-import { directoryRemoved, hasDeleteOrder, localPathOf } from '../../../daemon/apimachinery/balsa/local-path.ts';
 import { isConditionTrue, isPodReady, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { node as newNode } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { objectKey } from '../../../daemon/controllers/object-key.ts';
+import { directoryRemoved, hasDeleteOrder, localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { Random } from '../random.ts';
 import { type ClusterState, isTerminating, volumesOf } from './cluster-state.ts';
 import type { ScriptedDisk } from './scripted-disk.ts';

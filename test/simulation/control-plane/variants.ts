@@ -84,12 +84,12 @@ export const variants: readonly Variant[] = [
     breaks: 'a volume is made once',
     edits: [
       {
-        file: 'daemon/kubelet/volumes/local-path-guard.ts',
+        file: 'daemon/local-path/node/disk/guard.ts',
         find: 'const found = await findVolume(',
         replace: 'await makeDirectory(local.path, known); $&',
       },
       {
-        file: 'daemon/kubelet/volumes/local-path-identity.ts',
+        file: 'daemon/local-path/node/disk/identity.ts',
         find: 'found.generation >= generation',
         replace: 'true',
       },

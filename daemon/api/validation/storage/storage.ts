@@ -1,4 +1,3 @@
-import { isLocalPathClass } from '../../../apimachinery/balsa/local-path.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Subdomain, inclusiveRange, notNegative, qualifiedName } from '../../../apimachinery/name-syntax.ts';
 import type { TopologySelectorTerm } from '../../../apimachinery/types/core-v1.ts';
@@ -11,6 +10,7 @@ import type {
   VolumeAttachment,
   VolumeAttributesClass,
 } from '../../../apimachinery/types/storage-v1.ts';
+import { isLocalPathClass } from '../../../local-path/rules/volume.ts';
 import { validateNonNegativeQuantity } from '../core/resources.ts';
 import { validateDriverName } from '../core/volumes.ts';
 import {

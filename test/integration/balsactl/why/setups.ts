@@ -1,7 +1,7 @@
-import { localPathOf } from '../../../../daemon/apimachinery/balsa/local-path.ts';
 import { nodes, persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
-import { changeVolume, withOperation } from '../../../../daemon/client/volume-operations.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
+import { changeVolume, withOperation } from '../../../../daemon/local-path/rules/operation-writes.ts';
+import { localPathOf } from '../../../../daemon/local-path/rules/volume.ts';
 import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
 import { changed, implausible, suspicious } from './change-setups.ts';

@@ -1,6 +1,6 @@
-import { hasDeleteOrder } from '../../../../daemon/apimachinery/balsa/local-path.ts';
 import type { PersistentVolume } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../daemon/apimachinery/types/resources.ts';
+import { hasDeleteOrder } from '../../../../daemon/local-path/rules/volume.ts';
 import {
   beginsDeletion,
   type ClusterState,

@@ -1,0 +1,21 @@
+import type { BackupsServer } from '../../../proto/generated/balsa/control/v1/backups.ts';
+import type { CallAdapters } from '../../cluster/control/call-adapters.ts';
+import type { BackupServer } from './backups.ts';
+
+const backups = () => import('./backups.ts');
+
+/** The code is loaded for the first call. */
+export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapters): BackupsServer => ({
+  list: unary(async ({ identity }, request) => (await backups()).listVolumeBackups(server(), identity, request)),
+  listClaims: unary(async ({ identity }, { namespace }) =>
+    (await backups()).listBackedUpClaims(server(), identity, namespace),
+  ),
+  create: unary(async ({ identity }, request) =>
+    (await import('./order-backup.ts')).orderBackup(server(), identity, request),
+  ),
+  saveClusterSnapshot: unary(async ({ identity }) =>
+    (await import('./cluster-snapshot.ts')).saveSnapshot(server(), identity),
+  ),
+  restore: unary(async (caller, request) => (await import('./restore.ts')).restoreBackup(server(), caller, request)),
+  grant: unary(async ({ identity }, request) => (await import('./restore.ts')).grant(server(), identity, request)),
+});

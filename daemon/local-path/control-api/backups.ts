@@ -1,0 +1,156 @@
+// The backups that a caller may see, and the claims that get them.
+import {
+  type BackedUpClaimsResponse,
+  type ListBackupsRequest,
+  type ListBackupsResponse,
+  VolumeBackup,
+} from '../../../proto/generated/balsa/control/v1/backups.ts';
+import { apiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { ClusterStore } from '../../cluster/cluster-store.ts';
+import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../config/backup-config.ts';
+import type { Config } from '../../config/options.ts';
+import { FairMutex } from '../../lib/mutex.ts';
+import { type Backup, listBackups } from '../../restic/backups.ts';
+import { ResticError } from '../../restic/errors.ts';
+import { optedOutReason, optsOutOfBackups, otherVolumeReason } from '../rules/backup-opt-out.ts';
+import { backupOriginOf } from '../rules/backup-ownership.ts';
+import { claimsExcludedBy } from '../rules/velero-excludes.ts';
+import { localPathOf } from '../rules/volume.ts';
+import { type ClaimName, isAllowed, requireAllowed } from './claims.ts';
+
+export interface BackupServer {
+  /** Acts as the administrator. */
+  readonly client: ApiClient;
+  readonly config: Config;
+  readonly store: ClusterStore;
+}
+
+export interface VisibleBackup extends Backup {
+  readonly origin: '' | 'deleted claim' | 'earlier namespace' | 'other cluster';
+  /** This cluster has made it since it was last restored. */
+  readonly isOfThisIncarnation: boolean;
+}
+
+const claims = 'persistentvolumeclaims';
+/** Any user of a namespace can make the server run restic. */
+const oneAtATime = new FairMutex();
+
+export function repositoryOf({ config }: BackupServer): Repository {
+  const repository = backupConfigOf(config)?.repository;
+  if (repository !== undefined) return repository;
+  throw apiError('BadRequest', 'no backup repository is set: balsactl config set backup-config=<file>');
+}
+
+export function writableRepositoryOf(server: BackupServer): Repository {
+  if (backupConfigOf(server.config)?.readOnly) throw apiError('BadRequest', isReadOnlyMessage);
+  return repositoryOf(server);
+}
+
+export const isForeign = ({ origin }: VisibleBackup): boolean =>
+  origin === 'earlier namespace' || origin === 'other cluster';
+
+const inNamespace = (namespace: string) => (namespace === '' ? {} : { namespace });
+
+/** The backups of volumes that the caller may see, newest first. An empty `namespace` or `claim` means all. */
+export async function visibleBackups(
+  server: BackupServer,
+  caller: Identity,
+  { namespace, claim, ifConfigured }: ClaimName & { readonly ifConfigured?: boolean },
+): Promise<VisibleBackup[]> {
+  const { client, config, store } = server;
+  const scope = inNamespace(namespace);
+  const isNamed = claim !== '' && namespace !== '';
+  await requireAllowed(client, caller, {
+    resource: claims,
+    ...scope,
+    ...(isNamed ? { verb: 'get', name: claim } : { verb: 'list' }),
+  });
+  if (ifConfigured && config.backupConfig === '') return [];
+  const repository = repositoryOf(server);
+  const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
+  const backups = await oneAtATime
+    .run(namespace, () => listBackups(repository, filter, { dataDir: config.dataDir }))
+    .catch((error: unknown) =>
+      Promise.reject(error instanceof ResticError ? apiError('BadRequest', error.message) : error),
+    );
+  const { cluster, incarnation } = await backupOriginOf(client, store);
+  const owners =
+    namespace === ''
+      ? (await client.list(namespaces)).items
+      : [await unlessNotFound(client.get(namespaces, { name: namespace }))];
+  const uids = new Set(
+    [...owners, ...(await client.list(persistentvolumeclaims, scope)).items].map(
+      (object) => object?.metadata.uid ?? '',
+    ),
+  );
+  const exists = (uid = ''): boolean => uid !== '' && uids.has(uid);
+  const originOf = (backup: Backup): VisibleBackup['origin'] => {
+    if (exists(backup.namespaceUid)) return exists(backup.claimUid) ? '' : 'deleted claim';
+    return backup.cluster === cluster ? 'earlier namespace' : 'other cluster';
+  };
+  // That right gives access to every directory of every node.
+  const seesAll = await isAllowed(client, caller, { verb: 'create', resource: 'persistentvolumes' });
+  return backups
+    .map((backup) => ({ ...backup, origin: originOf(backup), isOfThisIncarnation: backup.incarnation === incarnation }))
+    .filter((backup) => seesAll || !isForeign(backup));
+}
+
+export function backupReply(backup: VisibleBackup): VolumeBackup {
+  const { id, namespace, claim, volume, node, consistency, operation, origin, usedBytes = '' } = backup;
+  return VolumeBackup.create({
+    ...{ id, namespace, claim, volume, node, consistency, operation, origin },
+    time: backup.time.toISOString(),
+    usedBytes: /^\d{1,18}$/.test(usedBytes) ? BigInt(usedBytes) : 0n,
+    isOfThisIncarnation: backup.isOfThisIncarnation,
+    scheduled: backup.orderedBy === 'schedule',
+  });
+}
+
+export const listVolumeBackups = async (
+  server: BackupServer,
+  caller: Identity,
+  request: ListBackupsRequest,
+): Promise<ListBackupsResponse> => ({
+  backups: (await visibleBackups(server, caller, request)).map(backupReply),
+});
+
+export interface BoundClaim {
+  readonly claim: PersistentVolumeClaim;
+  readonly volume: PersistentVolume;
+  /** Why the schedule does not back it up. */
+  readonly leftOutBecause: string | undefined;
+}
+
+/** An empty `namespace` means all. */
+export async function boundClaims(client: ApiClient, namespace: string): Promise<{ bound: BoundClaim[]; pods: Pod[] }> {
+  const volumes = new Map((await client.list(persistentvolumes)).items.map((each) => [each.spec.claimRef?.uid, each]));
+  const { items } = await client.list(pods, inNamespace(namespace));
+  const excluded = claimsExcludedBy(items);
+  const bound = (await client.list(persistentvolumeclaims, inNamespace(namespace))).items.flatMap((claim) => {
+    const volume = volumes.get(claim.metadata.uid);
+    if (volume?.status?.phase !== 'Bound') return [];
+    const unless = localPathOf(volume) === undefined ? otherVolumeReason : undefined;
+    return { claim, volume, leftOutBecause: optsOutOfBackups(claim, volume, excluded) ? optedOutReason : unless };
+  });
+  return { bound, pods: items };
+}
+
+export async function listBackedUpClaims(
+  server: BackupServer,
+  caller: Identity,
+  namespace: string,
+): Promise<BackedUpClaimsResponse> {
+  const { client } = server;
+  await requireAllowed(client, caller, { verb: 'list', resource: claims, ...inNamespace(namespace) });
+  repositoryOf(server);
+  const named = (await boundClaims(client, namespace)).bound.map(({ claim: { metadata }, leftOutBecause = '' }) => ({
+    namespace: metadata.namespace ?? '',
+    claim: metadata.name ?? '',
+    reason: leftOutBecause,
+  }));
+  return { claims: named.filter(({ reason }) => reason === ''), leftOut: named.filter(({ reason }) => reason !== '') };
+}

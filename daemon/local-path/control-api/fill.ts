@@ -1,0 +1,64 @@
+// Joins balsactl, which has the files of another cluster's volume, to the node that receives them. Nothing is stored on the way.
+import { Duplex } from 'node:stream';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import type { FillRequest, FillResponse } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
+import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { writeReply } from '../../cluster/control/write-reply.ts';
+import type { JobRequest } from '../rules/job.ts';
+import { awaitedDirectoryOf, operationOf } from '../rules/operation.ts';
+
+/** Runs a job on a node to its end, with `caller` at the other end of its stream, and returns its result. */
+export type RunVolumeJob = (
+  client: ApiClient,
+  job: { readonly node: string; readonly request: JobRequest },
+  caller: Duplex | undefined,
+  signal: AbortSignal,
+) => Promise<unknown>;
+
+type FillCall = ServerDuplexStream<FillRequest, FillResponse>;
+
+function streamOf(call: FillCall, messages: AsyncIterator<FillRequest>): Duplex {
+  return new Duplex({
+    read() {
+      messages.next().then(
+        ({ done, value }) => this.push(done || value.chunk.length === 0 ? null : value.chunk),
+        () => this.destroy(),
+      );
+    },
+    // The chunk is freed afterwards, and the call may not have encoded it yet.
+    write: (chunk: Buffer, _, done) =>
+      void writeReply(call, { chunk: Buffer.from(chunk), result: '' }).then(() => done()),
+  });
+}
+
+function parseInput(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw apiError('BadRequest', 'input: it is not JSON');
+  }
+}
+
+export async function fill(client: ApiClient, runJob: RunVolumeJob, call: FillCall): Promise<void> {
+  const ended = new AbortController();
+  call.on('cancelled', () => ended.abort());
+  // The call still has to carry the result when its input has ended.
+  const messages: AsyncIterableIterator<FillRequest> = call.iterator({ destroyOnReturn: false });
+  const { volume = '', job = '', input = '' }: Partial<FillRequest> = (await messages.next()).value ?? {};
+  if (volume === '' || !['survey-target', 'receive'].includes(job))
+    throw apiError('BadRequest', 'the first message must name a volume, and the job survey-target or receive');
+  const operation = operationOf(await client.get(persistentvolumes, { name: volume }));
+  if (operation === undefined || awaitedDirectoryOf(operation) === undefined)
+    throw apiError('BadRequest', `the volume ${volume} waits for no files`);
+  const request = { volume, operation: operation.id, job, input: parseInput(input) };
+  const stream = job === 'receive' ? streamOf(call, messages) : undefined;
+  try {
+    const result = await runJob(client, { node: operation.target.node, request }, stream, ended.signal);
+    if (stream !== undefined) await new Promise((resolve) => stream.end(resolve));
+    call.write({ chunk: Buffer.alloc(0), result: JSON.stringify(result ?? null) });
+  } finally {
+    stream?.destroy();
+  }
+}

@@ -1,0 +1,58 @@
+// Orders the backup of a claim, and of the other claims of its pods.
+import type { CreateBackupResponse } from '../../../proto/generated/balsa/control/v1/backups.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { claimsAtOneMoment } from '../rules/backup-consistency.ts';
+import { backupOrderFor } from '../rules/backup-ownership.ts';
+import { operationOf } from '../rules/operation.ts';
+import { newOperationId, operationFor, orderOperation } from '../rules/operation-writes.ts';
+import { localPathOf } from '../rules/volume.ts';
+import { type BackupServer, boundClaims, writableRepositoryOf } from './backups.ts';
+import { type ClaimName, isAllowed, localClaim, requireReadyNode } from './claims.ts';
+import { replyFor } from './operations.ts';
+
+export async function orderBackup(
+  server: BackupServer,
+  caller: Identity,
+  request: ClaimName,
+): Promise<CreateBackupResponse> {
+  const { client } = server;
+  const { claim, volume, local } = await localClaim(client, caller, 'update', request);
+  const { namespace = '' } = claim.metadata;
+  writableRepositoryOf(server);
+  await requireReadyNode(client, local.node);
+  const { bound, pods } = await boundClaims(client, namespace);
+  const near = bound.filter(
+    (each) =>
+      each.leftOutBecause === undefined &&
+      each.claim.metadata.uid !== claim.metadata.uid &&
+      localPathOf(each.volume)?.node === local.node,
+  );
+  const together = claimsAtOneMoment(
+    claim,
+    near.map((each) => each.claim),
+    pods,
+  );
+  const members = [{ claim, volume }];
+  for (const other of near.filter((each) => together.includes(each.claim))) {
+    const access = {
+      verb: 'update',
+      resource: 'persistentvolumeclaims',
+      namespace,
+      name: other.claim.metadata.name ?? '',
+    };
+    if (await isAllowed(client, caller, access)) members.push(other);
+  }
+  const order = { ...backupOrderFor(members), id: newOperationId(), orderedBy: caller.name };
+  const nameOf = (member: (typeof members)[number]): ClaimName => ({
+    namespace,
+    claim: member.claim.metadata.name ?? '',
+  });
+  const busy = members.find((member) => operationOf(member.volume) !== undefined);
+  if (busy !== undefined)
+    return { operation: replyFor(nameOf(busy), operationFor(busy.volume, order)), wasInFlight: true, others: [] };
+  const replies = [];
+  for (const member of members)
+    replies.push(replyFor(nameOf(member), await orderOperation(client, member.volume.metadata.name ?? '', order)));
+  const [operation, ...others] = replies;
+  return { operation, wasInFlight: operation?.id !== order.id, others };
+}

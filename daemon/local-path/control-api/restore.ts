@@ -1,0 +1,184 @@
+// Checks and orders the restore of a backup: in place, on another node, or into a new claim.
+
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type {
+  GrantBackupRequest,
+  RestoreBackupRequest,
+  RestoreBackupResponse,
+} from '../../../proto/generated/balsa/control/v1/backups.ts';
+import { VolumeOperation } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { podsUsing, whyPodStays } from '../../apimachinery/claim-users.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import {
+  nodes,
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  storageclasses,
+} from '../../apimachinery/types/resources.ts';
+import { selectedNode } from '../../apimachinery/volume-match.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { RestCaller } from '../../cluster/control/rest-caller.ts';
+import { mebibytes } from '../../lib/mebibytes.ts';
+import { type Backup, shortId } from '../../restic/backups.ts';
+import { grantBackup } from '../rules/backup-ownership.ts';
+import { decodeClaimMetadata } from '../rules/claim-metadata.ts';
+import { freeBytesOf } from '../rules/free-space.ts';
+import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
+import { backupSource, operationOf, outcomesOf } from '../rules/operation.ts';
+import { type Order, operationFor, orderOperation } from '../rules/operation-writes.ts';
+import { enforceSizeParameter, sizeToRestore } from '../rules/size.ts';
+import { classDirectoryOf, isLocalPathClass, type LocalPath, localPathRootOf } from '../rules/volume.ts';
+import { type BackupServer, backupReply, isForeign, type VisibleBackup } from './backups.ts';
+import { chooseBackup } from './choose-backup.ts';
+import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
+import { replyFor } from './operations.ts';
+
+export interface RestoreOrder extends ClaimName, Pick<Order, 'force' | 'isRecovery' | 'generation'> {
+  /** Of `chooseBackup`, or of `visibleBackups` for this caller. */
+  readonly backup: VisibleBackup;
+  /** Default: where the volume is. Another place needs the right to update the PersistentVolume. */
+  readonly target?: LocalPath;
+  readonly dryRun?: boolean;
+}
+
+/** How long the reply waits for the provisioner. */
+const provisionTimeoutMs = 10_000;
+
+/** Orders the restore of a claim's own volume. Returns no operation for a dry run. */
+export async function orderRestore(
+  client: ApiClient,
+  caller: Identity,
+  request: RestoreOrder,
+): Promise<Omit<RestoreBackupResponse, 'others'>> {
+  const { namespace, claim, backup, dryRun, ...rest } = request;
+  const { volume, local } = await localClaim(client, caller, 'delete', request);
+  const { target = local, force } = request;
+  await requireAllowed(client, caller, { verb: 'delete', resource: 'pods', namespace });
+  if (target.node !== local.node || target.path !== local.path)
+    await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
+  const order: Order = { ...rest, type: 'Restore', backup: backup.id, orderedBy: caller.name };
+  operationFor(volume, order);
+  const node = await requireReadyNode(client, target.node);
+  const users = podsUsing((await client.list(pods, { namespace })).items, claim);
+  const [stays] = force ? [] : users.flatMap((pod) => whyPodStays(pod) ?? []);
+  if (stays !== undefined) throw apiError('BadRequest', stays);
+  const [needed, free = Infinity] = [Number(backup.usedBytes), freeBytesOf(node, dirname(target.path))];
+  if (operationOf(volume) === undefined && needed > free)
+    throw apiError(
+      'BadRequest',
+      `node ${target.node} has room for ${mebibytes(free)}, and the backup needs ${mebibytes(needed)}`,
+    );
+  const operation = dryRun ? undefined : replyFor(request, await orderOperation(client, local.volume, order));
+  return { backup: backupReply(backup), operation, pods: users.map(({ metadata }) => metadata.name ?? '') };
+}
+
+/** Lets a claim with `dataSourceRef` name a backup that the caller may see. */
+async function allowDataSource(client: ApiClient, caller: Identity, backup: VisibleBackup): Promise<void> {
+  if (isForeign(backup)) await grantBackup(client, backup.namespace ?? '', backup.id, caller.name);
+}
+
+export async function grant(server: BackupServer, caller: Identity, { namespace, backup }: GrantBackupRequest) {
+  if (namespace === '' || backup === '') throw apiError('BadRequest', 'name a namespace and a backup');
+  const chosen = await chooseBackup(server, caller, { namespace, claim: '' }, backup);
+  await allowDataSource(server.client, caller, chosen.backup);
+  return {};
+}
+
+/** Without a pod the scheduler chooses no node, so the claim goes where its backup was made, if that can take it. */
+async function nodeFor(client: ApiClient, backup: Backup, directory: string | undefined): Promise<string | undefined> {
+  const node = backup.node ? await unlessNotFound(client.get(nodes, { name: backup.node })) : undefined;
+  if (node === undefined || whyNodeTakesNoVolume(node) !== undefined) return undefined;
+  const free = freeBytesOf(node, directory ?? localPathRootOf(node) ?? '') ?? Infinity;
+  return Number(backup.usedBytes) > free ? undefined : backup.node;
+}
+
+async function newClaim(client: ApiClient, backup: Backup, name: string): Promise<PersistentVolumeClaim> {
+  const { namespace = '', storageClass: storageClassName = '', size = '1Gi', accessModes = 'ReadWriteOnce' } = backup;
+  const storageClass = storageClassName
+    ? await unlessNotFound(client.get(storageclasses, { name: storageClassName }))
+    : undefined;
+  if (storageClass === undefined || !isLocalPathClass(storageClass)) {
+    const remedy = `create it, or a claim of another with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
+    throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
+  }
+  const node = await nodeFor(client, backup, classDirectoryOf(storageClass));
+  // A copy under another name is not the application's, and a tool that prunes by label would delete it.
+  const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
+  const isEnforced = storageClass.parameters?.[enforceSizeParameter] === 'true';
+  const storage = (isEnforced && sizeToRestore(size, Number(backup.usedBytes))) || size;
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { namespace, name, labels, annotations: { ...annotations, ...(node && { [selectedNode]: node }) } },
+    spec: {
+      storageClassName,
+      accessModes: accessModes.split('+'),
+      resources: { requests: { storage } },
+      dataSourceRef: { ...backupSource, name: backup.id },
+    },
+  };
+}
+
+/** Waits until the claim is bound. Undefined if it is not in time. */
+async function firstOperationOf(client: ApiClient, name: ClaimName): Promise<RestoreBackupResponse['operation']> {
+  for (const deadline = performance.now() + provisionTimeoutMs; performance.now() < deadline; await sleep(100)) {
+    const { volumeName } = (await client.get(persistentvolumeclaims, { namespace: name.namespace, name: name.claim }))
+      .spec;
+    const volume = volumeName ? await client.get(persistentvolumes, { name: volumeName }) : undefined;
+    const id = volume && (outcomesOf(volume).at(-1) ?? operationOf(volume))?.id;
+    if (id !== undefined) return VolumeOperation.create({ ...name, id, type: 'Restore', step: 'Fill' });
+  }
+  return undefined;
+}
+
+async function restoreInto(
+  client: ApiClient,
+  caller: RestCaller,
+  backup: VisibleBackup,
+  request: RestoreBackupRequest,
+) {
+  const { namespace, into, dryRun } = request;
+  const claim = await newClaim(client, backup, into);
+  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
+  const create = (query = {}): Promise<unknown> =>
+    caller.json({ method: 'POST', path, query, body: JSON.stringify(claim) });
+  await create({ dryRun: 'All' }).catch((error: unknown) => {
+    throw isApiError(error, 'AlreadyExists')
+      ? apiError('BadRequest', `the claim ${namespace}/${into} exists: give --into a new name`)
+      : error;
+  });
+  if (dryRun) return undefined;
+  await allowDataSource(client, caller.identity, backup);
+  await create();
+  const hasNode = claim.metadata.annotations?.[selectedNode] !== undefined;
+  return hasNode ? firstOperationOf(client, { namespace, claim: into }) : undefined;
+}
+
+export async function restoreBackup(
+  server: BackupServer,
+  caller: RestCaller,
+  given: RestoreBackupRequest,
+): Promise<RestoreBackupResponse> {
+  const { client } = server;
+  const request = { ...given, namespace: given.namespace || 'default' };
+  const { namespace, claim, into, force, dryRun } = request;
+  if (claim === '') throw apiError('BadRequest', 'name a claim');
+  const { backup, others } = await chooseBackup(server, caller.identity, request, request.backup);
+  if (into !== '')
+    return {
+      backup: backupReply(backup),
+      operation: await restoreInto(client, caller, backup, request),
+      pods: [],
+      others,
+    };
+  if ((await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: claim }))) === undefined)
+    throw apiError(
+      'NotFound',
+      `there is no claim ${namespace}/${claim}: balsactl volume restore ${claim} --into ${claim} creates it`,
+    );
+  return { ...(await orderRestore(client, caller.identity, { namespace, claim, backup, force, dryRun })), others };
+}

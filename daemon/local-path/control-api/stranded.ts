@@ -1,0 +1,42 @@
+import type { NodeVolume } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { hasDeleteOrder, localPathOf } from '../rules/volume.ts';
+
+function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume): boolean {
+  const local = localPathOf(volume);
+  if (local !== undefined) return local.node === name;
+  const { spec, status } = volume;
+  if ((spec.local ?? spec.hostPath) === undefined || spec.nodeAffinity === undefined || status?.phase !== 'Bound')
+    return false;
+  const [only, second] = all.filter((node) => nodeMatchesVolume(node, volume));
+  return only?.metadata.name === name && second === undefined;
+}
+
+/** The volumes whose data is on this node alone. Left out are those that go with their pod, and those that are being deleted. */
+export async function volumesOn(client: ApiClient, node: string): Promise<NodeVolume[]> {
+  const all = (await client.list(nodes)).items;
+  const volumes = (await client.list(persistentvolumes)).items.filter(
+    (volume) => isOnlyOn(node, all, volume) && !hasDeleteOrder(volume),
+  );
+  if (volumes.length === 0) return [];
+  const claims = new Map((await client.list(persistentvolumeclaims)).items.map((claim) => [claim.metadata.uid, claim]));
+  return volumes.flatMap((volume) => {
+    const claim = claims.get(volume.spec.claimRef?.uid);
+    if (claim?.metadata.ownerReferences?.some(({ kind, controller }) => kind === 'Pod' && controller)) return [];
+    const { namespace = '', name = '' } = claim?.metadata ?? {};
+    const canMove = claim !== undefined && localPathOf(volume) !== undefined;
+    return [{ volume: keyOf(volume), namespace, claim: name, canMove }];
+  });
+}
+
+const maxNamed = 20;
+
+export function describeVolumes(volumes: readonly NodeVolume[]): string {
+  const names = volumes.map(({ volume, namespace, claim }) => (claim === '' ? volume : `${namespace}/${claim}`));
+  const more = names.length > maxNamed ? `, and ${names.length - maxNamed} more` : '';
+  return `${names.slice(0, maxNamed).join(', ')}${more}`;
+}

@@ -1,0 +1,163 @@
+// What `balsactl status`, the console and the metrics say about the scheduled backups.
+import { Gauge } from 'prom-client';
+import { keyOf } from '../../../apimachinery/object-key.ts';
+import type { ComponentStatus } from '../../../lib/components/component.ts';
+import { metrics } from '../../../lib/metrics/metrics.ts';
+import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
+import { type BackupState, type TaskName, taskNames } from './backup-state.ts';
+import { repositoryIsClosed, type Verdict } from './volume-backups.ts';
+
+export interface BackupReport {
+  readonly state: BackupState;
+  /** This leader has not yet found out whether the repository opens. */
+  readonly isOpening: boolean;
+  readonly repositoryError: string | undefined;
+  readonly scheduleError: string | undefined;
+  readonly savesSnapshots: boolean;
+  readonly verdicts: readonly Verdict[];
+  /** As `namespace/name`. */
+  readonly unsupportedClaims: readonly string[];
+}
+
+const maxClaimsShown = 20;
+
+const taskFailures: Readonly<Record<TaskName, string>> = {
+  snapshot: "the cluster's snapshot is not in the repository",
+  prune: 'old backups are not pruned',
+  check: 'the repository has failed its check, and is not pruned until it passes',
+};
+const onExternalEtcd =
+  "the repository gets no snapshot of an external etcd: back it up with etcdctl snapshot save, and keep a copy of a server's pki directory";
+
+const row = (name: string, state: ComponentStatus['state'], message: string): ComponentStatus => ({
+  name,
+  state,
+  restarts: 0,
+  message,
+});
+
+function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus[] {
+  const rows = verdicts.flatMap(({ claim, error, overdue }) => {
+    // The repository has a row of its own.
+    const failure =
+      error === repositoryIsClosed ? (repositoryError ? undefined : 'the repository could not be opened') : error;
+    const parts = [failure && `the backup failed: ${failure}`, overdue && `the backup is overdue: ${overdue}`].filter(
+      Boolean,
+    );
+    return parts.length === 0 ? [] : [row(keyOf(claim), 'unhealthy', parts.join('; '))];
+  });
+  const leftOut = rows.length - maxClaimsShown;
+  const rest =
+    leftOut > 0 ? [row('others', 'unhealthy', `the backups of ${leftOut} more claims have failed or are overdue`)] : [];
+  return [...rows.sort((a, b) => a.name.localeCompare(b.name)).slice(0, maxClaimsShown), ...rest];
+}
+
+/** These do not make the cluster unhealthy, since all that can be done is done. */
+function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentStatus[] {
+  const warned = verdicts.filter(({ warning }) => warning !== undefined);
+  const rowOf = (name: string, claims: readonly string[], text: string): ComponentStatus[] => {
+    const more = claims.length > maxClaimsShown ? ` and ${claims.length - maxClaimsShown} more` : '';
+    const shown = claims.toSorted().slice(0, maxClaimsShown).join(', ');
+    return claims.length === 0 ? [] : [row(name, 'running', `${shown}${more}: ${text}`)];
+  };
+  return [
+    ...rowOf(
+      'inconsistent',
+      warned.map(({ claim }) => keyOf(claim)),
+      `the last backup is a live copy: ${warned[0]?.warning}`,
+    ),
+    ...rowOf('not-backed-up', unsupportedClaims, otherVolumeReason),
+  ];
+}
+
+/** The rows below the component `volume-backups`. */
+export function backupStatuses(report: BackupReport): ComponentStatus[] {
+  const { state, isOpening, repositoryError, scheduleError, savesSnapshots } = report;
+  const errors = {
+    repository: repositoryError,
+    schedule: scheduleError,
+    ...Object.fromEntries(
+      taskNames.map((name) => [name, state[name]?.error && `${taskFailures[name]}: ${state[name].error}`]),
+    ),
+  };
+  return [
+    ...(isOpening && repositoryError === undefined ? [row('repository', 'starting', '')] : []),
+    ...Object.entries(errors).flatMap(([name, error]) => (error ? [row(name, 'unhealthy', error)] : [])),
+    ...(savesSnapshots ? [] : [row('snapshot', 'running', onExternalEtcd)]),
+    ...claimRows(report),
+    ...warningRows(report),
+  ];
+}
+
+type Series = readonly (readonly [labels: Record<string, string>, value: number])[];
+
+const ofClaims =
+  (value: (verdict: Verdict) => number) =>
+  ({ verdicts }: BackupReport): Series =>
+    verdicts.map((verdict) => {
+      const { namespace = '', name = '' } = verdict.claim.metadata;
+      return [{ namespace, persistentvolumeclaim: name }, value(verdict)];
+    });
+
+const claimLabels = ['namespace', 'persistentvolumeclaim'];
+
+const gauges: readonly { name: string; help: string; labelNames: string[]; series(report: BackupReport): Series }[] = [
+  {
+    name: 'balsa_volume_backup_last_success_timestamp_seconds',
+    help: "When the claim's last backup ended; 0 if it has none.",
+    labelNames: claimLabels,
+    series: ofClaims(({ record }) => Date.parse(record.success?.finishedAt ?? '') / 1000 || 0),
+  },
+  {
+    name: 'balsa_volume_backup_failed',
+    help: "Whether the claim's last backup has failed.",
+    labelNames: claimLabels,
+    series: ofClaims(({ error }) => Number(error !== undefined)),
+  },
+  {
+    name: 'balsa_volume_backup_overdue',
+    help: "Whether the claim's backup is overdue.",
+    labelNames: claimLabels,
+    series: ofClaims(({ overdue }) => Number(overdue !== undefined)),
+  },
+  {
+    name: 'balsa_volume_backup_inconsistent',
+    help: "Whether a database may be damaged in the claim's last backup, unless the claim accepts live copies.",
+    labelNames: claimLabels,
+    series: ofClaims(({ warning }) => Number(warning !== undefined)),
+  },
+  {
+    name: 'balsa_backup_task_last_success_timestamp_seconds',
+    help: "When the cluster's snapshot was last saved to the backup repository, and when that was pruned and checked; 0 if never.",
+    labelNames: ['task'],
+    series: ({ state }) => taskNames.map((task) => [{ task }, (state[task]?.succeededAt ?? 0) / 1000]),
+  },
+  {
+    name: 'balsa_backup_task_failed',
+    help: "Whether the last attempt has failed to open, prune or check the backup repository, or to save the cluster's snapshot.",
+    labelNames: ['task'],
+    series: ({ state, repositoryError }) => [
+      [{ task: 'open' }, Number(repositoryError !== undefined)],
+      ...taskNames.map((task) => [{ task }, Number(state[task]?.error !== undefined)] as const),
+    ],
+  },
+];
+
+const reporters = new Set<() => BackupReport>();
+
+for (const { series, help, ...gauge } of gauges)
+  new Gauge({
+    ...gauge,
+    help: `${help} Only on the leader.`,
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const report of reporters) for (const [labels, value] of series(report())) this.set(labels, value);
+    },
+  });
+
+/** Until the returned function is called. */
+export function publishBackupMetrics(report: () => BackupReport): () => void {
+  reporters.add(report);
+  return () => void reporters.delete(report);
+}

@@ -1,0 +1,85 @@
+// The progress of the scheduled backups. It is in the API, so the next leader goes on with it.
+import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
+import type { ConfigMap } from '../../../apimachinery/types/core-v1.ts';
+import { configmaps } from '../../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { clockToleranceMs } from '../../../restic/descent.ts';
+
+export const stateKey = { namespace: 'kube-system', name: 'balsa-volume-backups' } as const;
+export const deleteStateCommand = `kubectl delete configmap -n ${stateKey.namespace} ${stateKey.name}`;
+
+export const taskNames = ['snapshot', 'prune', 'check'] as const;
+export type TaskName = (typeof taskNames)[number];
+
+export interface TaskState {
+  /** The number of backup runs that have begun since the task's last successful attempt began. */
+  readonly roundsBehind?: number;
+  readonly succeededAt?: number;
+  readonly successes?: number;
+  readonly error?: string | undefined;
+}
+
+/** Times are milliseconds since the epoch. */
+export interface BackupState extends Readonly<Partial<Record<TaskName, TaskState>>> {
+  /** Digests of the locations at which a repository has been seen. None is created there again. */
+  readonly locations?: readonly string[];
+  /** restic's ID of the repository that the rest describes. */
+  readonly repository?: string;
+  readonly firstRoundAt?: number;
+  /** The start of the current round, which also names it. */
+  readonly round?: number;
+}
+
+function stateOf(configMap: ConfigMap | undefined): BackupState {
+  try {
+    const state: BackupState = JSON.parse(configMap?.data?.['state'] ?? '{}');
+    if (!Array.isArray(state.locations ?? []) || !Number.isFinite(state.round ?? 0)) throw new Error('wrong type');
+    return state;
+  } catch (cause) {
+    throw new Error(`the record of the backups is damaged: run ${deleteStateCommand}`, { cause });
+  }
+}
+
+export const readState = async (client: ApiClient): Promise<BackupState> =>
+  stateOf(await unlessNotFound(client.get(configmaps, stateKey)));
+
+export async function changeState(
+  client: ApiClient,
+  change: (state: BackupState) => BackupState,
+): Promise<BackupState> {
+  for (;;) {
+    const stored = await unlessNotFound(client.get(configmaps, stateKey));
+    const state = change(stateOf(stored));
+    const data = { state: JSON.stringify(state) };
+    try {
+      if (stored === undefined) await client.create(configmaps, { metadata: { ...stateKey }, data });
+      else if (stored.data?.['state'] !== data.state) await client.update(configmaps, { ...stored, data });
+      return state;
+    } catch (error) {
+      if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists')) throw error;
+    }
+  }
+}
+
+export function withNewRound(state: BackupState, now: number): BackupState {
+  const behind = (task: TaskState = {}): TaskState => ({ ...task, roundsBehind: (task.roundsBehind ?? 0) + 1 });
+  const firstRoundAt = Math.min(state.firstRoundAt ?? now, now);
+  return { ...state, firstRoundAt, round: now, snapshot: behind(state.snapshot), prune: behind(state.prune) };
+}
+
+/** A round that began in the future is from before the clock was set back, and must not hold up the next. */
+export function nextRoundAt({ round }: BackupState, schedule: Schedule, now: number): number {
+  if (round === undefined || round > now + clockToleranceMs) return now;
+  return schedule.next(round, round) ?? Number.POSITIVE_INFINITY;
+}
+
+const graceLimits = { minMs: 60_000, maxMs: 6 * 3_600_000 };
+
+/** When the backup after one at `last` is overdue: one more period after its scheduled time, within `graceLimits`. */
+export function overdueAt(last: number, schedule: Schedule): number {
+  const due = schedule.next(last, last);
+  if (due === undefined) return Number.POSITIVE_INFINITY;
+  const periodMs = (schedule.next(due, last) ?? Number.POSITIVE_INFINITY) - due;
+  return due + Math.min(Math.max(periodMs, graceLimits.minMs), graceLimits.maxMs);
+}

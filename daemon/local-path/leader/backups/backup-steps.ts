@@ -1,0 +1,96 @@
+// The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
+import { isReadOnlyMessage, type Repository } from '../../../config/backup-config.ts';
+import { FairMutex } from '../../../lib/mutex.ts';
+import { type Backup, hasId, listBackups, scheduleUser } from '../../../restic/backups.ts';
+import { ResticError } from '../../../restic/errors.ts';
+import type { BackupInput, BackupResult, RestoreInput } from '../../../restic/job-messages.ts';
+import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../../rules/backup-consistency.ts';
+import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
+import { encodeClaimMetadata } from '../../rules/claim-metadata.ts';
+import { fillsNewVolume } from '../../rules/operation.ts';
+import { StepFailed } from '../operations/node-jobs.ts';
+import type { StepContext, StepResult } from '../operations/step-context.ts';
+import type { DataSteps } from '../operations/steps.ts';
+import { stopPodsForBackup } from '../operations/stop-pods.ts';
+
+export interface BackupStepOptions {
+  readonly repository: Repository;
+  readonly readOnly: boolean;
+  readonly dataDir: string;
+  readonly store: StoreIdentity;
+}
+
+/** Each claim that names a backup makes the leader run restic, and any user can make many. */
+const oneAtATime = new FairMutex();
+
+async function backUp({ repository, readOnly, store }: BackupStepOptions, context: StepContext): Promise<StepResult> {
+  if (readOnly) throw new StepFailed(isReadOnlyMessage);
+  const { client, volume, operation } = context;
+  const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
+  const { namespace = '', name, uid } = claimRef ?? {};
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: name ?? '' }));
+  const facts = {
+    kind: 'volume',
+    ...(await backupOriginOf(client, store)),
+    namespace,
+    namespaceUid: await namespaceUidOf(client, namespace),
+    claim: name,
+    claimUid: uid,
+    volume: operation.source.volume,
+    node: operation.source.node,
+    orderedBy: operation.orderedBy === scheduleUser ? 'schedule' : 'user',
+    size: capacity?.['storage'],
+    storageClass: storageClassName,
+    accessModes: accessModes?.join('+'),
+    claimMetadata: claim && encodeClaimMetadata(claim),
+  } as const;
+  const asked = claim && consistencyOf(claim);
+  // No pod stops for a repository that is out of reach, or locked by a prune.
+  if (operation.stopsPods) await listBackups(repository, facts, { signal: context.signal, takesLock: true });
+  const staying = operation.stopsPods ? await stopPodsForBackup(context) : undefined;
+  const input: BackupInput = { repository, facts, now: Date.now(), acceptsLive: asked === 'Live' };
+  const result = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
+  const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
+  const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
+  const parts = [
+    `backup ${result.id} (${result.consistency})`,
+    warning,
+    isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
+    claim && asked === undefined && badConsistencyNote,
+    staying,
+    ...result.notes,
+  ];
+  return { message: parts.filter(Boolean).join('; '), warning };
+}
+
+/** Any user can name any ID in a new claim, so the answer does not tell another's backup from none. */
+async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
+  const { client, volume, operation, signal } = context;
+  const { namespace = '' } = volume.spec.claimRef ?? {};
+  const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
+  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list()).catch((error: unknown) =>
+    Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
+  );
+  const uid = await namespaceUidOf(client, namespace);
+  for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))
+    if (!fillsNewVolume(operation) || backup.namespaceUid === uid || (await isGranted(client, uid, backup.id)))
+      return backup;
+  throw new StepFailed(`the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups`);
+}
+
+async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
+  const { id, path, usedBytes } = await backupFor(options, context);
+  const input: RestoreInput = { repository: options.repository, backup: { id, path, usedBytes } };
+  const warnings = (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;
+  return warnings?.join('; ') || undefined;
+}
+
+export const backupSteps = (options: BackupStepOptions): DataSteps => ({
+  'Backup/BackUp': (context) => backUp(options, context),
+  // This only ends restic. A node that does not answer ends it by itself, and must not keep the volume from a restore.
+  'Backup/Undo': async ({ runJob, operation }) =>
+    void (await Promise.allSettled([runJob(operation.target.node, 'undo')])),
+  'Restore/Fill': (context) => fill(options, context),
+});

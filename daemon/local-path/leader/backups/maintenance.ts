@@ -1,0 +1,100 @@
+// Decides when the cluster's snapshot is saved, and when the repository is pruned and checked.
+import { errorMessage } from '../../../lib/errors.ts';
+import { isResticError } from '../../../restic/errors.ts';
+import type { BackupControllerOptions } from './backup-controller.ts';
+import { type BackupState, changeState, stateKey, type TaskName, type TaskState } from './backup-state.ts';
+import { Task } from './task.ts';
+
+const [minuteMs, hourMs] = [60_000, 3_600_000];
+
+const tasks = {
+  snapshot: { reason: 'SnapshotFailed', timeoutMs: hourMs, retry: { initialMs: 15_000, maxMs: hourMs } },
+  prune: { reason: 'PruneFailed', timeoutMs: 6 * hourMs, retry: { initialMs: 15_000, maxMs: hourMs } },
+  check: { reason: 'CheckFailed', timeoutMs: 24 * hourMs, retry: { initialMs: minuteMs, maxMs: 12 * hourMs } },
+} as const;
+
+const checkIntervalMs = 7 * 24 * hourMs;
+/** Each check reads the next part of the data. */
+const checkParts = 10;
+/** A slow volume does not hold up the cluster's snapshot for longer. */
+const maxSnapshotDelayMs = 15 * minuteMs;
+/** A restore or another cluster may hold a lock. About an hour of that is no failure. */
+const toleratedLockedRuns = 8;
+
+type Options = Pick<BackupControllerOptions, 'config' | 'actions' | 'client' | 'events' | 'clock' | 'logger'>;
+
+export class Maintenance {
+  readonly #options: Options;
+  readonly #tasks: Readonly<Record<TaskName, Task>>;
+
+  constructor(options: Options, onEnd: () => void) {
+    this.#options = options;
+    const task = (name: TaskName): Task => new Task(tasks[name], options.clock, onEnd);
+    this.#tasks = { snapshot: task('snapshot'), prune: task('prune'), check: task('check') };
+  }
+
+  /** Until the next retry; 0 if none waits. */
+  get pauseMs(): number {
+    const pauses = Object.values(this.#tasks).flatMap(({ pauseMs }) => pauseMs || []);
+    return pauses.length === 0 ? 0 : Math.min(...pauses);
+  }
+
+  /** Starts what is due. Returns whether backups may be ordered: pruning needs the repository for itself. */
+  startDue(state: BackupState, backups: { readonly isRunning: boolean; readonly isWaiting: boolean }): boolean {
+    const { config, actions, clock } = this.#options;
+    const { snapshot, prune, check } = this.#tasks;
+    if (prune.isRunning) return false;
+    const { keep } = config;
+    const { saveSnapshot } = actions;
+    const isRoundOver = !backups.isRunning && !backups.isWaiting;
+    const snapshotsBehind = saveSnapshot === undefined ? 0 : (state.snapshot?.roundsBehind ?? 0);
+    const prunesBehind = state.prune?.roundsBehind ?? 0;
+    // Pruning a damaged repository could remove what a repair needs.
+    const canPrune = prune.canStart && !backups.isRunning && !check.isRunning && state.check?.error === undefined;
+    const isPruneNext = prunesBehind > snapshotsBehind || snapshot.pauseMs > 0;
+    // Where a round is not over before the next begins, pruning takes its turn between two backups.
+    if (keep !== 'all' && canPrune && isPruneNext && prunesBehind > (isRoundOver ? 0 : 1)) {
+      if (!snapshot.isRunning) this.#start('prune', state, (signal) => actions.prune(keep, signal));
+      return false;
+    }
+    const isSnapshotLate = snapshotsBehind > 1 || clock.now() - (state.round ?? 0) >= maxSnapshotDelayMs;
+    if (saveSnapshot !== undefined && snapshotsBehind > 0 && (isRoundOver || isSnapshotLate))
+      this.#start('snapshot', state, saveSnapshot);
+    const { succeededAt = Number.NEGATIVE_INFINITY, successes = 0, error } = state.check ?? {};
+    const isCheckDue = error !== undefined || Math.abs(clock.now() - succeededAt) >= checkIntervalMs;
+    if (isCheckDue && !snapshot.isRunning && (isRoundOver || state.snapshot?.roundsBehind === 0 || prunesBehind > 1))
+      this.#start('check', state, (signal) => actions.check(`${(successes % checkParts) + 1}/${checkParts}`, signal));
+    return true;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(Object.values(this.#tasks).map((task) => task.stop()));
+  }
+
+  #start(name: TaskName, before: BackupState, work: (signal: AbortSignal) => Promise<unknown>): void {
+    const { client, events, clock, logger } = this.#options;
+    const record = (change: (task: TaskState) => TaskState): Promise<unknown> =>
+      changeState(client, (state) =>
+        state.repository === before.repository ? { ...state, [name]: change(state[name] ?? {}) } : state,
+      );
+    this.#tasks[name].start(
+      async (signal) => {
+        await work(signal);
+        await record(({ roundsBehind = 0, successes = 0 }) => ({
+          roundsBehind: Math.max(0, roundsBehind - (before[name]?.roundsBehind ?? 0)),
+          succeededAt: clock.now(),
+          successes: successes + 1,
+        }));
+      },
+      async (err, failures) => {
+        if (name === 'prune' && isResticError(err, 'Locked') && failures <= toleratedLockedRuns) return;
+        const error = errorMessage(err);
+        logger.error({ err, task: name }, 'a task on the backup repository has failed');
+        events.event({ apiVersion: 'v1', kind: 'ConfigMap', ...stateKey }, 'Warning', tasks[name].reason, error);
+        await record((task) => ({ ...task, error })).catch((err: unknown) =>
+          logger.error({ err }, 'cannot record the failure'),
+        );
+      },
+    );
+  }
+}

@@ -1,0 +1,99 @@
+// Finds out whether the repository opens, and creates it at a location that has never had one.
+
+import { displayLocation } from '../../../config/backup-config.ts';
+import { digestOf } from '../../../config/cluster-settings.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { isResticError } from '../../../restic/errors.ts';
+import type { BackupControllerOptions } from './backup-controller.ts';
+import { type BackupState, changeState, deleteStateCommand, readState, withNewRound } from './backup-state.ts';
+import { Task } from './task.ts';
+
+const limits = { timeoutMs: 120_000, retry: { initialMs: 2000, maxMs: 30_000 } };
+/** restic takes half a minute to give up, and the user who has just changed the setting waits. */
+const slowAfterMs = 10_000;
+
+type Options = Pick<BackupControllerOptions, 'config' | 'actions' | 'client' | 'clock' | 'logger'>;
+
+export class RepositoryOpener {
+  readonly #options: Options;
+  readonly #task: Task;
+  #isRequested = true;
+  #hasEnded = false;
+  #error: string | undefined;
+
+  constructor(options: Options, onEnd: () => void) {
+    this.#options = options;
+    this.#task = new Task(limits, options.clock, onEnd);
+  }
+
+  get isFirstAttempt(): boolean {
+    return !this.#hasEnded;
+  }
+
+  get isPending(): boolean {
+    return this.#isRequested || this.#task.isRunning;
+  }
+
+  get hasFailed(): boolean {
+    return this.#error !== undefined;
+  }
+
+  get pauseMs(): number {
+    return this.#task.pauseMs;
+  }
+
+  get problem(): string | undefined {
+    const where = displayLocation(this.#options.config.repository);
+    return (
+      this.#error ??
+      (this.#task.runningMs >= slowAfterMs ? `the restic repository at ${where} has not answered yet` : undefined)
+    );
+  }
+
+  /** Requests during an attempt need no other. */
+  request(): void {
+    this.#isRequested ||= !this.#task.isRunning;
+  }
+
+  startIfRequested(): void {
+    if (!this.#isRequested || !this.#task.canStart) return;
+    this.#isRequested = false;
+    this.#task.start(
+      async (signal) => {
+        await this.#open(signal);
+        [this.#error, this.#hasEnded] = [undefined, true];
+      },
+      async (err) => {
+        [this.#error, this.#hasEnded, this.#isRequested] = [errorMessage(err), true, true];
+        this.#options.logger.error({ err }, 'cannot open the backup repository');
+      },
+    );
+  }
+
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  async #open(signal: AbortSignal): Promise<void> {
+    const { config, actions, client, clock, logger } = this.#options;
+    const where = displayLocation(config.repository);
+    const location = digestOf(where.replace(/^local:|\/+$/g, ''));
+    const repository = await actions.readId(signal).catch(async (error: unknown) => {
+      if (!isResticError(error, 'NoRepository')) throw error;
+      if ((await readState(client)).locations?.includes(location))
+        throw new Error(
+          `the restic repository at ${where} is gone: bring it back, or mount it on this server. If it is lost, have an empty one created with: ${deleteStateCommand}`,
+        );
+      await actions.create(signal);
+      logger.info({ location: where }, 'backup repository created');
+      return actions.readId(signal);
+    });
+    await changeState(client, (state): BackupState => {
+      const locations = [...new Set([...(state.locations ?? []), location])];
+      // What another repository holds is of no use.
+      return state.repository === repository
+        ? { ...state, locations }
+        : withNewRound({ locations, repository }, clock.now());
+    });
+  }
+}

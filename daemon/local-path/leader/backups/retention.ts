@@ -1,0 +1,72 @@
+// Chooses the backups that pruning removes. `keep` applies as in `restic forget`, with periods in UTC.
+import { type Keep, keepRules } from '../../../config/backup-config.ts';
+import { groupBy } from '../../../lib/group-by.ts';
+import { type Backup, hasId } from '../../../restic/backups.ts';
+import { consistentBackups, isDatedAhead, newestFirst } from '../../../restic/descent.ts';
+
+const dayMs = 86_400_000;
+
+/** A rule keeps the newest backup of each of its latest periods that have one. */
+const periodOf: Readonly<Record<keyof Keep, (backup: Backup) => unknown>> = {
+  last: ({ id }) => id,
+  hourly: ({ time }) => Math.floor(time.getTime() / 3_600_000),
+  daily: ({ time }) => Math.floor(time.getTime() / dayMs),
+  // 1970 began on a Thursday, and a week begins on Monday.
+  weekly: ({ time }) => Math.floor((time.getTime() / dayMs + 3) / 7),
+  monthly: ({ time }) => time.toISOString().slice(0, 7),
+  yearly: ({ time }) => time.getUTCFullYear(),
+};
+
+/**
+ * The backups of one series, newest first, that no rule keeps. A rule with counts left keeps the oldest, as restic's do. Backups that a
+ * wrong clock has dated after `now` stay, and push out no other. Nor does a live copy push out the last consistent backup.
+ */
+function surplusOf(series: readonly Backup[], { keep, now }: Pruning, consistent: ReadonlySet<Backup>): Backup[] {
+  const counted = series.filter((backup) => !isDatedAhead(backup, now));
+  const kept = new Set([counted[0], series.find((backup) => consistent.has(backup))]);
+  for (const rule of keepRules) {
+    const periods = new Set<unknown>();
+    for (const backup of counted) {
+      const period = periodOf[rule](backup);
+      if (periods.size >= (keep[rule] ?? 0) || (periods.has(period) && backup !== counted.at(-1))) continue;
+      periods.add(period);
+      kept.add(backup);
+    }
+  }
+  return counted.filter((backup) => !kept.has(backup));
+}
+
+export interface Pruning {
+  readonly keep: Keep;
+  readonly now: number;
+  /** Only the backups of this incarnation of this cluster are pruned. */
+  readonly origin: Pick<Backup, 'cluster' | 'incarnation'>;
+  /** The IDs, or their first digits, of the backups that restores read or wait to read. */
+  readonly beingRestored: readonly string[];
+  /** The operations that made each volume's last backup, which a wrong clock may have dated before others. */
+  readonly lastOperations: ReadonlySet<string>;
+}
+
+/**
+ * Each claim, by its UID, has a series of scheduled backups and one of those that users ordered, and so has the cluster's snapshot.
+ * The rules count backups and never their age, so a deleted claim keeps what it had. The backups of one moment go together.
+ */
+export function backupsToForget(backups: readonly Backup[], pruning: Pruning): Backup[] {
+  const { now, origin, beingRestored, lastOperations } = pruning;
+  const own = newestFirst(backups, now).filter(
+    ({ kind, cluster, incarnation, claimUid }) =>
+      cluster !== undefined &&
+      cluster === origin.cluster &&
+      incarnation === origin.incarnation &&
+      (kind !== 'volume' || claimUid !== undefined),
+  );
+  const consistent = consistentBackups(own);
+  const surplus = new Set(
+    [...groupBy(own, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
+      .flatMap((series) => surplusOf(series, pruning, consistent))
+      .filter((backup) => !beingRestored.some((id) => hasId(backup, id))),
+  );
+  const keptGroups = own.filter((backup) => backup.group !== undefined && !surplus.has(backup));
+  const keptOperations = new Set([...lastOperations, ...keptGroups.map(({ operation }) => operation)]);
+  return [...surplus].filter(({ operation = '' }) => !keptOperations.has(operation));
+}

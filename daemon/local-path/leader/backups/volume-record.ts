@@ -1,0 +1,71 @@
+// How the backups of one volume went. A volume keeps only its last few outcomes, so they are summed up in an annotation.
+
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { type Outcome, outcomesOf } from '../../rules/operation.ts';
+import { newOperationId } from '../../rules/operation-writes.ts';
+
+const recordAnnotation = 'balsa.io/backups';
+
+export interface VolumeRecord {
+  /** restic's ID of the repository that the rest describes. */
+  readonly repository: string;
+  /** The ID of the last outcome that is counted here. */
+  readonly outcome?: string | undefined;
+  /** The last round that has tried a backup. */
+  readonly round?: number | undefined;
+  /** The last outcome that was a success. */
+  readonly success?: Pick<Outcome, 'id' | 'finishedAt'> | undefined;
+  /** Why a database may be damaged in that backup. */
+  readonly warning?: string | undefined;
+  /** Of the last attempt, or why none could be made. */
+  readonly error?: string | undefined;
+  /** Failed attempts in a row. */
+  readonly failures?: number | undefined;
+}
+
+/** The ID of a scheduled backup names its round. */
+export const operationIdFor = (round: number): string => `round-${Math.max(0, round)}-${newOperationId()}`;
+
+function roundOf({ id }: Outcome): number | undefined {
+  const [, round] = /^round-(\d+)-/.exec(id) ?? [];
+  return round === undefined ? undefined : Number(round);
+}
+
+/** The ID of the operation that made the volume's latest backup. */
+export const lastSuccessOf = (volume: PersistentVolume): string | undefined =>
+  recordOf(volume, storedRecord(volume).repository ?? '').success?.id;
+
+/** A damaged record costs one more backup. */
+function storedRecord({ metadata }: PersistentVolume): Partial<VolumeRecord> {
+  try {
+    return { ...JSON.parse(metadata.annotations?.[recordAnnotation] ?? '{}') };
+  } catch {
+    return {};
+  }
+}
+
+function withOutcome(record: VolumeRecord, outcome: Outcome): VolumeRecord {
+  const { id, error, isCancelled, finishedAt, warning } = outcome;
+  const tried = { ...record, outcome: id, round: roundOf(outcome) ?? record.round };
+  if (error === undefined)
+    return { ...tried, success: { id, finishedAt }, warning, error: undefined, failures: undefined };
+  return isCancelled ? tried : { ...tried, error, failures: (record.failures ?? 0) + 1 };
+}
+
+/** The volume's record, with the backups that have ended since it was written. */
+export function recordOf(volume: PersistentVolume, repository: string): VolumeRecord {
+  const stored = storedRecord(volume);
+  const outcomes = outcomesOf(volume).filter(({ type }) => type === 'Backup');
+  const counted = outcomes.findIndex(({ id }) => id === stored.outcome);
+  const record = { ...(stored.repository === repository ? stored : { outcome: stored.outcome }), repository };
+  return outcomes.slice(0, counted === -1 ? undefined : counted).reduceRight(withOutcome, record);
+}
+
+/** The volume with that record, or undefined if it has it already. */
+export function withRecord(volume: PersistentVolume, record: VolumeRecord): PersistentVolume | undefined {
+  const { repository, outcome, round, success, warning, error, failures } = record;
+  const text = JSON.stringify({ repository, outcome, round, success, warning, error, failures });
+  const { annotations } = volume.metadata;
+  if (text === (annotations?.[recordAnnotation] ?? JSON.stringify({ repository }))) return undefined;
+  return { ...volume, metadata: { ...volume.metadata, annotations: { ...annotations, [recordAnnotation]: text } } };
+}

@@ -1,0 +1,51 @@
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { equalJson } from '../../../apimachinery/json-value.ts';
+import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { PassResult } from '../../rules/copy-pass.ts';
+import { describeOperation, holdOf, operationOf } from '../../rules/operation.ts';
+import { changeVolume, withOperation } from '../../rules/operation-writes.ts';
+import { generationOf, isMissing, type LocalPath, localPathOf } from '../../rules/volume.ts';
+import { StepFailed } from '../operations/node-jobs.ts';
+import type { StepContext } from '../operations/step-context.ts';
+import type { DataSteps } from '../operations/steps.ts';
+import { copyVolume } from './copy-volume.ts';
+
+/** Where the files to clone are now. Rejects while they may be deleted or replaced. */
+async function originalOf(context: StepContext): Promise<{ source: LocalPath; generation: number }> {
+  const { client, operation, volume: clone } = context;
+  const volume = await unlessNotFound(client.get(persistentvolumes, { name: operation.source.volume }));
+  // A retained volume may have been given to another namespace.
+  const isOwn = volume?.status?.phase === 'Bound' && volume.spec.claimRef?.namespace === clone.spec.claimRef?.namespace;
+  const source = isOwn ? localPathOf(volume) : undefined;
+  if (volume === undefined || source === undefined)
+    throw new StepFailed('the claim to clone has been deleted: delete this claim too');
+  if (isMissing(volume)) throw new StepFailed(`the claim to clone has no files: ${volume.status?.message}`);
+  const hold = holdOf(volume);
+  if (hold !== undefined) throw new Error(`the claim to clone ${describeOperation(hold)}`);
+  return { source, generation: generationOf(volume) };
+}
+
+async function fill(context: StepContext): Promise<string | undefined> {
+  const before = await originalOf(context);
+  const { source } = before;
+  const operation = { ...context.operation, source };
+  // It may have moved since the order. Its node reads this volume to learn that it may send.
+  await changeVolume(context.client, operation.target.volume, (volume) => {
+    const now = operationOf(volume);
+    return now?.id === operation.id && !equalJson(now.source, source)
+      ? withOperation(volume, { ...now, source })
+      : undefined;
+  });
+  let notes: PassResult['notes'];
+  const runJob: StepContext['runJob'] = async (node, job, input) => {
+    const result = await context.runJob(node, job, input);
+    if (job === 'send') ({ notes } = result as PassResult);
+    return result;
+  };
+  await copyVolume({ ...context, operation, runJob }, { isFinal: true });
+  // The copy takes files that vanish for a pod's work, also those that a deletion, move or restore has removed.
+  if (!equalJson(await originalOf(context), before)) throw new Error('the claim to clone has changed during the copy');
+  return notes?.join('; ');
+}
+
+export const cloneSteps: DataSteps = { 'Clone/Fill': fill };

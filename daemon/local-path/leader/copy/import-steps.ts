@@ -1,0 +1,31 @@
+// The leader's part in an import. balsactl sends the files, and then takes the operation to `Install`.
+import { once } from 'node:events';
+import { operationOf } from '../../rules/operation.ts';
+import { changeVolume, maxMessageLength, withOperation } from '../../rules/operation-writes.ts';
+import { StepFailed } from '../operations/node-jobs.ts';
+import type { StepContext } from '../operations/step-context.ts';
+import type { DataSteps } from '../operations/steps.ts';
+
+async function fill({ operation, runJob, signal }: StepContext): Promise<undefined> {
+  if (operation.isGivenUp) return void (await runJob(operation.target.node, 'fill-with-nothing'));
+  if (!signal.aborted) await once(signal, 'abort');
+  throw signal.reason;
+}
+
+/** Files that cannot be installed, as after a second sender has opened them again, have to be sent once more. */
+async function install({ client, operation: { id, target }, runJob }: StepContext): Promise<undefined> {
+  try {
+    await runJob(target.node, 'install');
+  } catch (error) {
+    if (!(error instanceof StepFailed)) throw error;
+    const waitingFor = error.message.slice(0, maxMessageLength);
+    await changeVolume(client, target.volume, (volume) => {
+      const now = operationOf(volume);
+      const isRepeatable = now?.id === id && now.step === 'Install' && !now.isGivenUp;
+      return isRepeatable ? withOperation(volume, { ...now, step: 'Fill', waitingFor }) : undefined;
+    });
+    throw error;
+  }
+}
+
+export const importSteps: DataSteps = { 'Import/Fill': fill, 'Import/Install': install };

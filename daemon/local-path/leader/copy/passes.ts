@@ -1,0 +1,73 @@
+// The order of the passes of a copy, whoever runs its two ends.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../lib/backoff.ts';
+import type { CopyPass, CopySize, CopySource, PassResult } from '../../rules/copy-pass.ts';
+import type { Progress } from '../../rules/operation.ts';
+import { StepFailed } from '../operations/node-jobs.ts';
+
+export interface CopyEnds {
+  readonly signal: AbortSignal;
+  surveySource(input?: { readonly measures: true }): Promise<CopySource>;
+  /** Rejects unless the files fit. Returns the bytes that are there already. */
+  surveyTarget(size: CopySize | undefined): Promise<unknown>;
+  /** Returns the receiver's result, with either end's interruption. */
+  runPass(pass: CopyPass): Promise<PassResult>;
+  report(progress: Progress): Promise<void>;
+}
+
+/** How often in a row one pass may be interrupted while both nodes answer. */
+const maxInterruptions = 5;
+const retryLimits = { initialMs: 100, maxMs: 2000 };
+/** An attempt at the bulk that has carried this much is progress, however it has ended. */
+const progressBytes = 16 << 20;
+/** After a pass that took longer, so much may have changed that another is made while the pods run. */
+const longPassMs = 1000;
+const maxCatchUps = 5;
+
+async function completePass(ends: CopyEnds, pass: CopyPass): Promise<PassResult> {
+  for (let interruptions = 1; ; interruptions++) {
+    const result = await ends.runPass(pass);
+    if (result.interruption === undefined) return result;
+    if (pass.kind === 'Bulk' && Number(result.receivedBytes) > progressBytes) interruptions = 0;
+    if (interruptions === maxInterruptions) throw new StepFailed(result.interruption);
+    await sleep(backoffMs(interruptions, retryLimits), undefined, { signal: ends.signal });
+  }
+}
+
+/** Refuses a copy that cannot succeed. Returns the settings of its first pass. */
+async function checkEnds(ends: CopyEnds): Promise<{ progress: Progress; compresses: boolean }> {
+  const { size, isSparse } = await ends.surveySource({ measures: true });
+  const staged = await ends.surveyTarget(size);
+  const progress = { doneBytes: Number(staged) || 0, totalBytes: Number(size?.usedBytes) || 0 };
+  return { progress, compresses: isSparse === true };
+}
+
+export async function copyBulk(ends: CopyEnds): Promise<void> {
+  const { progress, compresses } = await checkEnds(ends);
+  await completePass(ends, { kind: 'Bulk', progress, compresses });
+  await ends.report({ ...progress, doneBytes: progress.totalBytes });
+}
+
+/** Copies a source that may be written to, so that little is left for `copyRest`. */
+export async function copyLive(ends: CopyEnds): Promise<void> {
+  await copyBulk(ends);
+  let previousMs = Number.POSITIVE_INFINITY;
+  for (let catchUps = 0; catchUps <= maxCatchUps; catchUps++) {
+    const { transferMs = 0 } = await completePass(ends, { kind: 'Live' });
+    // The pods write as fast as they are followed.
+    if (transferMs < longPassMs || transferMs > previousMs * 0.75) return;
+    previousMs = transferMs;
+  }
+}
+
+/** Completes the copy of a source that nothing writes to. The new files can be installed afterwards. */
+export async function copyRest(ends: CopyEnds): Promise<void> {
+  const { tracksChanges } = await ends.surveySource();
+  const { differs } = await completePass(ends, { kind: 'Last', closes: true, comparesAll: !tracksChanges });
+  if (differs) await completePass(ends, { kind: 'Last', closes: true, isRepeated: true });
+}
+
+/** Copies one steady view of the source. The new files can be installed afterwards. */
+export async function copyView(ends: CopyEnds): Promise<void> {
+  await completePass(ends, { kind: 'Live', closes: true, comparesAll: true, ...(await checkEnds(ends)) });
+}

@@ -1,0 +1,74 @@
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { selectedNode } from '../../../apimachinery/volume-match.ts';
+import { operationOf, outcomesOf, stagingDirectoryOf } from '../../rules/operation.ts';
+import { type OperationType, type Step, stepsOf } from '../../rules/step-table.ts';
+import { StepFailed } from './node-jobs.ts';
+import type { StepAction, StepContext } from './step-context.ts';
+import { evictStragglers, stopPods } from './stop-pods.ts';
+
+/** The steps that depend on where the files come from or go. */
+export type DataSteps = Readonly<Partial<Record<`${OperationType}/${Step}`, StepAction>>>;
+
+/** Whether another volume of the group has reached this volume's step. */
+async function hasCaughtUp({ client, operation }: StepContext, name: string): Promise<boolean> {
+  const volume = await unlessNotFound(client.get(persistentvolumes, { name }));
+  if (volume === undefined) throw new StepFailed(`the volume ${name} was to move with this one, and is gone`);
+  const other = operationOf(volume);
+  const outcome = outcomesOf(volume).find(({ id }) => id === operation.id);
+  const error = other?.id === operation.id ? other.error : outcome?.error;
+  if (error !== undefined) throw new StepFailed(`the volume ${name} was to move with this one: ${error}`);
+  if (outcome !== undefined) return true;
+  if (other?.id !== operation.id) throw new Error(`the volume ${name} has not been ordered to move with this one`);
+  const steps: readonly Step[] = stepsOf[operation.type];
+  return steps.indexOf(other.step) >= steps.indexOf(operation.step);
+}
+
+/** A pod whose volumes were on two nodes could run on neither. */
+async function waitForGroup(context: StepContext): Promise<undefined> {
+  for (const name of context.operation.group ?? [])
+    while (!(await hasCaughtUp(context, name))) {
+      await context.report({ waitingFor: `the volume ${name}` });
+      await context.nextChange();
+    }
+}
+
+async function pointClaimAtTarget({ client, volume, operation: { target } }: StepContext): Promise<void> {
+  const { namespace = '', name, uid } = volume.spec.claimRef ?? {};
+  if (name === undefined) return;
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
+  if (claim?.metadata.uid !== uid || (claim?.metadata.annotations?.[selectedNode] ?? target.node) === target.node)
+    return;
+  const patch = { metadata: { uid, annotations: { [selectedNode]: target.node } } };
+  await unlessNotFound(client.patch(persistentvolumeclaims, { namespace, name }, patch, { type: 'merge' }));
+}
+
+async function cleanUp(context: StepContext): Promise<undefined> {
+  const { type, source, target } = context.operation;
+  // It fails unless the new files are there, so the source outlives a target that has lost them.
+  await context.runJob(target.node, 'finish');
+  await evictStragglers(context);
+  await pointClaimAtTarget(context);
+  if (type === 'Move') await context.runJob(source.node, 'remove-source');
+}
+
+/** A move often leaves a failing machine. If the source is lost meanwhile, the unfinished copy is all that is left. */
+async function undo({ runJob, operation }: StepContext): Promise<undefined> {
+  const { type, source, target } = operation;
+  if (type === 'Move')
+    await runJob(source.node, 'check-source').catch((cause: Error) => {
+      const Failure = cause instanceof StepFailed ? StepFailed : Error;
+      const kept = `the unfinished copy is kept in ${stagingDirectoryOf(operation)} on node ${target.node}`;
+      throw new Failure(`${cause.message}; ${kept}`, { cause });
+    });
+  await runJob(target.node, 'undo');
+}
+
+export const commonSteps: Readonly<Partial<Record<Step, StepAction>>> = {
+  Filled: waitForGroup,
+  Stop: stopPods,
+  Install: async ({ runJob, operation }) => void (await runJob(operation.target.node, 'install')),
+  Commit: waitForGroup,
+  CleanUp: cleanUp,
+  Undo: undo,
+};

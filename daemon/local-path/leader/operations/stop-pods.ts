@@ -1,0 +1,87 @@
+import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
+import { isConditionTrue } from '../../../apimachinery/conditions.ts';
+import type { Pod } from '../../../apimachinery/types/core-v1.ts';
+import { nodes, pods } from '../../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { fillsNewVolume } from '../../rules/operation.ts';
+import { StepFailed } from './node-jobs.ts';
+import type { StepContext } from './step-context.ts';
+
+async function usersOf({ client, volume }: StepContext): Promise<Pod[]> {
+  const { namespace = '', name = '' } = volume.spec.claimRef ?? {};
+  return podsUsing((await client.list(pods, { namespace })).items, name);
+}
+
+/** An eviction rejects with an error that is retried while a disruption budget forbids it. */
+async function evict(client: ApiClient, { metadata }: Pod, how: 'Evict' | 'Delete' | 'DeleteAtOnce'): Promise<void> {
+  const { namespace = '', name = '', uid = '' } = metadata;
+  const deleteOptions = { preconditions: { uid } };
+  const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name }, deleteOptions };
+  try {
+    if (how === 'DeleteAtOnce')
+      await client.delete(pods, { namespace, name }, { ...deleteOptions, gracePeriodSeconds: 0 });
+    else if (metadata.deletionTimestamp !== undefined) return;
+    else if (how === 'Delete') await client.delete(pods, { namespace, name }, deleteOptions);
+    else await client.createSubresource(pods, { namespace, name }, 'eviction', eviction);
+  } catch (cause) {
+    if (isApiError(cause, 'TooManyRequests'))
+      throw new Error(`a PodDisruptionBudget does not allow pod ${name} to stop`, { cause });
+    if (!isApiError(cause, 'NotFound') && !isApiError(cause, 'Conflict')) throw cause;
+  }
+}
+
+/** Only the order to restore or adopt a volume elsewhere says that its node is gone for good. */
+async function isSourceGivenUp({ client, operation: { type, source, target } }: StepContext): Promise<boolean> {
+  if (!['Restore', 'Adopt'].includes(type) || source.node === target.node) return false;
+  const node = await unlessNotFound(client.get(nodes, { name: source.node }));
+  return !isConditionTrue(node?.status?.conditions, 'Ready');
+}
+
+/** Ends the pods that use the volume. Their replacements stay Pending, because the operation holds the volume. */
+export async function stopPods(context: StepContext): Promise<undefined> {
+  const { client, operation, runJob, report, nextChange } = context;
+  if (fillsNewVolume(operation)) return;
+  const { source, target, isRecovery } = operation;
+  let isGivenUp = await isSourceGivenUp(context);
+  if (isRecovery && !isGivenUp) await runJob(source.node, 'confirm-loss');
+  // No pod runs on a missing volume, so those that wait for it may stay.
+  if (isRecovery && source.node === target.node) return void (await runJob(source.node, 'fence'));
+  for (let users = await usersOf(context); users.length > 0; users = await usersOf(context)) {
+    for (const pod of users) {
+      const problem = operation.force || isGivenUp ? undefined : whyPodStays(pod);
+      if (problem !== undefined) throw new StepFailed(problem);
+    }
+    for (const pod of users) {
+      // A disruption budget refuses the eviction of a broken application's pods, which is when a restore is needed.
+      const isBroken = operation.type === 'Restore' && !isConditionTrue(pod.status?.conditions, 'Ready');
+      await evict(client, pod, isGivenUp ? 'DeleteAtOnce' : isBroken ? 'Delete' : 'Evict');
+    }
+    await report({ waitingFor: `pod ${users[0]?.metadata.name} to stop` });
+    await nextChange();
+    isGivenUp = await isSourceGivenUp(context);
+  }
+  if (!isGivenUp) await runJob(source.node, 'fence');
+}
+
+/** Evicts the pods that were bound to the old node just before the hold. They never started there, and never would. */
+export async function evictStragglers(context: StepContext): Promise<void> {
+  for (const pod of await usersOf(context))
+    if (pod.spec.nodeName !== context.operation.target.node && whyPodStays(pod) === undefined)
+      await evict(context.client, pod, 'Evict');
+}
+
+/** A pod that no controller would create again keeps running, and is frozen instead. Returns a note on those. */
+export async function stopPodsForBackup(context: StepContext): Promise<string | undefined> {
+  for (;;) {
+    const users = await usersOf(context);
+    const stopping = users.filter((pod) => whyPodStays(pod) === undefined);
+    if (stopping.length === 0)
+      return (
+        users[0] && `the pod ${users[0].metadata.name} was not stopped, because no controller would create it again`
+      );
+    for (const pod of stopping) await evict(context.client, pod, 'Evict');
+    await context.report({ waitingFor: `pod ${stopping[0]?.metadata.name} to stop` });
+    await context.nextChange();
+  }
+}

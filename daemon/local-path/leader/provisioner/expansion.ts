@@ -1,0 +1,106 @@
+// The controller's part in the growth of a local-path volume: the node first, then the PersistentVolume, then the claim.
+
+import { withCondition } from '../../../apimachinery/conditions.ts';
+import { equalJson } from '../../../apimachinery/json-value.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { ControllerContext } from '../../../controllers/controller-context.ts';
+import {
+  bytesOf,
+  enforcesSize,
+  grownAnnotation,
+  growOrderAnnotation,
+  mayGrow,
+  sizeNotApplied,
+} from '../../rules/size.ts';
+
+type ClaimStatus = NonNullable<PersistentVolumeClaim['status']>;
+
+const resizeConditions = ['Resizing', 'NodeResizeError'];
+
+/** Sets or removes the order, and sets the capacity. */
+async function writeVolume(
+  { client }: ControllerContext,
+  volume: PersistentVolume,
+  order: string | undefined,
+  storage = volume.spec.capacity?.['storage'] ?? '0',
+): Promise<void> {
+  const { [growOrderAnnotation]: before, ...others } = volume.metadata.annotations ?? {};
+  if (before === order && storage === volume.spec.capacity?.['storage']) return;
+  const annotations = { ...others, ...(order !== undefined && { [growOrderAnnotation]: order }) };
+  const spec = { ...volume.spec, capacity: { ...volume.spec.capacity, storage } };
+  await client.update(persistentvolumes, { ...volume, metadata: { ...volume.metadata, annotations }, spec });
+}
+
+/** Returns whether the status has changed. */
+async function writeStatus(
+  { client }: ControllerContext,
+  claim: PersistentVolumeClaim,
+  status: ClaimStatus,
+): Promise<boolean> {
+  if (equalJson(status, claim.status)) return false;
+  await client.update(persistentvolumeclaims, { ...claim, status }, { subresource: 'status' });
+  return true;
+}
+
+function grownStatus({ status }: PersistentVolumeClaim, storage: string): ClaimStatus {
+  const { conditions, allocatedResourceStatuses: _, ...rest } = status ?? {};
+  const others = conditions?.filter(({ type }) => !resizeConditions.includes(type)) ?? [];
+  return {
+    ...rest,
+    ...(others.length > 0 && { conditions: others }),
+    allocatedResources: { storage },
+    capacity: { ...rest.capacity, storage },
+  };
+}
+
+function growingStatus(
+  { status }: PersistentVolumeClaim,
+  volume: PersistentVolume,
+  storage: string,
+  now: Date,
+): ClaimStatus {
+  const waiting = mayGrow(volume) ? {} : { message: 'The volume grows once it has been moved or restored' };
+  const conditions = withCondition(status?.conditions, { type: 'Resizing', status: 'True', ...waiting }, now);
+  // Whatever the node reports, as that the volume is missing, keeps it from growing.
+  const message = volume.status?.message;
+  return {
+    ...status,
+    conditions: message
+      ? withCondition(conditions, { type: 'NodeResizeError', status: 'True', message }, now)
+      : conditions.filter(({ type }) => type !== 'NodeResizeError'),
+    allocatedResources: { storage },
+    allocatedResourceStatuses: { storage: 'NodeResizeInProgress' },
+  };
+}
+
+/** Takes the next step for a bound claim. Each write names the version that was read. */
+export async function expandLocalPath(
+  context: ControllerContext,
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume,
+): Promise<void> {
+  const event = (type: 'Normal' | 'Warning', reason: string, message: string): void =>
+    context.event(persistentvolumeclaims, claim, type, reason, message);
+  const { name, annotations } = volume.metadata;
+  const { reason, message } = volume.status ?? {};
+  const [request = '0', capacity = '0'] = [claim.spec.resources?.requests, volume.spec.capacity].map(
+    (one) => one?.['storage'],
+  );
+  if (bytesOf(request) <= bytesOf(claim.status?.capacity?.['storage'])) {
+    if (reason === sizeNotApplied) event('Warning', sizeNotApplied, message ?? '');
+    return;
+  }
+  const size = bytesOf(request) > bytesOf(capacity) ? request : capacity;
+  if (!enforcesSize(volume) || bytesOf(annotations?.[grownAnnotation]) >= bytesOf(size)) {
+    await writeVolume(context, volume, undefined, size);
+    await writeStatus(context, claim, grownStatus(claim, size));
+    return enforcesSize(volume)
+      ? event('Normal', 'FileSystemResizeSuccessful', `Volume ${name} has grown to ${size}`)
+      : event('Normal', 'VolumeResizeSuccessful', `Volume ${name} now states ${size}; its class enforces no size`);
+  }
+  await writeVolume(context, volume, size);
+  if (!(await writeStatus(context, claim, growingStatus(claim, volume, size, context.now())))) return;
+  if (message) event('Warning', 'VolumeResizeFailed', message);
+  else event('Normal', 'Resizing', `The node is resizing volume ${name} to ${size}`);
+}

@@ -1,0 +1,113 @@
+// Balsa's provisioner stands in for Rancher's, which k3s ships, unless that is installed.
+import { isAbsolute, resolve } from 'node:path';
+import { isApiError } from '../../../apimachinery/api-error.ts';
+import type { Deployment } from '../../../apimachinery/types/apps-v1.ts';
+import type { Container, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import { configmaps, deployments, subjectaccessreviews } from '../../../apimachinery/types/resources.ts';
+import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
+import { selectedNode, storageProvisioner } from '../../../apimachinery/volume-match.ts';
+import type { ControllerContext } from '../../../controllers/controller-context.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { own } from '../../../lib/own-keys.ts';
+import { classDirectoryOf, localPathProvisioner, rancherProvisioner } from '../../rules/volume.ts';
+
+const configKey = { namespace: 'kube-system', name: 'local-path-config' };
+const otherNodes = 'DEFAULT_PATH_FOR_NON_LISTED_NODES';
+/** k3s-uninstall.sh deletes it. */
+const k3sDataDir = '/var/lib/rancher/k3s/';
+
+interface PathConfig {
+  readonly nodePathMap?: readonly { readonly node?: string; readonly paths?: readonly string[] }[];
+  readonly sharedFileSystemPath?: string;
+  readonly storageClassConfigs?: Readonly<Record<string, PathConfig>>;
+}
+
+/** Its Helm chart gives the provisioner another name. */
+function runsRancherProvisioner({ image = '', command = [], args = [], env = [] }: Container): boolean {
+  const words = [...command, ...args].flatMap((word) => word.split('='));
+  if (![image, ...command].some((text) => text.includes('local-path-provisioner'))) return false;
+  const flag = words.indexOf('--provisioner-name');
+  const name = flag === -1 ? env.find((one) => one.name === 'PROVISIONER_NAME')?.value : words[flag + 1];
+  return (name || rancherProvisioner) === rancherProvisioner;
+}
+
+export const isRancherProvisioner = ({ spec }: Deployment): boolean =>
+  spec?.template?.spec?.containers?.some(runsRancherProvisioner) ?? false;
+
+/** Any user can write a Deployment that looks like the provisioner. Only an administrator can let it create volumes. */
+async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec }: Deployment): Promise<boolean> {
+  const account = `${metadata.namespace}:${spec.template.spec?.serviceAccountName || 'default'}`;
+  const { status } = await client.review(subjectaccessreviews, {
+    apiVersion: 'authorization.k8s.io/v1',
+    kind: 'SubjectAccessReview',
+    metadata: {},
+    spec: {
+      user: `system:serviceaccount:${account}`,
+      groups: ['system:serviceaccounts', `system:serviceaccounts:${metadata.namespace}`, 'system:authenticated'],
+      resourceAttributes: { verb: 'create', resource: 'persistentvolumes' },
+    },
+  });
+  return status?.allowed === true;
+}
+
+const standsIn = ({ settings }: ControllerContext): boolean => settings.k3sNames === true && !settings.withoutLocalPath;
+
+/**
+ * Returns the provisioner that gets a claim. A provisioner acts only on claims that are annotated with its name, and a claim that
+ * Balsa has got stays Balsa's, so no claim has two.
+ */
+export async function provisionerFor(
+  context: ControllerContext,
+  claim: PersistentVolumeClaim,
+  { provisioner }: StorageClass,
+): Promise<string> {
+  if (provisioner !== rancherProvisioner || !standsIn(context)) return provisioner;
+  if (claim.metadata.annotations?.[storageProvisioner] === localPathProvisioner) return localPathProvisioner;
+  for (const deployment of context.informer(deployments).lister.list().filter(isRancherProvisioner))
+    if (await mayCreateVolumes(context, deployment)) return provisioner;
+  return localPathProvisioner;
+}
+
+/** Returns a sentence to append to the event of a claim that waits for `provisioner`, or ''. */
+export const standInAdvice = ({ settings }: ControllerContext, provisioner: string): string =>
+  provisioner === rancherProvisioner && !settings.k3sNames && !settings.withoutLocalPath
+    ? ` To let ${localPathProvisioner} stand in for it, run: balsactl config set k3s-names=true`
+    : '';
+
+function pathIn(text: string, className: string, claim: PersistentVolumeClaim): string | undefined {
+  const config = JSON.parse(text) as PathConfig;
+  const { nodePathMap = [], sharedFileSystemPath } = own(config.storageClassConfigs, className) ?? config;
+  if (sharedFileSystemPath)
+    throw new Error("Balsa has no sharedFileSystemPath: use an nfs volume, or install Rancher's provisioner");
+  const node = claim.metadata.annotations?.[selectedNode];
+  if (node === undefined) return undefined;
+  const entry = nodePathMap.find((one) => one.node === node) ?? nodePathMap.find((one) => one.node === otherNodes);
+  const paths = entry?.paths ?? [];
+  // Rancher's provisioner chooses at random.
+  const path = paths[(Number.parseInt(claim.metadata.uid?.slice(-4) ?? '', 16) || 0) % paths.length];
+  if (path === undefined) throw new Error(`nodePathMap has no path for node ${node}`);
+  if (path === '%{DEFAULT_LOCAL_STORAGE_PATH}%') return undefined;
+  if (!isAbsolute(path)) throw new Error(`the path ${JSON.stringify(path)} must start with /`);
+  return resolve(path).startsWith(k3sDataDir) ? undefined : path;
+}
+
+/** Where a claim's volume goes: by its class, or by the ConfigMap that k3s has for that. No `directory`: the node's default. */
+export async function chooseDirectory(
+  context: ControllerContext,
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+): Promise<{ directory?: string | undefined; problem?: string }> {
+  const directory = classDirectoryOf(storageClass);
+  const { name = '' } = storageClass.metadata;
+  const isK3sClass = storageClass.provisioner === rancherProvisioner || name === 'local-path';
+  if (directory !== undefined || !isK3sClass || !standsIn(context)) return { directory };
+  const config = await context.client.get(configmaps, configKey).catch((error: unknown) => {
+    if (!isApiError(error, 'NotFound')) throw error;
+  });
+  const text = config?.data?.['config.json'];
+  try {
+    return { directory: text === undefined ? undefined : pathIn(text, name, claim) };
+  } catch (error) {
+    return { problem: `config.json of the ConfigMap ${configKey.namespace}/${configKey.name}: ${errorMessage(error)}` };
+  }
+}

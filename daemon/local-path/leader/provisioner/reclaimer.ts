@@ -1,0 +1,145 @@
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { stableStringify } from '../../../apimachinery/hash.ts';
+import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { Informer } from '../../../client/informer.ts';
+import type { ControllerContext } from '../../../controllers/controller-context.ts';
+import { objectKey } from '../../../controllers/object-key.ts';
+import { isTerminating } from '../../../controllers/workload/pod-state.ts';
+import { operationOf } from '../../rules/operation.ts';
+import {
+  deleteOrderAnnotation,
+  deleteOrderFor,
+  directoryRemoved,
+  hasDeleteOrder,
+  localPathFinalizer,
+  localPathOf,
+  orderedVolumesAnnotation,
+  usesDirectory,
+} from '../../rules/volume.ts';
+
+/** A Node may be deleted and register again: only after this long does a volume stop waiting for it. */
+const missingNodeTimeoutMs = 120_000;
+const recheckMs = 20_000;
+/** Keeps the Node small; the rest are named as these go. */
+const maxToldVolumes = 200;
+const orderIndex = 'local-path-order';
+
+const toldTo = ({ metadata }: Node): string => metadata.annotations?.[orderedVolumesAnnotation] ?? '';
+
+const otherFinalizers = ({ metadata }: PersistentVolume): string[] =>
+  (metadata.finalizers ?? []).filter((one) => one !== localPathFinalizer);
+
+/** The controller's part in deleting a local-path volume: orders its node to remove the directory, then deletes the object. */
+export class LocalPathReclaimer {
+  readonly #context: ControllerContext;
+  readonly #nodes: Informer<Node>;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #recheck: (volume: string, afterMs: number) => void;
+  /** By the volume's name, in elapsed milliseconds. */
+  readonly #nodeMissingSince = new Map<string, number>();
+
+  constructor(context: ControllerContext, recheck: (volume: string, afterMs: number) => void) {
+    this.#context = context;
+    this.#recheck = recheck;
+    const nodeQueue = context.reconciler('local_path_nodes', 1, (name) => this.#tellNode(name));
+    const nodeChanged = ({ metadata }: Node): void => nodeQueue.add(metadata.name ?? '');
+    this.#nodes = context.watch(nodes, {
+      onAdd: nodeChanged,
+      onUpdate: (node, old) => {
+        if (toldTo(node) !== toldTo(old) || node.metadata.uid !== old.metadata.uid) nodeChanged(node);
+      },
+    });
+    const volumeChanged = (volume: PersistentVolume): void => {
+      const node = localPathOf(volume)?.node;
+      if (node !== undefined) nodeQueue.add(node);
+    };
+    this.#volumes = context.watch(persistentvolumes, {
+      onAdd: volumeChanged,
+      onUpdate: volumeChanged,
+      onDelete: (volume) => {
+        this.#nodeMissingSince.delete(volume.metadata.name ?? '');
+        volumeChanged(volume);
+      },
+    });
+    this.#volumes.addIndex(orderIndex, (volume) => (hasDeleteOrder(volume) ? [localPathOf(volume)?.node ?? ''] : []));
+  }
+
+  async #tellNode(name: string): Promise<void> {
+    const node = this.#nodes.lister.get(name);
+    const ordered = this.#volumes.lister.byIndex(orderIndex, name).map(({ metadata }) => metadata.name);
+    const value = ordered.sort().slice(0, maxToldVolumes).join();
+    if (node === undefined || toldTo(node) === value) return;
+    const patch = { metadata: { annotations: { [orderedVolumesAnnotation]: value === '' ? null : value } } };
+    await unlessNotFound(this.#context.client.patch(nodes, { name }, patch, { type: 'merge' }));
+  }
+
+  /** Brings finalizer and order in line with the volume's spec. Returns whether it changed the object. */
+  async updateMetadata(volume: PersistentVolume): Promise<boolean> {
+    const { metadata, spec } = volume;
+    const local = localPathOf(volume);
+    const isHeld = metadata.finalizers?.includes(localPathFinalizer) === true;
+    if (local === undefined && !isHeld) return false;
+    const deletes = local !== undefined && spec.persistentVolumeReclaimPolicy === 'Delete';
+    // A terminating volume cannot become bound. An unbound one is never released, and a finalizer would keep it for ever.
+    const isUnbound = !spec.claimRef?.uid || ['Pending', 'Available'].includes(volume.status?.phase ?? '');
+    const hold = deletes && (!isTerminating(volume) || (isHeld && !isUnbound));
+    const { [deleteOrderAnnotation]: order, ...annotations } = metadata.annotations ?? {};
+    const next = {
+      ...metadata,
+      ...(hold !== isHeld && { finalizers: [...otherFinalizers(volume), ...(hold ? [localPathFinalizer] : [])] }),
+      ...(order !== undefined && !hasDeleteOrder(volume) && { annotations }),
+    };
+    if (stableStringify(next) === stableStringify(metadata)) return false;
+    await this.#update(volume, next);
+    return true;
+  }
+
+  /** Takes the next step with a Released volume. Each write names the version that was read, so a newer policy wins. */
+  async reclaim(volume: PersistentVolume): Promise<void> {
+    const local = localPathOf(volume);
+    if (local === undefined || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
+    if (volume.status?.reason === directoryRemoved) return this.#delete(volume);
+    this.#recheck(local.volume, recheckMs);
+    if (this.#isNodeGone(local.volume, local.node)) {
+      this.#warn(volume, `node ${local.node} is gone: the directory ${local.path} stays on its disk`);
+      return this.#delete(volume);
+    }
+    // The operation undoes itself first.
+    if (hasDeleteOrder(volume) || operationOf(volume) !== undefined) return;
+    const { items } = await this.#context.client.list(persistentvolumes);
+    const other = items.find((one) => one.metadata.name !== local.volume && usesDirectory(one, local.path));
+    if (other !== undefined) return this.#warn(volume, `the volume ${other.metadata.name} uses ${local.path} too`);
+    const annotations = { ...volume.metadata.annotations, [deleteOrderAnnotation]: deleteOrderFor(volume) };
+    await this.#update(volume, { ...volume.metadata, annotations });
+  }
+
+  #isNodeGone(volume: string, node: string): boolean {
+    if (this.#nodes.lister.get(node) !== undefined) {
+      this.#nodeMissingSince.delete(volume);
+      return false;
+    }
+    const now = this.#context.clock.elapsed();
+    const since = this.#nodeMissingSince.get(volume) ?? now;
+    this.#nodeMissingSince.set(volume, since);
+    return now - since >= missingNodeTimeoutMs;
+  }
+
+  /** First the deletion, then the finalizer: `updateMetadata` would put it back on a volume that is not terminating. */
+  async #delete(volume: PersistentVolume): Promise<void> {
+    const { uid = '', resourceVersion = '', finalizers = [] } = volume.metadata;
+    if (!isTerminating(volume)) {
+      const options = { preconditions: { uid, resourceVersion } };
+      await unlessNotFound(this.#context.client.delete(persistentvolumes, objectKey(volume), options));
+    } else if (finalizers.includes(localPathFinalizer))
+      await this.#update(volume, { ...volume.metadata, finalizers: otherFinalizers(volume) });
+  }
+
+  async #update(volume: PersistentVolume, metadata: PersistentVolume['metadata']): Promise<void> {
+    await unlessNotFound(this.#context.client.update(persistentvolumes, { ...volume, metadata }));
+  }
+
+  #warn(volume: PersistentVolume, message: string): void {
+    this.#context.event(persistentvolumes, volume, 'Warning', 'VolumeFailedDelete', message);
+  }
+}

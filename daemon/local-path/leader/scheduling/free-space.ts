@@ -1,0 +1,166 @@
+// Whether a node has room for a pod's new local-path volumes. docs/guide/storage.md has the rules.
+import { dirname, resolve } from 'node:path';
+import type { Node, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
+import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
+import type { NodeInfo } from '../../../scheduler/node-info.ts';
+import { type Cycle, type Rejection, rejection } from '../../../scheduler/plugin.ts';
+import { type DiskRoom, diskOf, disksOf, roomTolerance } from '../../rules/free-space.ts';
+import { imageBytesFor } from '../../rules/image-size.ts';
+import { runsVolumeJobs } from '../../rules/operation.ts';
+import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../rules/size.ts';
+import { classDirectoryOf, generationOf, isLocalPathClass, localPathOf, localPathRootOf } from '../../rules/volume.ts';
+
+/** A volume counts with its whole request for this long: its pod may still be filling it. */
+const fillingMs = 300_000;
+/** How long after a class is created pods wait for the nodes to measure its path. */
+const measuringMs = 30_000;
+
+const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true);
+const tooOld = rejection('node(s) run a release of Balsa that cannot enforce the size of a volume', true);
+
+/** The room that one volume is going to take. */
+interface Demand {
+  /** Undefined: the node's default one. */
+  readonly directory: string | undefined;
+  readonly bytes: number;
+  /** The volume has an enforced size and is not made yet, so it cannot do with less. */
+  readonly isFirm: boolean;
+}
+
+/** A disk of a node, and what the pod's claims want of it. */
+export interface DiskDemand {
+  readonly disk: DiskRoom;
+  readonly claims: readonly PersistentVolumeClaim[];
+  readonly bytes: number;
+  /** What those of enforced size take. */
+  readonly firmBytes: number;
+  /** What enforced volumes can count on, after those that are not made yet. */
+  readonly firmRoomBytes: number;
+  /** What other volumes, placed just now, are going to take. */
+  readonly placedBytes: number;
+}
+
+function localClassOf({ listers }: Cycle, claim: PersistentVolumeClaim): StorageClass | undefined {
+  const storageClass = listers.storageClasses.lister.get(classOf(claim));
+  return storageClass !== undefined && isLocalPathClass(storageClass) ? storageClass : undefined;
+}
+
+const demandOf = (claim: PersistentVolumeClaim, storageClass: StorageClass): Demand => ({
+  directory: classDirectoryOf(storageClass),
+  bytes: bytesOf(claim.spec.resources?.requests?.['storage']),
+  isFirm: storageClass.parameters?.[enforceSizeParameter] === 'true',
+});
+
+const chosenNodeOf = ({ cache }: Cycle, claim: PersistentVolumeClaim): string | undefined =>
+  cache.assumedBindings.of(claim)?.nodeName ?? claim.metadata.annotations?.[selectedNode];
+
+/** By node: the volumes that its report may not show yet. */
+function placedDemands(cycle: Cycle): Map<string, Demand[]> {
+  const { volumes, claims } = cycle.listers;
+  const placed = new Map<string, Demand[]>();
+  const add = (node: string, demand: Demand): unknown => placed.get(node)?.push(demand) ?? placed.set(node, [demand]);
+  const since = Date.parse(cycle.pod.pod.metadata.creationTimestamp ?? '') - fillingMs;
+  for (const volume of volumes.lister.list()) {
+    const isFirm = enforcesSize(volume) && generationOf(volume) === 0;
+    const counts = isFirm || Date.parse(volume.metadata.creationTimestamp ?? '') >= since;
+    const local = counts && volume.status?.phase !== 'Released' ? localPathOf(volume) : undefined;
+    if (local !== undefined) add(local.node, { directory: dirname(local.path), bytes: sizeOf(volume), isFirm });
+  }
+  for (const claim of claims.lister.list()) {
+    const node = claim.spec.volumeName ? undefined : chosenNodeOf(cycle, claim);
+    if (node === undefined || volumes.lister.get(`pvc-${claim.metadata.uid}`) !== undefined) continue;
+    const storageClass = localClassOf(cycle, claim);
+    const getsNewVolume = cycle.cache.assumedBindings.of(claim)?.volume === undefined;
+    if (storageClass !== undefined && getsNewVolume) add(node, demandOf(claim, storageClass));
+  }
+  return placed;
+}
+
+const total = (demands: readonly Demand[]): number => demands.reduce((sum, { bytes }) => sum + bytes, 0);
+/** A node may have to use images, which take more than quotas. */
+const firm = (demands: readonly Demand[]): number =>
+  demands.reduce((sum, { bytes, isFirm }) => sum + (isFirm ? imageBytesFor(bytes) : 0), 0);
+
+export const lacksFirmRoom = ({ firmBytes, firmRoomBytes }: DiskDemand): boolean => firmBytes > firmRoomBytes;
+
+/** 1 with room for all; above a half with room for the pod's claims alone; and higher with more room for each byte. */
+function rankOf({ disk: { freeBytes }, bytes, placedBytes }: DiskDemand): number {
+  const share = freeBytes / Math.max(1, bytes + placedBytes);
+  // In steps, or a few bytes would outweigh the pod's preferences.
+  return share >= 1 ? 1 : 2 ** Math.floor(Math.log2(share)) / 2 + (freeBytes >= Math.max(1, bytes) ? 0.5 : 0);
+}
+
+const isReachable = ({ taints }: NodeInfo): boolean =>
+  !taints.some(({ key }) => key === 'node.kubernetes.io/unreachable' || key === 'node.kubernetes.io/not-ready');
+
+/** The claims of one pod that get a local-path volume wherever the pod goes. */
+export class NewLocalVolumes {
+  readonly #cycle: Cycle;
+  readonly #classes: ReadonlyMap<PersistentVolumeClaim, StorageClass>;
+  #placed: ReadonlyMap<string, readonly Demand[]> | undefined;
+
+  /** Undefined if none of the unbound `claims` is such. */
+  static of(cycle: Cycle, claims: readonly PersistentVolumeClaim[]): NewLocalVolumes | undefined {
+    const classes = claims.flatMap((claim) => {
+      const storageClass = chosenNodeOf(cycle, claim) === undefined ? localClassOf(cycle, claim) : undefined;
+      return storageClass === undefined ? [] : [[claim, storageClass] as const];
+    });
+    return classes.length === 0 ? undefined : new NewLocalVolumes(cycle, new Map(classes));
+  }
+
+  private constructor(cycle: Cycle, classes: ReadonlyMap<PersistentVolumeClaim, StorageClass>) {
+    this.#cycle = cycle;
+    this.#classes = classes;
+  }
+
+  /** A class often comes in one file with its first claim. Without this wait, that claim would be placed blindly. */
+  whyTooEarly(): Rejection | undefined {
+    const { nodes } = this.#cycle.cache;
+    for (const [claim, storageClass] of this.#classes) {
+      const { directory, isFirm } = demandOf(claim, storageClass);
+      const isNew = Date.now() - Date.parse(storageClass.metadata.creationTimestamp ?? '') < measuringMs;
+      if (directory === undefined || !isNew || (nodes.length === 1 && !isFirm)) continue;
+      const isMeasuring = (node: Node | undefined) => node && disksOf(node) && !diskOf(node, directory);
+      if (nodes.some((info) => isReachable(info) && isMeasuring(info.node)))
+        return rejection(`waiting for the nodes to measure their free storage in ${resolve('/', directory)}`, true);
+    }
+    return undefined;
+  }
+
+  /** For those of `claims` that are new local-path volumes. A disk whose room the node does not report is left out. */
+  demandsOn({ node, name }: NodeInfo, claims: readonly PersistentVolumeClaim[]): DiskDemand[] {
+    if (node === undefined) return [];
+    const diskFor = ({ directory = localPathRootOf(node) ?? '' }: Demand) => diskOf(node, directory);
+    const wanted = claims.flatMap((claim) => {
+      const storageClass = this.#classes.get(claim);
+      return storageClass === undefined ? [] : [{ ...demandOf(claim, storageClass), claim }];
+    });
+    return (disksOf(node) ?? []).flatMap((disk) => {
+      const own = wanted.filter((demand) => diskFor(demand) === disk);
+      if (own.length === 0) return [];
+      this.#placed ??= placedDemands(this.#cycle);
+      const others = (this.#placed.get(name) ?? []).filter((demand) => diskFor(demand) === disk);
+      return {
+        disk,
+        claims: own.map(({ claim }) => claim),
+        bytes: total(own),
+        firmBytes: firm(own),
+        firmRoomBytes: Math.max(0, disk.freeBytes * (1 - roomTolerance) - firm(others)),
+        placedBytes: total(others),
+      };
+    });
+  }
+
+  /** Why one of `claims` cannot have its enforced size on the node. */
+  whyNotEnforced(info: NodeInfo, claims: readonly PersistentVolumeClaim[]): Rejection | undefined {
+    if (!claims.some((claim) => this.#classes.get(claim)?.parameters?.[enforceSizeParameter] === 'true'))
+      return undefined;
+    if (info.node === undefined || !runsVolumeJobs(info.node)) return tooOld;
+    return this.demandsOn(info, claims).some(lacksFirmRoom) ? noRoom : undefined;
+  }
+
+  rank(node: NodeInfo, claims: readonly PersistentVolumeClaim[]): number {
+    return Math.min(1, ...this.demandsOn(node, claims).map(rankOf));
+  }
+}

@@ -1,0 +1,121 @@
+import type { Repository } from '../../../config/backup-config.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { backUpDirectory } from '../../../restic/back-up.ts';
+import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
+import { knowsIncarnation, placeAfter } from '../../../restic/descent.ts';
+import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
+import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
+import { enforcesSize, sizeToRestore } from '../../rules/size.ts';
+import { countLocalPath } from '../disk/measure.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { type GroupSeat, joinGroup } from '../view/group-instant.ts';
+import { lock } from '../view/locks.ts';
+import { type Comparison, withVolumeView } from '../view/volume-view.ts';
+
+const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
+  Status: [],
+  Mtime: ['--ignore-inode', '--ignore-ctime'],
+  Content: ['--force'],
+};
+
+/** A prune of a large repository takes hours. */
+const lockTimeoutMs = 12 * staleLockMs;
+/** A live lock is renewed every 5 minutes, and is stale after 30. */
+const maxClockLeadMs = 15 * 60_000;
+
+/** Returns the snapshot's new ID. */
+async function retag(repository: Repository, id: string, facts: BackupFacts, from: string, options: ResticOptions) {
+  const [[, before = ''], [, after = '']] = [
+    tagFlags({ consistency: from }),
+    tagFlags({ consistency: facts.consistency }),
+  ];
+  await runRestic(repository, ['tag', '--remove', before, '--add', after, id], options).catch((cause: unknown) => {
+    throw new Error(`backup ${id} is ${facts.consistency}, but is tagged ${from}: ${errorMessage(cause)}`, { cause });
+  });
+  const [backup] = await listBackups(repository, facts, options);
+  return backup === undefined ? id : shortId(backup);
+}
+
+/** Waits until the repository can be written, so that no hook runs while it is out of reach or locked. Returns the backups for `placeAfter`. */
+async function openRepository({ kubelet, signal, input }: JobContext, options: ResticOptions): Promise<Backup[]> {
+  const { repository, facts } = input as BackupInput;
+  // A restic that was killed, or that lost the repository, has left its lock, which would hold up a prune.
+  const unlocking = options.keepsLocks
+    ? undefined
+    : runRestic(repository, ['unlock'], { signal }).catch((err: unknown) =>
+        kubelet.logger.debug({ err }, 'cannot remove stale locks'),
+      );
+  const { cluster, volume } = facts;
+  const listing = listBackups(
+    repository,
+    [
+      { cluster, volume },
+      { cluster, kind: 'cluster' },
+    ],
+    { ...options, takesLock: true },
+  );
+  const [related] = await Promise.all([listing, unlocking]);
+  return knowsIncarnation(related, facts) ? related : listBackups(repository, { cluster }, options);
+}
+
+async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): Promise<BackupResult> {
+  const { operation, volume, dataDir, signal, report } = context;
+  const { repository, facts: given, now, acceptsLive } = context.input as BackupInput;
+  const onLocked = (): void =>
+    report(undefined, 'a prune or a check has locked the repository; a dead one, for 30 minutes');
+  const options = { signal, dataDir, lockTimeoutMs, onLocked, keepsLocks: Date.now() - now > maxClockLeadMs };
+  /** The volumes of a group take turns at restic, which needs much memory. */
+  const inTurn = async <T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> => {
+    const unlock = await lock([`restic ${operation.id}`], signal);
+    return task().finally(unlock);
+  };
+  // The view says why a volume cannot be read.
+  const measuring = countLocalPath(operation.source.path, 'bytes', { signal, isLowPriority: true }).catch(
+    () => undefined,
+  );
+  const [earlier, usedBytes] = await Promise.all([inTurn(signal, () => openRepository(context, options)), measuring]);
+  const parent = earlier.find((backup) => backup.volume === given.volume);
+  const facts = {
+    ...given,
+    ...placeAfter(earlier, given),
+    operation: operation.id,
+    group: operation.group?.length.toString(),
+    usedBytes: usedBytes?.toString(),
+  };
+  const warnings: string[] = [];
+  const size = enforcesSize(volume) && sizeToRestore(given.size, usedBytes ?? 0);
+  if (size) warnings.push(`its files share blocks, so a restore needs ${size}: grow the claim first, or use --into`);
+  const { value, consistency, notes } = await withVolumeView(
+    context,
+    { steady: true, acceptsLive, seat },
+    async (view) => {
+      const { path, wrap, expected } = view;
+      const comparison = parent === undefined ? 'Content' : await view.comparisonWith(shortId(parent));
+      const flags = [
+        ...['--host', context.nodeName],
+        ...(parent === undefined ? [] : ['--parent', parent.id]),
+        ...comparisonFlags[comparison],
+      ];
+      const onProgress = (doneBytes: number, totalBytes: number): void => report({ doneBytes, totalBytes });
+      const request = { path, flags, onProgress, facts: { ...facts, consistency: expected } };
+      const onWarning = (text: string): void => void warnings.push(text);
+      const reading = { ...options, signal: view.signal, wrap, isLowPriority: true, onWarning };
+      const id = await inTurn(view.signal, () => backUpDirectory(repository, request, reading));
+      view.recordAs(id);
+      return { id, expected };
+    },
+  );
+  const { id, expected } = value;
+  return {
+    id: consistency === expected ? id : await retag(repository, id, { ...facts, consistency }, expected, options),
+    consistency,
+    notes: [...notes, ...warnings],
+    knowsGroups: true,
+  };
+}
+
+/** Backs the volume up into the repository of the job's input. */
+export function backUp(context: JobContext): Promise<BackupResult> {
+  const seat = joinGroup(context);
+  return backUpVolume(context, seat).finally(() => seat?.leave());
+}

@@ -1,0 +1,54 @@
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { mebibytes } from '../../../lib/mebibytes.ts';
+import { repeat } from '../../../lib/periodic.ts';
+import type { RestoreInput } from '../../../restic/job-messages.ts';
+import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';
+import { findRestic } from '../../../restic/versions.ts';
+import { removeDirectory } from '../disk/backing.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { closeStaging, openStaging } from '../jobs/staging.ts';
+
+/** restic takes what an interrupted attempt has left for files of the user's. */
+async function openEmptyStaging(context: JobContext, neededBytes: number): Promise<string> {
+  const incoming = await openStaging(context, neededBytes);
+  if ((await isolatedFiles(incoming, context).readdir(incoming, 'latin1')).length === 0) return incoming;
+  await removeDirectory(incoming, context.signal);
+  return openStaging(context, neededBytes);
+}
+
+/** Fills the operation's staging directory from the backup of the job's input. Returns restic's warnings. */
+export async function restore(context: JobContext): Promise<string[]> {
+  const { operation, dataDir, signal, report } = context;
+  const { repository, backup } = context.input as RestoreInput;
+  const restic = await findRestic(signal);
+  const neededBytes = await bytesToRestore(repository, backup, { signal, dataDir });
+  const incoming = await openEmptyStaging(context, neededBytes);
+  const freeBytes = async (): Promise<number> => {
+    const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
+    return bavail * bsize;
+  };
+  const roomBytes = await freeBytes();
+  if (neededBytes > roomBytes) {
+    const hint = neededBytes > Number(backup.usedBytes) ? `, because restic ${restic.version} writes holes out` : '';
+    throw new Error(`there is room for ${mebibytes(roomBytes)}, and the backup needs ${mebibytes(neededBytes)}${hint}`);
+  }
+  const onProgress = (doneBytes: number, totalBytes: number): void => report({ doneBytes, totalBytes });
+  const restored = new AbortController();
+  if (restic.can('restoreProgress')) restored.abort();
+  // Only progress depends on it.
+  const estimating = Promise.allSettled([
+    repeat(1000, restored.signal, async () =>
+      onProgress(Math.min(neededBytes, roomBytes - (await freeBytes())), neededBytes),
+    ),
+  ]);
+  const warnings: string[] = [];
+  const onWarning = (text: string): void => void warnings.push(text);
+  try {
+    await restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress, onWarning });
+  } finally {
+    restored.abort();
+    await estimating;
+  }
+  await closeStaging(context);
+  return warnings;
+}

@@ -1,0 +1,44 @@
+// What two nodes check before a volume is copied between them.
+
+import { mountsBelow } from '../../../kubelet/mount-table.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import type { CopySize, CopySource } from '../../rules/copy-pass.ts';
+import { measureLocalPath } from '../disk/measure.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { usersOf } from '../view/volume-users.ts';
+import { withVolumeView } from '../view/volume-view.ts';
+import { requireRoom } from './room.ts';
+import { holeBytesIn, isSparse, requireRsync, tracksChanges } from './source-facts.ts';
+
+/** Rejects if the target would lack files that the pods have, or writes that they make. */
+async function requireMovable(context: JobContext): Promise<void> {
+  const { operation, signal } = context;
+  const { source, step } = operation;
+  const files = isolatedFiles(source.path, { signal });
+  const directory = await files.realpath(source.path);
+  const mounted = (await mountsBelow(directory, files)).find((point) => point !== directory);
+  if (mounted !== undefined) throw new Error(`what is mounted on ${mounted} would be left behind: unmount it`);
+  // An earlier release, as after a rollback, knows no fence.
+  const [user] = step === 'Sync' ? await usersOf(context, source) : [];
+  if (user !== undefined) throw new Error(`the pod ${user.pod.metadata.name} uses the volume again`);
+}
+
+export async function surveySource(context: JobContext): Promise<CopySource> {
+  const { operation, input, signal } = context;
+  const { path } = operation.source;
+  requireRsync();
+  const measures = (input as { measures?: boolean } | undefined)?.measures === true;
+  const measure = async () => {
+    const [size, holeBytes] = await Promise.all([measureLocalPath(path, { signal }), holeBytesIn(path, signal)]);
+    return { size, isSparse: isSparse(size, holeBytes) };
+  };
+  const measured = measures ? (await withVolumeView(context, { steady: false }, measure)).value : undefined;
+  if (operation.type === 'Move') await requireMovable(context);
+  return { tracksChanges: await tracksChanges(path, isolatedFiles(path, { signal })), ...measured };
+}
+
+/** Returns the bytes that are there already. */
+export async function surveyTarget(context: JobContext): Promise<number> {
+  requireRsync();
+  return requireRoom(context, context.input as CopySize);
+}

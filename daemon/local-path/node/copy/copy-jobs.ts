@@ -1,0 +1,57 @@
+// The jobs `send` and `receive`, which the leader joins by a stream.
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import type { CopyPass, PassResult } from '../../rules/copy-pass.ts';
+import { fenceOf } from '../disk/fence.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { closeStaging, openStaging, stagingOf } from '../jobs/staging.ts';
+import { withVolumeView } from '../view/volume-view.ts';
+import { Interrupted, ifInterrupted } from './copy-program.ts';
+import { receivePass } from './receiver.ts';
+import { whileRoomLasts } from './room.ts';
+import { sendPass } from './sender.ts';
+
+/** A node that has restarted is asked after a job that it does not run. */
+const overStream = async (
+  { stream }: JobContext,
+  work: (stream: Duplex) => Promise<PassResult>,
+): Promise<PassResult> =>
+  stream === undefined ? { interruption: 'the node has restarted' } : work(stream).catch(ifInterrupted(stream));
+
+export const send = (context: JobContext): Promise<PassResult> =>
+  overStream(context, async (stream) => {
+    const { operation, dataDir } = context;
+    const pass = context.input as CopyPass;
+    if (pass.kind === 'Last' && (await fenceOf(dataDir, operation.source.volume)) !== operation.id)
+      throw new Error('the volume has lost its fence, so a pod may be writing to it');
+    let isBegun = false;
+    const steady = operation.type === 'Clone';
+    const { consistency, notes } = await withVolumeView(context, { steady }, ({ path, wrap, signal }) => {
+      // A stream serves one view.
+      if (isBegun) throw new Interrupted('the snapshot of the volume would have filled the disk');
+      isBegun = true;
+      return sendPass({ stream, path, wrap, signal }, pass);
+    });
+    return { notes: [`consistency: ${consistency}`, ...notes] };
+  });
+
+export async function receive(context: JobContext): Promise<PassResult> {
+  const { operation, signal, report } = context;
+  const pass = context.input as CopyPass;
+  const { doneBytes = 0, totalBytes = 0 } = pass.progress ?? {};
+  let receivedBytes = 0;
+  const onData = (bytes: number): void => {
+    receivedBytes += bytes;
+    if (totalBytes > 0) report({ doneBytes: Math.min(doneBytes + receivedBytes, totalBytes), totalBytes });
+  };
+  const result = await overStream(context, async (stream) => {
+    const path = await openStaging(context);
+    const lists = join(stagingOf(operation).directory, 'lists');
+    const run = (signal: AbortSignal): Promise<PassResult> =>
+      receivePass({ stream, path, lists, signal, onData }, pass);
+    const received = await (pass.kind === 'Last' ? run(signal) : whileRoomLasts(context, run));
+    if (pass.closes && !received.differs) await closeStaging(context);
+    return received;
+  });
+  return { ...result, receivedBytes };
+}

@@ -1,0 +1,37 @@
+// The facts about a directory that decide how it is copied.
+import { createInterface } from 'node:readline';
+import type { Files } from '../../../lib/isolated-files/isolated-files.ts';
+import { isInstalled } from '../../../lib/program-path.ts';
+import type { CopySize } from '../../rules/copy-pass.ts';
+import type { Wrap } from '../view/view-mount.ts';
+import { runCopyProgram, shell } from './copy-program.ts';
+
+/** By statfs(2). These change a file's ctime at the first write to a clean page of a shared mapping; tmpfs and shares need not. */
+const trackingTypes = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, f2fs: 0xf2f52010 };
+
+export function requireRsync(): void {
+  if (!isInstalled('rsync')) throw new Error('rsync is not installed: install the package rsync');
+}
+
+/** Whether every change of a file in the directory changes its ctime. */
+export async function tracksChanges(path: string, files: Pick<Files, 'stat' | 'statfs'>): Promise<boolean> {
+  const isTrackingType = Object.values(trackingTypes).includes((await files.statfs(path)).type >>> 0);
+  // ext4 with small inodes counts whole seconds.
+  return isTrackingType && (await files.stat(path)).ctimeMs % 1000 !== 0;
+}
+
+/** Counts the holes of large files, such as the disks of virtual machines. */
+export async function holeBytesIn(path: string, signal: AbortSignal, wrap?: Wrap): Promise<number> {
+  // Files may vanish meanwhile.
+  const list = shell(String.raw`find "$1/" -xdev -type f -size +64M -printf '%s %b\n' >&3 2>/dev/null || :`, path);
+  let bytes = 0;
+  await runCopyProgram(wrap?.(list[0], list.slice(1)) ?? list, signal, (socket) =>
+    createInterface({ input: socket }).on('line', (line) => {
+      const [length = 0, blocks = 0] = line.split(' ').map(Number);
+      bytes += Math.max(0, length - blocks * 512);
+    }),
+  );
+  return bytes;
+}
+
+export const isSparse = ({ usedBytes }: CopySize, holeBytes: number): boolean => holeBytes > usedBytes / 4;

@@ -1,0 +1,118 @@
+// The node's report of its room for local-path volumes. Every change of a Node goes to all nodes, so the report is coarse.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Node } from '../../../apimachinery/types/core-v1.ts';
+import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
+import type { FileSystems } from '../../../kubelet/node/eviction-signals.ts';
+import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../kubelet/node/free-space.ts';
+import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { classPathsOf, type DiskRoom, disksOf, roomTolerance } from '../../rules/free-space.ts';
+import { defaultVolumesDirectory, isDefaultElsewhere } from './directories.ts';
+
+/** The Node's status waits this long for a measurement, and then has the previous one. */
+const waitMs = 1000;
+/** After `expire`, the previous one would have the scheduler give the same room away twice. */
+const outdatedWaitMs = 5000;
+/** A node that is not Ready reports ten times a second. */
+const minIntervalMs = 2000;
+/** Room counts once it has been free for this long, so that files which come and go cause no writes. */
+const steadyMs = 25_000;
+const minChangeBytes = 8 << 20;
+
+export interface VolumeRoomOptions {
+  readonly dataDir: string;
+  readonly thresholds: readonly EvictionThreshold[];
+  readonly fileSystems: () => Promise<FileSystems>;
+  readonly logger: Logger;
+  readonly freeSpaceAt?: typeof freeSpaceAt;
+  readonly now?: () => number;
+}
+
+interface Reading extends FreeSpace {
+  readonly at: number;
+}
+
+interface Directory {
+  /** Of the last `steadyMs`, newest first. */
+  readings: readonly Reading[];
+  /** Set during a measurement. Resolves when the status has waited enough for it. */
+  waiting?: Promise<unknown> | undefined;
+}
+
+const isClose = (told: DiskRoom | undefined, { directories, freeBytes }: DiskRoom): boolean =>
+  told?.directories.join('\0') === directories.join('\0') &&
+  Math.abs(told.freeBytes - freeBytes) <= Math.max(minChangeBytes, told.freeBytes * roomTolerance);
+
+export class VolumeRoom {
+  readonly #options: Required<VolumeRoomOptions>;
+  #directories = new Map<string, Directory>();
+  #isOutdated = false;
+
+  constructor(options: VolumeRoomOptions) {
+    this.#options = { freeSpaceAt, now: () => performance.now(), ...options };
+  }
+
+  /** The next report measures again, however recent the last one is. */
+  expire(): void {
+    this.#isOutdated = true;
+  }
+
+  /** The Node's annotation as it should be; undefined if the one that it has is close enough. */
+  async annotationFor(node: Node): Promise<string | undefined> {
+    const disks = await this.#measure(classPathsOf(node));
+    const told = disksOf(node);
+    const isTold = told?.length === disks.length && disks.every((disk, index) => isClose(told[index], disk));
+    return isTold ? undefined : JSON.stringify(disks);
+  }
+
+  async #measure(classPaths: readonly string[]): Promise<DiskRoom[]> {
+    const { dataDir, fileSystems, freeSpaceAt } = this.#options;
+    const paths = [...new Set([defaultVolumesDirectory(dataDir), ...classPaths])];
+    const { node, images = node } = await fileSystems();
+    // The usual node has its volumes in its data directory, and starts no program to measure them.
+    const isPlain = paths.length === 1 && !(await isDefaultElsewhere(dataDir));
+    const read = isPlain ? async () => ({ ...(await fileSystemUsage(dataDir)), disk: '' }) : freeSpaceAt;
+    const all = [...new Set([...paths, node, isPlain ? node : images])];
+    this.#directories = new Map(all.map((path) => [path, this.#directories.get(path) ?? { readings: [] }]));
+    const directories = this.#directories;
+    const measuring = [...directories].map(([path, directory]) => this.#refresh(path, directory, read));
+    this.#isOutdated = false;
+    await Promise.all(measuring);
+    const diskAt = (path: string): string | undefined => directories.get(path)?.readings[0]?.disk;
+    const disks = new Map<string, DiskRoom>();
+    for (const path of paths) {
+      const { readings = [] } = directories.get(path) ?? {};
+      if (readings[0] === undefined) continue;
+      const { disk } = readings[0];
+      const keptBytes = keptBytesOn(
+        readings[0],
+        { node: diskAt(node), images: diskAt(images) },
+        this.#options.thresholds,
+      );
+      const availableBytes = Math.min(...readings.map((reading) => reading.availableBytes));
+      const freeBytes = Math.max(0, Math.floor(availableBytes - keptBytes));
+      disks.set(disk, { directories: [...(disks.get(disk)?.directories ?? []), path], freeBytes });
+    }
+    return [...disks.values()];
+  }
+
+  #refresh(path: string, directory: Directory, read: typeof freeSpaceAt): Promise<unknown> | undefined {
+    const { now, logger } = this.#options;
+    const [last] = directory.readings;
+    const isFresh = last !== undefined && now() - last.at < minIntervalMs && !this.#isOutdated;
+    if (isFresh || directory.waiting !== undefined) return directory.waiting;
+    const measured = read(path)
+      .catch((err: unknown): FreeSpace => {
+        logger[last?.capacityBytes === 0 ? 'debug' : 'warn']({ err, path }, 'cannot measure the room for volumes');
+        return { disk: `failed ${path}`, capacityBytes: 0, availableBytes: 0 };
+      })
+      .then((space) => {
+        const kept = directory.readings.filter(({ at, disk }) => now() - at < steadyMs && disk === space.disk);
+        directory.readings = [{ ...space, at: now() }, ...kept];
+        directory.waiting = undefined;
+      });
+    const ms = this.#isOutdated ? outdatedWaitMs : waitMs;
+    directory.waiting = Promise.race([measured, sleep(ms, undefined, { ref: false })]);
+    return directory.waiting;
+  }
+}

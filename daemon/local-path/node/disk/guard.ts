@@ -1,0 +1,290 @@
+import { isApiError } from '../../../apimachinery/api-error.ts';
+import type { PersistentVolume, Pod } from '../../../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { hasStarted } from '../../../kubelet/volumes/mount-checks.ts';
+import type { ObjectReader } from '../../../kubelet/watched-objects.ts';
+import { NotRespondingError } from '../../../lib/isolated-files/isolated-files.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { KeyedMutex } from '../../../lib/mutex.ts';
+import { describeOperation, holdOf } from '../../rules/operation.ts';
+import { enforcesSize } from '../../rules/size.ts';
+import {
+  directoryOf,
+  firstGeneration,
+  generationAnnotation,
+  generationOf,
+  hasDeleteOrder,
+  isAccepted,
+  type LocalPath,
+  localPathOf,
+  makeOrderAnnotation,
+  makeOrderOf,
+  missingMessage,
+  parseDirectoryName,
+  volumeMissing,
+} from '../../rules/volume.ts';
+import { makeDirectory } from './backing.ts';
+import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './directories.ts';
+import { recordDisk, whyDiskIsAbsent } from './disks.ts';
+import { fenceOf, removeFence } from './fence.ts';
+import { keepSize } from './growth.ts';
+import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './identity.ts';
+import { mountImageOf } from './image.ts';
+import { type FoundVolume, findVolume } from './moved.ts';
+
+/** A node is refused a volume that does not exist, like one that is another node's. */
+export const isAbsent = (error: unknown): boolean => isApiError(error, 'NotFound') || isApiError(error, 'Forbidden');
+
+const fencedMessage = 'the volume is being moved or restored, and no server has said that this node may use it again';
+
+export interface GuardOptions {
+  /** Answers from a server, unless `offline` is set. */
+  readonly client: ApiClient;
+  /** For the periodic check, which reads from `client` before it acts. Default: `client`. */
+  readonly watched?: ObjectReader;
+  readonly nodeName: string;
+  readonly dataDir: string;
+  readonly logger: Logger;
+  /** Set while the volumes are those of the checkpoint, which is no ground for making one. */
+  readonly offline?: object | undefined;
+  /** Reports the node's room now. The scheduler counts an enforced volume itself only until that is reported as made. */
+  readonly reportRoom?: () => Promise<void>;
+}
+
+interface Outcome {
+  /** The newest that the disk or the API knows. */
+  readonly generation: number;
+  /** Why the volume is missing. */
+  readonly problem?: string | undefined;
+  readonly movedTo?: string | undefined;
+  /** The volume is new, and keeps its order until its disk is there. */
+  readonly awaitsDisk?: boolean;
+}
+
+/** Servers of earlier releases give no order. There, a volume is new to a pod that it was provisioned for and that has not started. */
+const isFirstConsumer = (pod: Pod | undefined, { metadata }: PersistentVolume): boolean =>
+  pod !== undefined &&
+  !hasStarted(pod) &&
+  Date.parse(pod.metadata.creationTimestamp ?? '') <= Date.parse(metadata.creationTimestamp ?? '');
+
+/** A node that ran an earlier release leaves an order open. Only an ephemeral container adds a volume to a pod that has started. */
+const hasUsedItsVolumes = (pod: Pod | undefined): boolean =>
+  pod !== undefined && hasStarted(pod) && !pod.spec.ephemeralContainers?.length;
+
+/** Whether nothing has used the volume yet. `isUsed`: this node has a record of it. */
+export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boolean, pod?: Pod): boolean =>
+  !isUsed &&
+  found.generation === 0 &&
+  generationOf(volume) === 0 &&
+  (makeOrderOf(volume) === firstGeneration ? !hasUsedItsVolumes(pod) : isFirstConsumer(pod, volume));
+
+/** An administrator's PersistentVolume may name an orphaned directory that is in an image. */
+async function openReused(volume: PersistentVolume, signal?: AbortSignal): Promise<undefined> {
+  const path = directoryOf(volume) ?? '';
+  const problem = parseDirectoryName(path) && (await mountImageOf(path, signal));
+  if (problem !== undefined) throw new Error(`${path} ${problem}`);
+}
+
+/** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
+function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, movedTo, awaitsDisk }: Outcome) {
+  const annotations = {
+    ...(generation > generationOf(volume) && { [generationAnnotation]: String(generation) }),
+    ...(makeOrderOf(volume) > 0 && !awaitsDisk && { [makeOrderAnnotation]: null }),
+  };
+  const { phase, reason, message } = volume.status ?? {};
+  const wanted = problem === undefined ? undefined : missingMessage(local, problem, movedTo);
+  const status = {
+    ...(wanted === undefined && reason === volumeMissing && { reason: null, message: null }),
+    ...(wanted !== undefined && wanted !== message && phase === 'Bound' && { reason: volumeMissing, message: wanted }),
+  };
+  if (Object.keys({ ...annotations, ...status }).length === 0) return undefined;
+  return { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations }, status };
+}
+
+/** Makes each local-path volume of this node once, and keeps pods off one that is missing. See docs/internals/storage.md. */
+export class LocalPathGuard {
+  readonly #options: GuardOptions;
+  readonly #locks = new KeyedMutex();
+  /** The volumes that were last found missing. Some have no record, because they may never have been made. */
+  readonly #missing = new Set<string>();
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Rejects unless the pod may use the volume. Returns a check of the disk alone, for the start of each container; undefined for a
+   * volume of another provisioner.
+   */
+  async admit(volume: PersistentVolume, pod: Pod, signal?: AbortSignal): Promise<(() => Promise<void>) | undefined> {
+    const local = localPathOf(volume);
+    if (local === undefined) return openReused(volume, signal);
+    const { nodeName, dataDir } = this.#options;
+    const refuse = (problem: string | undefined, movedTo?: string): void => {
+      if (problem !== undefined) throw new Error(missingMessage(local, problem, movedTo));
+    };
+    const hold = holdOf(volume);
+    if (hold !== undefined && !hasStarted(pod))
+      throw new Error(`the volume ${describeOperation(hold)}${hold.waitingFor ? `: ${hold.waitingFor}` : ''}`);
+    // The second directory of a split volume has no identity, and is never made again.
+    if (local.node !== nodeName) {
+      const verify = async (): Promise<void> => {
+        const found = await inspectVolume(local, signal);
+        // On a shared disk it is the volume itself. Only a move or a restore leaves a copy.
+        const isCopy = found.generation > 0 && Math.max(found.generation, generationOf(volume)) > firstGeneration;
+        const problem = found.problem ?? (isCopy ? 'is an earlier copy' : undefined);
+        if (problem !== undefined) throw new Error(`the volume is on node ${local.node}; ${local.path} ${problem}`);
+      };
+      await verify();
+      await recordDirectory(dataDir, local);
+      return verify;
+    }
+    const { generation, problem, movedTo } = await this.#check(volume, local, pod, signal);
+    refuse(problem, movedTo);
+    return async () => {
+      if ((await fenceOf(dataDir, local.volume)) !== undefined) throw new Error(fencedMessage);
+      refuse(whyMissing(await inspectVolume(local, signal), generation));
+    };
+  }
+
+  /** Runs a task that changes a volume's directory or its fence, with no check of that volume beside it. */
+  exclusive<T>(volume: string, task: () => Promise<T>): Promise<T> {
+    return this.#locks.run(volume, task);
+  }
+
+  /** Checks the volumes that no pod asks for too: gives them their identity, reports them, and carries out their orders. */
+  async checkAll(signal?: AbortSignal): Promise<void> {
+    const { dataDir, nodeName, logger, watched } = this.#options;
+    const paths = [...(await recordedDirectories(dataDir)), ...(await volumeDirectories(dataDir))];
+    const names = new Set([...this.#missing, ...paths.flatMap((path) => parseDirectoryName(path)?.volume ?? [])]);
+    for (const name of names) {
+      if (signal?.aborted) return;
+      const volume = await this.#read(name, watched);
+      const local = volume && localPathOf(volume);
+      if (volume === undefined || local?.node !== nodeName || hasDeleteOrder(volume)) this.#missing.delete(name);
+      else if (holdOf(volume) === undefined)
+        await this.#checkWithSize(volume, local, signal).catch((err: unknown) => {
+          const isExpected = err instanceof NotRespondingError || signal?.aborted;
+          logger[isExpected ? 'debug' : 'warn']({ err, volume: name }, 'cannot check a volume');
+        });
+    }
+  }
+
+  async #checkWithSize(volume: PersistentVolume, local: LocalPath, signal?: AbortSignal): Promise<void> {
+    const { problem } = await this.#check(volume, local, undefined, signal);
+    if (problem === undefined && enforcesSize(volume))
+      await this.exclusive(local.volume, () => keepSize(this.#options, volume, local, signal));
+  }
+
+  #read(name: string, reader: ObjectReader = this.#options.client): Promise<PersistentVolume | undefined> {
+    return reader.get(persistentvolumes, { name }).catch((error: unknown) => {
+      if (isAbsent(error)) return undefined;
+      throw error;
+    });
+  }
+
+  /** Returns the volume to check. Only a server's word that the volume is here, and not held, lifts a fence. */
+  async #passFence(known: PersistentVolume, { volume: name }: LocalPath): Promise<PersistentVolume> {
+    const { client, dataDir, nodeName, offline } = this.#options;
+    if ((await fenceOf(dataDir, name)) === undefined) return known;
+    const volume = offline ? undefined : await client.get(persistentvolumes, { name });
+    if (volume === undefined || holdOf(volume) !== undefined || localPathOf(volume)?.node !== nodeName)
+      throw new Error(fencedMessage);
+    await removeFence(dataDir, name);
+    return volume;
+  }
+
+  #check(given: PersistentVolume, local: LocalPath, pod?: Pod, signal?: AbortSignal): Promise<Outcome> {
+    const { client, dataDir, logger, offline } = this.#options;
+    return this.#locks.run(local.volume, async () => {
+      const known = await this.#passFence(given, local);
+      const isUsed = await isRecorded(dataDir, local.volume);
+      const found = await findVolume(dataDir, local, generationOf(known), signal);
+      const seen = outcomeOf(known, found);
+      if (offline || (isUsed && found.isCurrent && patchFor(known, local, seen) === undefined))
+        return this.#note(local, seen);
+      // `known` may come from the checkpoint, or from before another pod's turn.
+      const volume = await client.get(persistentvolumes, { name: local.volume }).catch((err: unknown) => {
+        if (!isUsed && makeOrderOf(known) > 0) throw err;
+        logger.debug({ err, volume: local.volume }, 'cannot read a volume');
+      });
+      if (volume === undefined || hasDeleteOrder(volume) || holdOf(volume)) return this.#note(local, seen);
+      const outcome = await this.#settle(volume, local, found, isNew(volume, found, isUsed, pod));
+      await this.#report(volume, local, outcome);
+      if (outcome.problem === undefined || outcome.generation > 0)
+        await recordDirectory(dataDir, local).catch((err: unknown) => this.#warn(local, err, 'cannot record a volume'));
+      return this.#note(local, outcome);
+    });
+  }
+
+  /** Does on the disk what the freshly read volume asks for. */
+  async #settle(volume: PersistentVolume, local: LocalPath, found: FoundVolume, isFirst: boolean): Promise<Outcome> {
+    const seen = outcomeOf(volume, found);
+    if (seen.problem === undefined && !isFirst) return found.isCurrent ? seen : this.#adopt(local, found);
+    const isOrdered = isAccepted(volume) && makeOrderOf(volume) > found.generation;
+    if (!isOrdered && !isFirst) return seen;
+    if (!isOrdered && seen.problem !== undefined) {
+      const isInApi = async (name: string): Promise<boolean> => (await this.#read(name)) !== undefined;
+      const problem = await whyDiskIsAbsent(this.#options.dataDir, local, isInApi);
+      if (problem !== undefined) return { generation: 0, problem, awaitsDisk: true };
+    }
+    const generation = isOrdered ? makeOrderOf(volume) : firstGeneration;
+    await makeDirectory(local.path, volume);
+    await this.#identify(local, generation);
+    if (enforcesSize(volume)) await this.#options.reportRoom?.();
+    if (isOrdered) this.#options.logger.warn(local, 'accepted the directory in place of a missing volume');
+    return { generation };
+  }
+
+  /** For a volume of an earlier release, or one that was copied. Its pod also runs if the disk is full or read-only. */
+  async #adopt(local: LocalPath, found: VolumeOnDisk): Promise<Outcome> {
+    const generation = Math.max(found.generation, firstGeneration);
+    try {
+      await this.#identify(local, generation);
+      return { generation };
+    } catch (err) {
+      this.#warn(local, err, 'cannot write the identity of a volume');
+      return { generation: found.generation };
+    }
+  }
+
+  async #identify(local: LocalPath, generation: number): Promise<void> {
+    await recordDisk(this.#options.dataDir, local);
+    await writeIdentity(local, generation);
+  }
+
+  /** Rejects only if an order stays open: no pod may write to a volume that would be made again. */
+  async #report(volume: PersistentVolume, local: LocalPath, outcome: Outcome): Promise<void> {
+    const { client, logger } = this.#options;
+    const patch = patchFor(volume, local, outcome);
+    if (patch === undefined) return;
+    try {
+      await client.patch(persistentvolumes, { name: local.volume }, patch, { type: 'merge', subresource: 'status' });
+    } catch (err) {
+      // Servers of earlier releases refuse the report; it is repeated until they are upgraded.
+      const isRefused = isApiError(err, 'Forbidden');
+      if (!isRefused && makeOrderOf(volume) > 0 && outcome.problem === undefined) throw err;
+      logger[isRefused || isApiError(err, 'Conflict') ? 'debug' : 'warn']({ err, ...local }, 'cannot report a volume');
+    }
+  }
+
+  #note(local: LocalPath, outcome: Outcome): Outcome {
+    if (outcome.problem === undefined) this.#missing.delete(local.volume);
+    else if (!this.#missing.has(local.volume)) {
+      this.#missing.add(local.volume);
+      this.#options.logger.warn({ volume: local.volume }, missingMessage(local, outcome.problem, outcome.movedTo));
+    }
+    return outcome;
+  }
+
+  #warn({ volume }: LocalPath, err: unknown, message: string): void {
+    this.#options.logger.warn({ err, volume }, message);
+  }
+}
+
+const outcomeOf = (volume: PersistentVolume, found: FoundVolume): Outcome => ({
+  generation: Math.max(found.generation, generationOf(volume)),
+  problem: whyMissing(found, generationOf(volume)),
+  movedTo: found.movedTo,
+});

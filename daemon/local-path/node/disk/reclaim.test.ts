@@ -1,0 +1,198 @@
+import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t, { type Test } from 'tap';
+import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../../client/testing/fake-client.ts';
+import { pretendMounted } from '../../../kubelet/testing/mount-table.ts';
+import { createLogger } from '../../../lib/logger.ts';
+import {
+  deleteOrderAnnotation,
+  generationAnnotation,
+  localPathObject,
+  localPathOf,
+  makeOrderAnnotation,
+  orderedVolumesAnnotation,
+  orphansOf,
+} from '../../rules/volume.ts';
+import { identitiesDirectory, writeIdentity } from './identity.ts';
+import { LocalPathVolumes } from './reclaim.ts';
+
+function setUp(t: Test) {
+  const dataDir = t.testdir();
+  const client = new FakeClient();
+  client.seed(nodes, { metadata: { name: 'n' }, spec: {} });
+  const node = () => client.get(nodes, { name: 'n' });
+  const users = new Map<string, string>();
+  const logger = createLogger('test', 'silent');
+  const volumes = new LocalPathVolumes({
+    client,
+    nodeName: 'n',
+    dataDir,
+    logger,
+    userOf: (path) => users.get(path),
+  });
+  const directory = (name: string, parent = 'local-path'): string => {
+    mkdirSync(join(dataDir, parent, name), { recursive: true });
+    return join(dataDir, parent, name);
+  };
+  const names: string[] = [];
+  /** A volume with an order for it, unless `change` spoils that. */
+  const ordered = async (name: string, change: object = {}, path = directory(`${name}_default_a`)): Promise<string> => {
+    const spec = { persistentVolumeReclaimPolicy: 'Delete', claimRef: { uid: 'claim' } };
+    const volume = localPathObject({ volume: name, node: 'n', path }, spec);
+    const annotations = { ...volume.metadata.annotations, [deleteOrderAnnotation]: `${name}/claim` };
+    const metadata = { ...volume.metadata, uid: name, annotations };
+    client.seed(persistentvolumes, { ...volume, metadata, status: { phase: 'Released' } });
+    await client.patch(persistentvolumes, { name }, change, { type: 'merge' });
+    names.push(name);
+    const told = { metadata: { annotations: { [orderedVolumesAnnotation]: names.join() } } };
+    await client.patch(nodes, { name: 'n' }, told, { type: 'merge' });
+    return path;
+  };
+  const statusOf = async (name: string) => (await client.get(persistentvolumes, { name })).status;
+  return { client, node, users, volumes, directory, ordered, statusOf };
+}
+
+t.test('a directory goes on a valid order for that very volume, and on nothing else', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  const doomed = await ordered('pvc-1');
+  const kept = {
+    retained: await ordered('pvc-2', { spec: { persistentVolumeReclaimPolicy: 'Retain' } }),
+    rebound: await ordered('pvc-3', { spec: { claimRef: { uid: 'next' } } }),
+    copied: await ordered('pvc-4', { metadata: { annotations: { [deleteOrderAnnotation]: 'original/claim' } } }),
+    unordered: await ordered('pvc-5', { metadata: { annotations: { [deleteOrderAnnotation]: null } } }),
+    foreign: await ordered('pvc-6', {}, directory('precious')),
+  };
+  await volumes.reclaim();
+  t.notOk(existsSync(doomed));
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+  for (const [why, path] of Object.entries(kept)) t.ok(existsSync(path), why);
+});
+
+t.test('a volume that the Node still names but that is gone deletes nothing', async (t) => {
+  const { client, volumes, ordered } = setUp(t);
+  const path = await ordered('pvc-1');
+  await client.patch(persistentvolumes, { name: 'pvc-1' }, { metadata: { finalizers: null } }, { type: 'merge' });
+  await client.delete(persistentvolumes, { name: 'pvc-1' });
+  await volumes.reclaim();
+  t.ok(existsSync(path));
+});
+
+t.test('a directory that a pod uses stays until the pod is gone, and the volume says why', async (t) => {
+  const { users, volumes, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1');
+  users.set(path, 'db');
+  await volumes.reclaim();
+  t.ok(existsSync(path));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /the pod db uses it/ });
+  users.clear();
+  await volumes.reclaim();
+  t.notOk(existsSync(path));
+});
+
+t.test('what has no volume stays and is reported, also when the first release remembered it', async (t) => {
+  const { node, volumes, directory, ordered } = setUp(t);
+  const remembered = directory('pvc-1_default_a', 'elsewhere');
+  const records = directory('local-volumes', 'kubelet');
+  writeFileSync(join(records, 'pvc-1'), remembered);
+  const unknown = directory('pvc-2_default_a');
+  await ordered('pvc-3', { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  await volumes.reclaim();
+  await volumes.reportOrphans();
+  t.ok(existsSync(remembered) && existsSync(unknown));
+  t.same(
+    orphansOf(await node()).map(({ path }) => path),
+    [remembered, unknown],
+  );
+  t.same(readdirSync(records), [], 'a downgrade would not delete it either');
+});
+
+t.test("a directory of another node's volume is reported, also while a pod uses it", async (t) => {
+  const { client, node, users, volumes, directory } = setUp(t);
+  const path = directory('pvc-1_default_a');
+  client.seed(persistentvolumes, localPathObject({ volume: 'pvc-1', node: 'other', path }, {}));
+  users.set(path, 'db');
+  await volumes.reportOrphans();
+  t.same(orphansOf(await node()), [{ volume: 'pvc-1', node: 'n', path }]);
+});
+
+t.test('a disk error is reported on its volume, spares the others, and is retried', async (t) => {
+  const { volumes, ordered, statusOf } = setUp(t);
+  const paths = [await ordered('pvc-1'), await ordered('pvc-2')];
+  await t.test('while it lasts', async (t) => {
+    const { PATH } = process.env;
+    const rm = `#!/bin/sh\ncase "$*" in *pvc-1*) echo EIO >&2; exit 1;; esac\nexec /bin/rm "$@"`;
+    const programs = t.testdir({ rm });
+    fs.chmodSync(join(programs, 'rm'), 0o755);
+    process.env['PATH'] = `${programs}:${PATH}`;
+    t.teardown(() => void Object.assign(process.env, { PATH }));
+    await volumes.reclaim();
+    t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /EIO/ });
+    t.strictSame(paths.map(existsSync), [true, false]);
+  });
+  await volumes.reclaim();
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+});
+
+const annotated = (annotations: object) => ({ metadata: { annotations } });
+
+t.test('a deletion waits for the disk, and spares what is at the path meanwhile', async (t) => {
+  const { client, volumes, directory, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1', annotated({ [generationAnnotation]: '1' }));
+  await writeIdentity(localPathOf(await client.get(persistentvolumes, { name: 'pvc-1' })), 1);
+  await ordered('pvc-2');
+  const disk = dirname(path);
+  renameSync(disk, `${disk}.away`);
+  const other = directory('pvc-1_default_a');
+  await volumes.reclaim();
+  t.ok(existsSync(other));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeMissing', message: /has no identity/ });
+  t.match(await statusOf('pvc-2'), { reason: 'VolumeMissing' }, 'also for a volume of an earlier release');
+  rmSync(disk, { recursive: true });
+  renameSync(`${disk}.away`, disk);
+  await volumes.reclaim();
+  for (const name of ['pvc-1', 'pvc-2']) t.match(await statusOf(name), { reason: 'DirectoryRemoved' });
+  t.same(readdirSync(disk, { recursive: true }), ['.balsa-identities']);
+});
+
+t.test('a deletion without a directory ends if it was never made, or is given up', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  const orders = { 'pvc-unmade': '1', 'pvc-accepted': '2' };
+  for (const [name, order] of Object.entries(orders))
+    await ordered(name, annotated({ [makeOrderAnnotation]: order }), join(directory(''), `${name}_default_a`));
+  await volumes.reclaim();
+  for (const name of Object.keys(orders)) t.match(await statusOf(name), { reason: 'DirectoryRemoved' }, name);
+});
+
+t.test('a deletion whose report was lost is reported again', async (t) => {
+  const { client, volumes, ordered, statusOf } = setUp(t);
+  const path = await ordered('pvc-1');
+  client.patch = () => Promise.reject(new Error('no server'));
+  await volumes.reclaim();
+  t.notOk(existsSync(path));
+  delete client.patch;
+  await volumes.reclaim();
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+  t.same(readdirSync(identitiesDirectory(path)), []);
+});
+
+t.test('a directory stays whole while something is mounted in it', async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  await ordered('pvc-1');
+  const share = directory('pvc-1_default_a/share');
+  pretendMounted(t, share);
+  await volumes.reclaim();
+  t.ok(existsSync(share));
+  t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /share is still mounted/ });
+});
+
+t.test('a volume that cannot be read from the API is neither removed nor called an orphan', async (t) => {
+  const { client, node, volumes, ordered } = setUp(t);
+  const path = await ordered('pvc-1');
+  client.react(({ resource }) => {
+    if (resource === 'persistentvolumes') throw new Error('no server');
+  });
+  await volumes.reclaim();
+  await t.rejects(volumes.reportOrphans(), /no server/);
+  t.same([existsSync(path), orphansOf(await node())], [true, []]);
+});

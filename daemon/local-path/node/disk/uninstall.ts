@@ -1,0 +1,66 @@
+import { basename, dirname, join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { isBelow, mountsBelow } from '../../../kubelet/mount-table.ts';
+import { ifMissing } from '../../../lib/errors.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { stagingName } from '../../rules/operation.ts';
+import { parseDirectoryName } from '../../rules/volume.ts';
+import { snapshotsName } from '../view/view-paths.ts';
+import { defaultEntries, exists, volumeDirectories } from './directories.ts';
+import { identitiesName, identityFile } from './identity.ts';
+import { imagesName } from './image.ts';
+
+/** What `--clean` does with the volumes of this host, by their real paths. */
+export interface VolumePlan {
+  readonly deleted: readonly string[];
+  /** With their identities. */
+  readonly kept: readonly string[];
+}
+
+const isVolume = (path: string): boolean =>
+  !path.split('/').some((name) => [identitiesName, stagingName, imagesName, snapshotsName].includes(name));
+
+/** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
+export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
+  // Whatever is there is somebody's data, also under a name that the provisioner did not choose.
+  const inParent = await defaultEntries(root);
+  const paths = new Set<string>();
+  for (const path of [...inParent, ...(await volumeDirectories(root))])
+    paths.add(
+      join(
+        await isolatedFiles(dirname(path))
+          .realpath(dirname(path))
+          .catch(ifMissing(dirname(path))),
+        basename(path),
+      ),
+    );
+  const mounts = (await mountsBelow(root)).filter((mount) => mount !== root && !mount.split('/').includes(imagesName));
+  const stays = (path: string): boolean =>
+    keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
+  const kept = [...paths].filter(stays);
+  for (const identity of kept.map(identityFile))
+    if (isBelow(identity, root) && (await exists(identity))) kept.push(identity);
+  return { deleted: [...paths].filter((path) => !stays(path) && isVolume(path)), kept };
+}
+
+function describe(path: string): string {
+  const claim = parseDirectoryName(path)?.claim;
+  const printable = path.replace(/\p{Cc}/gu, '?');
+  return `  ${printable}${claim === undefined ? '' : ` (claim ${claim.namespace}/${claim.name})`}\n`;
+}
+
+/** Names the volumes. On a terminal it asks before any is deleted, and throws unless the answer is yes. */
+export async function confirmVolumes({ deleted, kept }: VolumePlan, isConfirmed: boolean): Promise<void> {
+  const { stdin: input, stderr: output } = process;
+  if (kept.some(isVolume)) output.write(`These volumes are kept:\n${kept.filter(isVolume).map(describe).join('')}`);
+  if (deleted.length === 0) return;
+  output.write(
+    `--clean deletes the data of these volumes (--keep-volumes keeps it):\n${deleted.map(describe).join('')}`,
+  );
+  if (isConfirmed || !input.isTTY || !output.isTTY) return;
+  const prompt = createInterface({ input, output, terminal: false });
+  output.write('Delete them? [y/N] ');
+  const { value: answer = '' } = await prompt[Symbol.asyncIterator]().next();
+  prompt.close();
+  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('--clean: cancelled, nothing was changed');
+}

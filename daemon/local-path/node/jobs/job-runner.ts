@@ -1,0 +1,121 @@
+import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { KeyedMutex } from '../../../lib/mutex.ts';
+import { own } from '../../../lib/own-keys.ts';
+import type { JobReply, JobRequest } from '../../rules/job.ts';
+import { operationOf } from '../../rules/operation.ts';
+import { type JobName, roleOf, ruleOf } from '../../rules/step-table.ts';
+import type { Job, JobHost } from './job.ts';
+
+/** How long a request waits for its job to end. */
+const answerAfterMs = 500;
+/** A job outlives an election or a broken connection, but not a leader that has lost interest. */
+const abandonAfterMs = 300_000;
+
+interface RunningJob {
+  /** The operation's ID and the job's name. */
+  readonly id: string;
+  readonly ending: AbortController;
+  readonly abandon: NodeJS.Timeout;
+  ended: Promise<void>;
+  reply: JobReply;
+}
+
+/** Runs the jobs of volume operations: for each volume, one at a time as its source and one as its target. */
+export class JobRunner {
+  readonly #host: JobHost;
+  readonly #table: Readonly<Record<JobName, Job>>;
+  readonly #running = new Map<string, RunningJob>();
+  readonly #starts = new KeyedMutex();
+  #isStopped = false;
+
+  constructor(host: JobHost, table: Readonly<Record<JobName, Job>>) {
+    this.#host = host;
+    this.#table = table;
+  }
+
+  /** Starts the job unless it runs, and says how it stands. Rejects if the volume does not order it. */
+  async poll(request: JobRequest): Promise<JobReply> {
+    const role = roleOf(request.job);
+    if (role === undefined) return { state: 'Failed', error: `its balsad has no job "${request.job}": upgrade it` };
+    const slot = `${request.volume}/${role}`;
+    const running = await this.#starts.run(slot, () => this.#start(slot, request));
+    running.abandon.refresh();
+    await Promise.race([running.ended, sleep(answerAfterMs, undefined, { ref: false })]);
+    if (this.#isStopped) throw new Error('the kubelet is stopping');
+    if (running.reply.state !== 'Running') this.#remove(slot, running);
+    return running.reply;
+  }
+
+  /** Starts the job again with a stream, which `accept` returns once the order has been checked. */
+  async startWithStream(request: JobRequest, accept: () => Duplex): Promise<void> {
+    const role = roleOf(request.job);
+    if (role === undefined) throw new Error(`its balsad has no job "${request.job}": upgrade it`);
+    const slot = `${request.volume}/${role}`;
+    await this.#starts.run(slot, () => this.#start(slot, request, accept));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    const all = [...this.#running];
+    for (const [slot, running] of all) this.#remove(slot, running);
+    await Promise.all(all.map(([, { ended }]) => ended));
+  }
+
+  #remove(slot: string, running: RunningJob): void {
+    clearTimeout(running.abandon);
+    running.ending.abort(new Error('the job was ended'));
+    if (this.#running.get(slot) === running) this.#running.delete(slot);
+  }
+
+  async #start(slot: string, request: JobRequest, accept?: () => Duplex): Promise<RunningJob> {
+    const id = `${request.operation}/${request.job}`;
+    const previous = this.#running.get(slot);
+    if (previous?.id === id && accept === undefined) return previous;
+    const { kubelet, nodeName } = this.#host;
+    const volume = await kubelet.client.get(persistentvolumes, { name: request.volume });
+    const operation = operationOf(volume);
+    const role = operation && own(ruleOf(operation).jobs, request.job);
+    if (operation?.id !== request.operation || role === undefined || operation[role].node !== nodeName)
+      throw new Error(`the volume ${request.volume} does not order the job "${request.job}" on this node`);
+    if (this.#isStopped) throw new Error('the kubelet is stopping');
+    if (previous !== undefined) this.#remove(slot, previous);
+    const running: RunningJob = {
+      id,
+      ending: new AbortController(),
+      abandon: setTimeout(() => this.#remove(slot, running), abandonAfterMs).unref(),
+      ended: Promise.resolve(),
+      reply: { state: 'Running' },
+    };
+    const { signal } = running.ending;
+    const stream = accept?.();
+    signal.addEventListener('abort', () => stream?.destroy());
+    running.ended = (async () => {
+      try {
+        await previous?.ended;
+        signal.throwIfAborted();
+        const result = await this.#table[request.job as JobName]({
+          ...this.#host,
+          volume,
+          operation,
+          input: request.input,
+          stream,
+          signal,
+          report(progress, waitingFor) {
+            if (running.reply.state === 'Running') running.reply = { state: 'Running', progress, waitingFor };
+          },
+        });
+        running.reply = { state: 'Done', result };
+      } catch (err) {
+        if (!signal.aborted)
+          kubelet.logger.warn({ err, volume: request.volume, job: request.job }, 'a volume job failed');
+        running.reply = { state: 'Failed', error: errorMessage(err) };
+      }
+      stream?.unpipe().resume().end();
+    })();
+    this.#running.set(slot, running);
+    return running;
+  }
+}

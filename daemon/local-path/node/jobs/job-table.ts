@@ -1,0 +1,30 @@
+import type { JobName } from '../../rules/step-table.ts';
+import { backUp } from '../backup/back-up.ts';
+import { restore } from '../backup/restore.ts';
+import { surveySource, surveyTarget } from '../copy/checks.ts';
+import { receive, send } from '../copy/copy-jobs.ts';
+import type { Job } from './job.ts';
+import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
+import { checkSource, fenceSource, removeSource } from './source.ts';
+import { fillWithNothing, finish, install, undo } from './staging.ts';
+
+/** The code of each job. The table of steps says when a job may run, and on which node. */
+export const jobs: Readonly<Record<JobName, Job>> = {
+  'survey-source': surveySource,
+  'survey-target': surveyTarget,
+  send,
+  receive,
+  'back-up': backUp,
+  restore,
+  'fill-with-nothing': fillWithNothing,
+  fence: fenceSource,
+  install,
+  finish,
+  'remove-source': removeSource,
+  'check-source': checkSource,
+  undo,
+  'confirm-loss': confirmLoss,
+  'adopt-copy': adoptCopy,
+  identify: identifyVolume,
+  'discard-copy': discardCopy,
+};

@@ -1,0 +1,172 @@
+// New files of a volume are gathered beside its directory, and take its place only when they are whole and on disk.
+
+import { basename, dirname, join } from 'node:path';
+import { argv } from '../../../lib/argv.ts';
+import { ifMissing } from '../../../lib/errors.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { runProgram } from '../../../lib/run-program.ts';
+import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../rules/operation.ts';
+import { generationOf, localPathOf } from '../../rules/volume.ts';
+import { makeDirectory, openDirectory, removeDirectory, renameDirectory, whyNotRenamed } from '../disk/backing.ts';
+import { recordDirectory, recordParent, removeRecord } from '../disk/directories.ts';
+import { recordDisk, whyNotMounted } from '../disk/disks.ts';
+import { fenceOf } from '../disk/fence.ts';
+import {
+  generationOnDisk,
+  identityFile,
+  inspectVolume,
+  removeIdentity,
+  whyMissing,
+  writeIdentity,
+} from '../disk/identity.ts';
+import { stagingDirectoriesIn } from '../disk/leftovers.ts';
+import type { JobContext } from './job.ts';
+
+const syncTimeoutMs = 3_600_000;
+
+/** An operation's directory on the target. Which entries exist tells how far it has come. */
+export function stagingOf(operation: VolumeOperation) {
+  const directory = stagingDirectoryOf(operation);
+  return {
+    directory,
+    /** The new files, until they are installed. */
+    incoming: join(directory, 'incoming'),
+    /** An empty directory that says that the new files are whole. */
+    filled: join(directory, 'filled'),
+    /** The old files of a restore in place, until the commit. */
+    replaced: join(directory, 'replaced'),
+    replacedIdentity: join(directory, 'replaced-identity'),
+  };
+}
+
+const filesOf = ({ operation, signal }: JobContext) => isolatedFiles(operation.target.path, { signal });
+
+const exists = async (context: JobContext, path: string): Promise<boolean> =>
+  (await filesOf(context).lstat(path).catch(ifMissing(undefined))) !== undefined;
+
+async function renameIfThere(context: JobContext, from: string, to: string): Promise<void> {
+  if (await exists(context, from)) await filesOf(context).renameDurably(from, to);
+}
+
+const replacesFiles = (operation: VolumeOperation): boolean => isInPlace(operation) && !operation.isRecovery;
+
+/** A move begins with a check of its source, so what earlier moves have left is not the last copy. It would take the room. */
+async function removeEarlierCopies(context: JobContext): Promise<void> {
+  const { target } = context.operation;
+  for (const directory of await stagingDirectoriesIn(dirname(target.path))) {
+    const id = basename(directory).slice(`${target.volume}.`.length);
+    const earlier = { ...context, operation: { ...context.operation, id } };
+    const { directory: own, replaced } = stagingOf(earlier.operation);
+    if (own === directory && !(await exists(context, replaced))) await removeStaging(earlier);
+  }
+}
+
+/** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
+export async function openStaging(context: JobContext, neededBytes = 0): Promise<string> {
+  const { operation, volume, dataDir, signal } = context;
+  const { path } = operation.target;
+  const { directory, incoming, filled } = stagingOf(operation);
+  const unmounted = await whyNotMounted(dataDir, operation.target);
+  if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
+  if (!replacesFiles(operation) && (await exists(context, path)))
+    throw new Error(
+      operation.type === 'Import'
+        ? `${path} exists already: move it away, unless it is the old cluster's`
+        : `${path} holds an earlier copy of the volume: delete it, or move it away. See balsactl volume list`,
+    );
+  if (isInPlace(operation) && (await generationOnDisk(path, signal)) >= operation.generation)
+    throw new Error(`${path} is newer than this order`);
+  const problem = await whyNotRenamed(path);
+  if (problem !== undefined) throw new Error(`${path} cannot be replaced: ${problem}`);
+  if (operation.type === 'Move' && !(await exists(context, directory))) await removeEarlierCopies(context);
+  await recordParent(dataDir, operation.target);
+  await filesOf(context).mkdir(dirname(path), { recursive: true });
+  await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
+  await removeDirectory(filled, signal);
+  await makeDirectory(incoming, volume, signal, neededBytes);
+  return filesOf(context).realpath(incoming);
+}
+
+/** Writes a file system's cache to its disk. */
+const syncFileSystem = (path: string, signal: AbortSignal): Promise<unknown> =>
+  runProgram('sync', argv`-f ${path}`, { signal, timeoutMs: syncTimeoutMs });
+
+/** Declares the new files whole, once they are on disk. */
+export async function closeStaging(context: JobContext): Promise<void> {
+  const { directory, incoming, filled } = stagingOf(context.operation);
+  await syncFileSystem(incoming, context.signal);
+  await filesOf(context).mkdir(filled, { recursive: true });
+  await filesOf(context).sync(directory);
+}
+
+/** Puts the new files at the volume's path, and gives them the next identity. */
+export function install(context: JobContext): Promise<void> {
+  const { kubelet, operation, volume, dataDir, signal } = context;
+  const { target, generation, id } = operation;
+  const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
+  return kubelet.localPaths.exclusive(target.volume, async () => {
+    if (!(await exists(context, filled))) throw new Error(`the new files are not in ${incoming}: is the disk mounted?`);
+    if (await exists(context, incoming)) {
+      if (await exists(context, target.path)) {
+        if (!replacesFiles(operation) || (await fenceOf(dataDir, target.volume)) !== id)
+          throw new Error(`${target.path} is kept: it may be in use`);
+        await renameDirectory(target.path, replaced, signal);
+      }
+      await renameIfThere(context, identityFile(target.path), replacedIdentity);
+      await renameDirectory(incoming, target.path, signal);
+    }
+    await openDirectory(target.path, volume, signal);
+    await recordDisk(dataDir, target);
+    await writeIdentity(target, generation);
+    await recordDirectory(dataDir, target);
+  });
+}
+
+/** The marker goes first: without it, nothing takes what is left for a whole copy. */
+async function removeStaging(context: JobContext): Promise<void> {
+  const { directory, incoming, filled, replaced } = stagingOf(context.operation);
+  if (!(await exists(context, directory))) return;
+  await removeDirectory(filled, context.signal);
+  await filesOf(context).sync(directory);
+  for (const path of [incoming, replaced, directory]) await removeDirectory(path, context.signal);
+}
+
+/** For an import that was given up: drops what has arrived, and declares an empty directory whole. */
+export async function fillWithNothing(context: JobContext): Promise<void> {
+  if (context.operation.type !== 'Import' || !context.operation.isGivenUp) throw new Error('nobody has given it up');
+  await removeStaging(context);
+  await openStaging(context);
+  await closeStaging(context);
+}
+
+/** After the commit: lets waiting pods in, and removes the files that were replaced. */
+export async function finish(context: JobContext): Promise<void> {
+  const { operation, volume, workers, nodeName, signal } = context;
+  const { target, generation } = operation;
+  if (localPathOf(volume)?.node !== nodeName || generationOf(volume) < generation)
+    throw new Error('the operation has not been committed');
+  const problem = whyMissing(await inspectVolume(target, signal), generation);
+  if (problem !== undefined) throw new Error(`the old files are kept, because ${target.path} ${problem}`);
+  workers.wakeAll();
+  await removeStaging(context);
+}
+
+/** Before the commit: takes the new files away, and puts the old ones back. */
+export async function undo(context: JobContext): Promise<void> {
+  const { kubelet, operation, dataDir, signal } = context;
+  const { target } = operation;
+  const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
+  if (operation.keepsInstalled && (await generationOnDisk(target.path, signal)) >= operation.generation) return;
+  await kubelet.localPaths.exclusive(target.volume, async () => {
+    if (!(await exists(context, filled))) return;
+    if (!(await exists(context, incoming))) {
+      await removeIdentity(target);
+      await renameDirectory(target.path, incoming, signal);
+    }
+    if (await exists(context, replaced)) await renameDirectory(replaced, target.path, signal);
+    await renameIfThere(context, replacedIdentity, identityFile(target.path));
+    if (!isInPlace(operation)) await removeRecord(dataDir, target.volume);
+  });
+  if (await exists(context, replaced)) throw new Error(`the volume's old files are in ${replaced}`);
+  await removeStaging(context);
+}

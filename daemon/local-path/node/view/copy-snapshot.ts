@@ -1,0 +1,99 @@
+// The snapshot of a volume whose file system takes none: a copy beside it, of which only the last changes are made during the freeze.
+import { join } from 'node:path';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from '../copy/copy-program.ts';
+import { listLive, listStopped } from '../copy/listing.ts';
+import { commonOptions, confined, run, scopes } from '../copy/receiver.ts';
+import { requireOnDisk, whileRoomLasts } from '../copy/room.ts';
+import { wrapped } from '../copy/sender.ts';
+import * as scripts from '../copy/staged-copy.ts';
+import { countLocalPath } from '../disk/measure.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { freezeLimitSeconds } from './freezer.ts';
+import { allEnded, reserveBytesAt, watchRoom } from './instant.ts';
+import { type Method, type Place, snapshotIn } from './snapshots.ts';
+import { blocksLinks, viewPathOf, wrapperFor } from './view-mount.ts';
+
+/** A live pass that is shorter leaves nothing to gain. */
+const shortPassMs = 300;
+const maxLivePasses = 6;
+const maxInterruptions = 3;
+
+/** The first copies in flight on this node will take up to so much. */
+let promisedBytes = 0;
+
+/** Returns how long rsync ran. `First` copies into an empty directory, which needs no comparison. */
+async function pass(context: JobContext, place: Place, kind: 'First' | 'Live' | 'Last', signal: AbortSignal) {
+  const view = viewPathOf(context.operation.source);
+  const wrap = wrapperFor({ directory: place.directory }, view);
+  const copy = { path: snapshotIn(place.scratch), lists: join(place.scratch, 'lists'), signal };
+  const listSource = async (): Promise<void> => {
+    const list = shell(`exec 3>"$2/now/listed"\n${kind === 'Last' ? listStopped : listLive}`, view, copy.lists);
+    succeeded('cannot list the files', await runCopyProgram(wrapped(wrap, list), signal));
+    await run(copy, `exec 3<"$2/now/listed"\n${scripts.storeListing}`);
+  };
+  await run(copy, scripts.begin);
+  await allEnded([listSource(), run(copy, scripts.listStaged)]);
+  const scope = await run(copy, scripts.plan, '');
+  if (scope === 'none') return 0;
+  const selection =
+    scope === 'some'
+      ? [...scopes.some, `--files-from=${join(copy.lists, 'now/names')}`]
+      : scopes.all.filter((option) => kind !== 'First' || option !== '--checksum');
+  const rsync = shell(confined, copy.path, ...commonOptions, '--whole-file', ...selection, `${view}/`, './');
+  const began = performance.now();
+  checkRsync(await runCopyProgram(wrapped(wrap, rsync), signal), kind === 'Last' ? [] : [rsyncExits.vanished]);
+  const transferMs = performance.now() - began;
+  if (kind !== 'Last') await run(copy, scripts.record);
+  return transferMs;
+}
+
+/** Copies while the pods run, as long as each pass is shorter than the one before. Rejects if the last would outlast a freeze. */
+async function livePasses(context: JobContext, place: Place, first: 'First' | 'Live', signal: AbortSignal) {
+  let [lastMs, passes, interruptions] = [Number.POSITIVE_INFINITY, 0, 0];
+  for (let kind = first; passes < maxLivePasses; kind = 'Live') {
+    // A file that shrinks while rsync reads it interrupts the pass.
+    const ms = await pass(context, place, kind, signal).catch((error: unknown) => {
+      if (!(error instanceof Interrupted) || ++interruptions > maxInterruptions) throw error;
+    });
+    if (ms === undefined) continue;
+    const isDone = ms < shortPassMs || ms > lastMs * 0.8;
+    [lastMs, passes] = [ms, passes + 1];
+    if (isDone) break;
+  }
+  if (lastMs > freezeLimitSeconds * 1000)
+    throw new Error(
+      `copying the files that keep changing takes ${Math.round(lastMs / 1000)} s, and its pods are frozen for ${freezeLimitSeconds} s at most`,
+    );
+}
+
+export function copySnapshot(context: JobContext, place: Place): Method {
+  const { directory, scratch, signal } = place;
+  const copyLive = async (first: 'First' | 'Live', signal: AbortSignal): Promise<void> => {
+    const full = new AbortController();
+    const endWatch = watchRoom(context, place, () => full.abort(new Error('its copy would have filled the disk')));
+    await whileRoomLasts({ ...context, signal: AbortSignal.any([signal, full.signal]) }, (signal) =>
+      livePasses(context, place, first, signal),
+    ).finally(endWatch);
+  };
+  return {
+    freezes: 'pods',
+    async check() {
+      const view = viewPathOf(context.operation.source);
+      if (!(await blocksLinks(wrapperFor({ directory }, view), view, signal)))
+        throw new Error('a copy needs nosymfollow, and so Linux 5.10');
+      const usedBytes = await countLocalPath(directory, 'bytes', { signal, isLowPriority: true });
+      promisedBytes += usedBytes;
+      try {
+        await requireOnDisk(context, promisedBytes + 2 * (await reserveBytesAt(place)));
+        await isolatedFiles(scratch, { signal }).mkdir(snapshotIn(scratch), { mode: 0o700 });
+        await copyLive('First', signal);
+      } finally {
+        promisedBytes -= usedBytes;
+      }
+    },
+    catchUp: (signal) => copyLive('Live', signal),
+    take: (signal) => pass(context, place, 'Last', signal),
+    snapshot: { directory: snapshotIn(scratch) },
+  };
+}

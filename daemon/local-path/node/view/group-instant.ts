@@ -1,0 +1,111 @@
+// The claims of a pod are backed up at one moment. Each has a job of its own, and the last that is ready takes the snapshots of all.
+import { randomBytes } from 'node:crypto';
+import { errorMessage } from '../../../lib/errors.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { withHooks } from './backup-hooks.ts';
+import { allEnded, type Prepared, takeFrozen, usersOfAll } from './instant.ts';
+import { cleanUp } from './leftovers.ts';
+import { ViewRecord } from './view-record.ts';
+
+/** The leader starts the jobs together. */
+const joinTimeoutMs = 60_000;
+
+/** Each volume can still be backed up by itself. */
+export class NotTogether extends Error {
+  /** The snapshots may be half made. */
+  readonly wasTried: boolean;
+
+  constructor(message: string, wasTried = false) {
+    super(message);
+    this.wasTried = wasTried;
+  }
+}
+
+export interface GroupSeat {
+  /** Resolves when the snapshots of all volumes are taken. A volume that no pod can write needs none. */
+  takeTogether(volume: Prepared | undefined): Promise<void>;
+  /** The others go on without this volume, unless it has taken part. */
+  leave(): void;
+}
+
+/** Rejects with `NotTogether`, or with the failure of a hook. */
+async function takeAll(volumes: readonly Prepared[]): Promise<void> {
+  const [first] = volumes;
+  if (first === undefined) return;
+  const signal = AbortSignal.any(volumes.map(({ context }) => context.signal));
+  const context = { ...first.context, signal };
+  const giveUp = (error: unknown): never => {
+    throw new NotTogether(errorMessage(error), true);
+  };
+  await allEnded(volumes.map(({ method }) => method.catchUp?.(signal))).catch(giveUp);
+  const record = ViewRecord.open(context.dataDir, `group.${randomBytes(4).toString('hex')}`);
+  const notes: string[] = [];
+  try {
+    const { directory } = first.options.place;
+    const hooks = { users: await usersOfAll(volumes), record, notes, directory, allowsFsfreeze: false };
+    await withHooks(context, hooks, () => takeFrozen(volumes, record, signal).catch(giveUp));
+  } catch (error) {
+    if (signal.aborted) giveUp(signal.reason);
+    throw error;
+  } finally {
+    for (const { options } of volumes) options.notes.push(...notes);
+    await cleanUp(context, record);
+  }
+}
+
+class Group {
+  readonly joined = new Set<string>();
+  readonly ready = new Map<string, Prepared | undefined>();
+  readonly taken: Promise<void>;
+  #decide: ((outcome: () => Promise<void>) => void) | undefined;
+
+  constructor() {
+    this.taken = new Promise((resolve) => {
+      this.#decide = (outcome) => resolve(outcome());
+    });
+    // A job that fails early never asks.
+    void Promise.allSettled([this.taken]);
+  }
+
+  /** Only the first call counts. */
+  decide(outcome: () => Promise<void>): void {
+    this.#decide?.(outcome);
+    this.#decide = undefined;
+  }
+
+  fail(message: string): void {
+    this.decide(() => Promise.reject(new NotTogether(message)));
+  }
+}
+
+/** The groups whose jobs have not all begun, by the operation's ID. */
+const gathering = new Map<string, Group>();
+
+function gather(id: string): Group {
+  const group = new Group();
+  gathering.set(id, group);
+  setTimeout(() => {
+    if (gathering.get(id) !== group) return;
+    gathering.delete(id);
+    group.fail('the backup of one of them has not begun');
+  }, joinTimeoutMs).unref();
+  return group;
+}
+
+/** Undefined for a volume that is backed up by itself. */
+export function joinGroup({ operation, volume, signal }: JobContext): GroupSeat | undefined {
+  const { id, group: volumes, source } = operation;
+  if (volumes === undefined) return undefined;
+  const group = gathering.get(id) ?? gather(id);
+  if (group.joined.add(source.volume).size === volumes.length) gathering.delete(id);
+  const leave = (): void => group.fail(`no snapshot of the claim ${volume.spec.claimRef?.name} was taken`);
+  signal.addEventListener('abort', leave, { once: true });
+  return {
+    takeTogether(prepared) {
+      if (group.ready.set(source.volume, prepared).size === volumes.length)
+        group.decide(() => takeAll([...group.ready.values()].flatMap((each) => each ?? [])));
+      return group.taken;
+    },
+    leave,
+  };
+}

@@ -1,0 +1,166 @@
+// Takes the snapshot of one instant, and keeps it from filling the disk.
+import { dirname } from 'node:path';
+import { unlessAborted } from '../../../lib/bounded-wait.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { every } from '../../../lib/periodic.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { type Freeze, freezeLimitSeconds, freezeOfPods, thaw, whileFrozen } from './freezer.ts';
+import { lock, within } from './locks.ts';
+import type { DirectoryWatch } from './pod-freezes.ts';
+import { type Method, type Place, removeScratch } from './snapshots.ts';
+import { runBriefly } from './view-mount.ts';
+import type { ViewRecord } from './view-record.ts';
+import { usersOf, type VolumeUser } from './volume-users.ts';
+
+const startTimeoutMs = 10_000;
+const roomIntervalMs = 1000;
+
+export interface InstantOptions {
+  readonly place: Place;
+  readonly record: ViewRecord;
+  readonly watch: DirectoryWatch;
+  readonly notes: string[];
+}
+
+export const noSnapshot = (cause: unknown): string => `no snapshot of the volume was taken: ${errorMessage(cause)}`;
+
+/** A snapshot takes space as the pods overwrite their files. It must leave them 2% of the disk, or 512 MiB. */
+export async function reserveBytesAt({ scratch, signal }: Place): Promise<number> {
+  const { blocks, bsize } = await isolatedFiles(scratch, { signal }).statfs(scratch);
+  return Math.min(blocks * bsize * 0.02, 512 * 2 ** 20);
+}
+
+async function hasRoom(place: Place, reserves: number): Promise<boolean> {
+  const { bavail, bsize } = await isolatedFiles(place.scratch, place).statfs(place.scratch);
+  return bavail * bsize >= reserves * (await reserveBytesAt(place));
+}
+
+/** Calls `onFull` when a snapshot should give its space back. Returns the end of the watch. */
+export function watchRoom({ kubelet: { logger } }: JobContext, place: Place, onFull: () => void): () => void {
+  const timer = every(roomIntervalMs, { logger }, async () => {
+    // A disk that does not answer is the reader's to report.
+    if (!(await hasRoom(place, 1).catch(() => true))) onFull();
+  });
+  return () => void timer.stop();
+}
+
+const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
+  isolatedFiles(path, { signal }).mkdir(path, { recursive: true, mode: 0o700 });
+
+/** Does all that needs no freeze. Returns those of `methods` that are left to try, and notes why none is. */
+export async function prepareInstant({ place, record, notes }: InstantOptions, methods: Method[]): Promise<Method[]> {
+  const { directory, scratch, signal } = place;
+  try {
+    if (methods.length === 0) return [];
+    await makeDirectory(dirname(scratch), signal);
+    await record.owe({ scratch });
+    await makeDirectory(scratch, signal);
+    if (!(await hasRoom(place, 2))) throw new Error('its disk is nearly full');
+    await firstThatPasses(methods, signal);
+    // What is written now need not be written during the freeze.
+    await runBriefly(['sync', '-f', directory], { signal });
+    return methods;
+  } catch (error) {
+    signal.throwIfAborted();
+    notes.push(noSnapshot(error));
+    if (record.debts.scratch !== undefined) await removeScratch(scratch, signal);
+    return [];
+  }
+}
+
+/** Drops methods from the front until one passes its check. Rejects with the last one's reason. */
+async function firstThatPasses(methods: Method[], signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const [method] = methods as [Method];
+    try {
+      return await method.check();
+    } catch (error) {
+      if (methods.length === 1 || signal.aborted) throw error;
+      methods.shift();
+    }
+  }
+}
+
+/** A volume that is ready for its snapshot. */
+export interface Prepared {
+  readonly context: JobContext;
+  readonly options: InstantOptions;
+  readonly method: Method;
+}
+
+async function withFreeze(freeze: Freeze, record: ViewRecord, signal: AbortSignal, task: Method['take']) {
+  await record.owe({ freeze });
+  await whileFrozen(freeze, freezeLimitSeconds, signal, task).finally(async () => {
+    // The watchdog may have been killed.
+    await thaw(freeze);
+    await record.settle('freeze');
+  });
+}
+
+const takeOne = ({ options: { place, record }, method }: Prepared, signal: AbortSignal): Promise<unknown> =>
+  method.freezes === 'pods'
+    ? method.take(signal)
+    : withFreeze({ kind: 'file-system', paths: [place.directory] }, record, signal, method.take);
+
+/** Rejects only when all have ended. */
+export async function allEnded(tasks: readonly (Promise<unknown> | undefined)[]): Promise<void> {
+  for (const result of await Promise.allSettled(tasks)) if (result.status === 'rejected') throw result.reason;
+}
+
+/** The pods of all the volumes, each once. */
+export async function usersOfAll(volumes: readonly Prepared[]): Promise<VolumeUser[]> {
+  const users = (await Promise.all(volumes.map(({ context }) => usersOf(context, context.operation.source)))).flat();
+  users.sort((a, b) => Number(a.uid > b.uid) - Number(a.uid < b.uid) || Number(a.mayWrite) - Number(b.mayWrite));
+  return [...new Map(users.map((user) => [user.uid, user])).values()];
+}
+
+/** Takes the snapshots of one namespace's volumes in one freeze. `record` notes the freeze of their pods. */
+export async function takeFrozen(volumes: readonly Prepared[], record: ViewRecord, signal: AbortSignal): Promise<void> {
+  const [{ context, method }] = volumes as [Prepared];
+  const { kubelet, volume, dataDir } = context;
+  // One freeze at a time on the node, and the namespaces take turns.
+  const unlock = await lock([`${dataDir}/${volume.spec.claimRef?.namespace}`, dataDir], signal);
+  const watches = volumes.map(({ options }) => options.watch);
+  try {
+    if (!(await unlessAborted(within(startTimeoutMs, Promise.all(watches.map((watch) => watch.close()))), signal)))
+      throw new Error('a container is still starting');
+    const uids = (await usersOfAll(volumes)).map(({ uid }) => uid);
+    const takeAll: Method['take'] = (signal) => allEnded(volumes.map((each) => takeOne(each, signal)));
+    const freezesPods = volumes.length > 1 || method.freezes === 'pods';
+    await kubelet.freezes.during(uids, () =>
+      freezesPods ? withFreeze(freezeOfPods(uids, kubelet.cgroups), record, signal, takeAll) : takeAll(signal),
+    );
+  } finally {
+    for (const watch of watches) watch.open();
+    unlock();
+  }
+}
+
+/** Returns the method that has taken the snapshot, or notes why none has. */
+export async function takeInstant(
+  context: JobContext,
+  options: InstantOptions,
+  [method, ...others]: readonly Method[],
+): Promise<Method | undefined> {
+  if (method === undefined) return undefined;
+  const { place, notes } = options;
+  try {
+    await takeFrozen([{ context, options, method }], options.record, context.signal);
+    return method;
+  } catch (error) {
+    place.signal.throwIfAborted();
+    try {
+      await removeScratch(place.scratch, place.signal);
+      // btrfs refuses the snapshot of a subvolume that has a swap file. A freeze that ran out is not repeated.
+      if (others.length === 0 || (error as Error).cause === undefined) throw error;
+      await makeDirectory(place.scratch, place.signal);
+      await firstThatPasses(others, place.signal);
+    } catch {
+      place.signal.throwIfAborted();
+      notes.push(noSnapshot(error));
+      return undefined;
+    }
+    return takeInstant(context, options, others);
+  }
+}

@@ -1,0 +1,163 @@
+// The ways in which a file system can keep one instant of a volume.
+import { readFile, realpath } from 'node:fs/promises';
+import { basename, dirname, join, relative } from 'node:path';
+import { isBelow, mountOf } from '../../../kubelet/mount-table.ts';
+import { ifMissing } from '../../../lib/errors.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { removeDirectory } from '../disk/backing.ts';
+import { identitiesDirectory } from '../disk/identity.ts';
+import { runBriefly, type ViewSource, viewsDirectory, wrapperFor } from './view-mount.ts';
+import { snapshotsName } from './view-paths.ts';
+
+/** One way to take the snapshot of a volume. */
+export interface Method {
+  /** Which must stand still meanwhile. */
+  readonly freezes: 'pods' | 'file-system';
+  /** Runs before any hook. Rejects with the reason why `take` should not be tried. */
+  check(): Promise<void>;
+  /** Shortens `take`, after a wait since `check`. Rejects as `check` does. */
+  catchUp?(signal: AbortSignal): Promise<void>;
+  take(signal: AbortSignal): Promise<unknown>;
+  readonly snapshot: ViewSource;
+  /** If the snapshot has new inodes: the file that gets the list of the volume's own. */
+  readonly fileList?: string;
+}
+
+export interface Place {
+  /** The volume's real path. */
+  readonly directory: string;
+  /** The file that holds the volume's file system, and the volume's path in that. */
+  readonly image: { readonly file: string; readonly directory: string } | undefined;
+  /** A directory beside the volume, for the snapshot. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+const fileSystems = { xfs: 0x58465342, btrfs: 0x9123683e, bcachefs: 0xca451a4e };
+const subvolumeInode = 256;
+/** More files are not cloned within the limit of a freeze, so their pods are spared the attempt. */
+const maxClonedFiles = 20_000;
+
+/** The file behind a loop device; empty for any other device. */
+const backingFileOf = async (device: string): Promise<string> =>
+  (await readFile(`/sys/dev/block/${device}/loop/backing_file`, 'utf8').catch(ifMissing(''))).replace(/\n$/, '');
+
+export async function placeOf(path: string, name: string, signal: AbortSignal): Promise<Place> {
+  const files = isolatedFiles(path, { signal });
+  const [directory, parent] = [await files.realpath(path), await files.realpath(dirname(path))];
+  const mount = await mountOf(directory);
+  const file =
+    mount?.type === 'xfs' && mount.id !== (await mountOf(parent))?.id ? await backingFileOf(mount.device) : '';
+  const isImage = mount !== undefined && isBelow(file, parent);
+  const image = isImage ? { file, directory: join(mount.root, relative(mount.path, directory)) } : undefined;
+  return { directory, image, scratch: join(isImage ? parent : dirname(directory), snapshotsName, name), signal };
+}
+
+export const snapshotIn = (scratch: string): string => join(scratch, 'snapshot');
+
+/** The root of the btrfs subvolume that holds a directory, unless a mount hides it. */
+async function subvolumeOf({ directory, signal }: Place): Promise<string | undefined> {
+  const top = (await mountOf(directory))?.path;
+  for (let path = directory; ; path = dirname(path)) {
+    if ((await isolatedFiles(directory, { signal }).stat(path)).ino === subvolumeInode) return path;
+    if (path === top || path === '/') return undefined;
+  }
+}
+
+/** Volumes stay plain directories: the user's own snapshots of the disk would leave subvolumes out. */
+function btrfsSnapshot({ directory, scratch, signal }: Place, subvolume: string): Method {
+  const refuseSubvolumes = async (signal: AbortSignal): Promise<void> => {
+    const list = await runBriefly(['btrfs', 'subvolume', 'list', '-o', subvolume], { signal });
+    if (list.includes(`${basename(directory)}/`)) throw new Error('a snapshot would leave out its subvolumes');
+  };
+  return {
+    freezes: 'pods',
+    check: () => refuseSubvolumes(signal),
+    async take(signal) {
+      // It is writable, so that `rm` can remove it too.
+      await runBriefly(['btrfs', 'subvolume', 'snapshot', subvolume, snapshotIn(scratch)], { signal });
+      await refuseSubvolumes(signal);
+    },
+    snapshot: { directory: join(snapshotIn(scratch), relative(subvolume, directory)) },
+  };
+}
+
+/** Without GNU find there is no list, and the backup reads all files. */
+const cloneScript = `cd "$1"
+{ find "./$2" -type f -printf '%i:%C@ %T@ %s %P\\0' >"$3/files" || rm -f "$3/files"; } 2>/dev/null &
+cp -a --preserve=xattr --reflink=always -T "./$2" "$3/snapshot" && wait`;
+
+function reflinkCopy({ directory, scratch, signal }: Place): Method {
+  // Before Linux 5.18 a reflink needs both files in one mount. This one lacks the mounts below the volume.
+  const parent = join(viewsDirectory, 'volumes');
+  const wrap = wrapperFor({ directory: dirname(directory), isWritable: true }, parent);
+  const args = [parent, basename(directory), relative(dirname(directory), scratch)];
+  const count = `cd "$1" && find "./$2" 2>/dev/null | head -n ${maxClonedFiles + 1} | wc -l`;
+  return {
+    freezes: 'pods',
+    async check() {
+      await checkReflinks(scratch, signal);
+      if (Number(await runBriefly(wrap('/bin/sh', ['-c', count, 'sh', ...args]), { signal })) > maxClonedFiles)
+        throw new Error(
+          `it has more than ${maxClonedFiles} files, and cloning them would freeze its pods for too long`,
+        );
+    },
+    take: (signal) => runBriefly(wrap('/bin/sh', ['-c', cloneScript, 'sh', ...args]), { signal }),
+    snapshot: { directory: snapshotIn(scratch) },
+    fileList: join(scratch, 'files'),
+  };
+}
+
+function imageCopy({ scratch, signal }: Place, image: NonNullable<Place['image']>, isOnBtrfs: boolean): Method {
+  return {
+    freezes: 'file-system',
+    async check() {
+      // btrfs clones a nodatacow file, as an image is, only to another.
+      if (isOnBtrfs) await runBriefly(['chattr', '+C', scratch], { signal });
+      await checkReflinks(scratch, signal);
+    },
+    take: (signal) => runBriefly(['cp', '--reflink=always', '-T', image.file, snapshotIn(scratch)], { signal }),
+    snapshot: { image: snapshotIn(scratch), directory: image.directory },
+  };
+}
+
+async function checkReflinks(scratch: string, signal: AbortSignal): Promise<void> {
+  const probe = join(scratch, 'probe');
+  await isolatedFiles(scratch, { signal }).appendFile(probe, 'probe', { mode: 0o600 });
+  await runBriefly(['cp', '--reflink=always', probe, `${probe}.copy`], { signal }).catch((cause: unknown) => {
+    signal.throwIfAborted();
+    throw new Error('its file system, or cp, makes no reflinks', { cause });
+  });
+}
+
+/** The methods that may work for the volume, the best first. */
+export async function methodsFor(place: Place): Promise<Method[]> {
+  const { directory, image, scratch, signal } = place;
+  const type = (await isolatedFiles(directory, { signal }).statfs(dirname(dirname(scratch)))).type >>> 0;
+  if (!Object.values(fileSystems).includes(type)) return [];
+  if (image !== undefined) return [imageCopy(place, image, type === fileSystems.btrfs)];
+  // A disk of its own has no place for a snapshot that the pod would not see.
+  if ((await mountOf(directory))?.path === directory) return [];
+  const subvolume = type === fileSystems.btrfs ? await subvolumeOf(place) : undefined;
+  return [...(subvolume === undefined ? [] : [btrfsSnapshot(place, subvolume)]), reflinkCopy(place)];
+}
+
+/** Whether the volume's file system holds nothing else of the node's. */
+export async function hasOwnFileSystem({ directory, image }: Place, dataDir: string): Promise<boolean> {
+  const mount = await mountOf(directory);
+  if (image !== undefined) return true;
+  return (
+    mount?.path === directory && mount.root === '/' && mount.device !== (await mountOf(await realpath(dataDir)))?.device
+  );
+}
+
+/** Rejects while the disk is not mounted, so that the snapshot is not forgotten. */
+export async function removeScratch(scratch: string, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(scratch, { signal });
+  await files.stat(dirname(scratch)).catch(() => files.stat(identitiesDirectory(dirname(scratch))));
+  const snapshot = await files.lstat(snapshotIn(scratch)).catch(ifMissing(undefined));
+  // Much faster than `rm`, which would go through all files of the subvolume.
+  if (snapshot?.ino === subvolumeInode && (await files.statfs(scratch)).type >>> 0 === fileSystems.btrfs)
+    await runBriefly(['btrfs', 'subvolume', 'delete', snapshotIn(scratch)], { signal });
+  await removeDirectory(scratch, signal);
+}

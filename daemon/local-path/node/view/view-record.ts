@@ -1,0 +1,90 @@
+// What a view has yet to undo is on disk before it is done, so that a kubelet can undo it after a crash.
+import { readFile, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { namesIn } from '../../../kubelet/files.ts';
+import { ifMissing } from '../../../lib/errors.ts';
+import { isDiskFull, replaceFileAsync } from '../../../lib/replace-file.ts';
+import type { Freeze } from './freezer.ts';
+import type { PodHook } from './run-hook.ts';
+import { viewRecordsDirectory } from './view-paths.ts';
+
+export interface Debts {
+  readonly freeze?: Freeze | undefined;
+  readonly postHooks?: readonly PodHook[] | undefined;
+  /** A directory whose file system a hook may have frozen. */
+  readonly hookMayFreeze?: string | undefined;
+  /** The directory that holds a snapshot. */
+  readonly scratch?: string | undefined;
+}
+
+/** A damaged record owes nothing. */
+function parseDebts(text: string): Debts {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+/** The records of the views that are open in this process. */
+const open = new Set<string>();
+
+export class ViewRecord {
+  readonly #file: string;
+  #debts: Debts;
+
+  private constructor(file: string, debts: Debts) {
+    this.#file = file;
+    this.#debts = debts;
+  }
+
+  static open(dataDir: string, name: string): ViewRecord {
+    const file = join(viewRecordsDirectory(dataDir), name);
+    open.add(file);
+    return new ViewRecord(file, {});
+  }
+
+  /** The records that no open view has. */
+  static async leftovers(dataDir: string): Promise<ViewRecord[]> {
+    const records: ViewRecord[] = [];
+    for (const name of await namesIn(viewRecordsDirectory(dataDir))) {
+      const file = join(viewRecordsDirectory(dataDir), name);
+      if (open.has(file.replace(/\.new$/, ''))) continue;
+      const text = name.endsWith('.new') ? '' : await readFile(file, 'utf8').catch(ifMissing(''));
+      records.push(new ViewRecord(file, parseDebts(text)));
+    }
+    return records;
+  }
+
+  get name(): string {
+    return basename(this.#file);
+  }
+
+  get debts(): Debts {
+    return this.#debts;
+  }
+
+  /** Rejects, and owes no more, if the record cannot be written. */
+  async owe(debts: Debts): Promise<void> {
+    const all = { ...this.#debts, ...debts };
+    await replaceFileAsync(this.#file, JSON.stringify(all), 0o600, { directoryMode: 0o700 });
+    this.#debts = all;
+  }
+
+  /** Needs no disk space: on a full disk the record stays as it is, until nothing is owed. */
+  async settle(...keys: (keyof Debts)[]): Promise<void> {
+    const rest = Object.entries(this.#debts).filter(([key, value]) => value && !keys.includes(key as keyof Debts));
+    this.#debts = Object.fromEntries(rest);
+    if (rest.length === 0) await rm(this.#file, { force: true });
+    else await this.owe({}).catch(ifDiskFull);
+  }
+
+  /** What is still owed becomes a leftover. */
+  close(): void {
+    open.delete(this.#file);
+  }
+}
+
+function ifDiskFull(error: unknown): void {
+  if (!isDiskFull(error)) throw error;
+}

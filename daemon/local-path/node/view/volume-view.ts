@@ -1,0 +1,233 @@
+// What a backup or a copy reads of a volume, and how consistent that is. docs/internals/volume-operations.md has the design.
+import { randomBytes } from 'node:crypto';
+import { mountsBelow } from '../../../kubelet/mount-table.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { generationOf, missingMessage } from '../../rules/volume.ts';
+import { inspectVolume, whyMissing } from '../disk/identity.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { withHooks } from './backup-hooks.ts';
+import { type Comparison, comparisonWith, mappedInodes, rememberBackup } from './changes.ts';
+import { copySnapshot } from './copy-snapshot.ts';
+import { type GroupSeat, NotTogether } from './group-instant.ts';
+import { hookOf } from './hook-annotations.ts';
+import { type InstantOptions, noSnapshot, prepareInstant, takeInstant, watchRoom } from './instant.ts';
+import { cleanUp, releasePods } from './leftovers.ts';
+import { hasOwnFileSystem, type Method, methodsFor, placeOf, removeScratch } from './snapshots.ts';
+import { blocksLinks, runBriefly, type ViewSource, viewPathOf, type Wrap, wrapperFor } from './view-mount.ts';
+import { ViewRecord } from './view-record.ts';
+import { usersOf, type VolumeUser } from './volume-users.ts';
+
+export type { Comparison };
+export type Consistency = 'Instant' | 'Hooks' | 'Stopped' | 'Live';
+
+export interface VolumeView {
+  /** Exists only for wrapped programs, so it cannot be their `cwd`. */
+  readonly path: string;
+  /** The command line that runs a program for which `path` shows the volume, read-only and with nosymfollow. */
+  readonly wrap: Wrap;
+  /** The job's, and also aborted when a snapshot fills the disk. `use` is then called again, with the live volume. */
+  readonly signal: AbortSignal;
+  /** The result's consistency, unless a container starts or ends before `use` does: then that is `Live`. */
+  readonly expected: Consistency;
+  /** `previous` is the ID of the backup that the new one builds on. */
+  comparisonWith(previous: string): Promise<Comparison>;
+  /** Names the backup that was made of this view, for the next `comparisonWith`. */
+  recordAs(backup: string): void;
+}
+
+export interface ViewResult<T> {
+  readonly value: T;
+  readonly consistency: Consistency;
+  /** Sentences for the operation's outcome, without a final full stop. */
+  readonly notes: string[];
+}
+
+type Use<T> = (view: VolumeView) => Promise<T>;
+type Reading<T> = Omit<ViewResult<T>, 'notes'>;
+
+const diskIsFull = new Error('it would have filled the disk');
+
+/** For a volume that pods write while links are followed. Any user can ask for a clone and read it; a backup is better than none. */
+function refuseClone({ operation }: JobContext): void {
+  if (operation.type === 'Clone')
+    throw new Error('this node has no nosymfollow, which needs Linux 5.10: stop the pods of the volume to clone it');
+}
+
+/** Returns what `use` has returned, and the name that it has given to its backup. */
+async function show<T>(
+  context: JobContext,
+  { notes }: InstantOptions,
+  { source, fileList, expected }: { source: ViewSource; fileList?: string | undefined; expected: Consistency },
+  use: Use<T>,
+): Promise<{ value: T; backup: string | undefined; followsLinks: boolean }> {
+  const { operation, signal } = context;
+  const path = viewPathOf(operation.source);
+  const wrap = wrapperFor(source, path);
+  const followsLinks = !(await blocksLinks(wrap, path, signal));
+  if (followsLinks && (expected === 'Live' || expected === 'Hooks')) {
+    refuseClone(context);
+    notes.push('this node has no nosymfollow, so a link that a pod made meanwhile may have been followed');
+  }
+  let backup: string | undefined;
+  const value = await use({
+    path,
+    wrap,
+    signal,
+    expected,
+    comparisonWith: (previous) => comparisonWith(context, { path, wrap, fileList }, previous),
+    recordAs(name) {
+      backup = name;
+    },
+  });
+  return { value, backup, followsLinks };
+}
+
+async function readSnapshot<T>(context: JobContext, options: InstantOptions, method: Method, use: Use<T>) {
+  const full = new AbortController();
+  const signal = AbortSignal.any([context.signal, full.signal]);
+  const endWatch = watchRoom(context, options.place, () => full.abort(diskIsFull));
+  try {
+    const { snapshot: source, fileList } = method;
+    const { value, backup } = await show(
+      { ...context, signal },
+      options,
+      { source, fileList, expected: 'Instant' },
+      use,
+    );
+    if (backup !== undefined) await rememberBackup(context, { backup }, fileList);
+    return { value, consistency: 'Instant' } as const;
+  } catch (error) {
+    throw full.signal.aborted ? diskIsFull : error;
+  } finally {
+    endWatch();
+  }
+}
+
+const containerIds = (users: readonly VolumeUser[]): string =>
+  String(users.flatMap(({ containers }) => containers.map(({ id }) => id)).sort());
+
+const hasWriter = (users: readonly VolumeUser[]): boolean => users.some(({ mayWrite }) => mayWrite);
+
+async function readInPlace<T>(
+  context: JobContext,
+  options: InstantOptions,
+  { users, isQuiesced, steady }: { users: readonly VolumeUser[]; isQuiesced: boolean; steady: boolean },
+  use: Use<T>,
+): Promise<Reading<T>> {
+  const { place, watch } = options;
+  const { directory, signal } = place;
+  const fromMs = Date.now();
+  const mappedBefore = steady ? await mappedInodes(context, users) : [];
+  // The next write to a clean page shows in the file's times.
+  if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
+  const quiet = hasWriter(users) ? 'Hooks' : 'Stopped';
+  const expected = (!hasWriter(users) || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
+  const { value, backup, followsLinks } = await show(context, options, { source: { directory }, expected }, use);
+  const after = await usersOf(context, context.operation.source);
+  if (backup !== undefined) {
+    const inodes = [...new Set([...mappedBefore, ...(await mappedInodes(context, after))])];
+    const mapped = inodes.length > 0 ? { inodes, fromMs, untilMs: Date.now() } : undefined;
+    await rememberBackup(context, { backup, mapped });
+  }
+  const hasHeld = !watch.hasSeenStart && containerIds(after) === containerIds(users);
+  if (followsLinks && !hasHeld) refuseClone(context);
+  return { value, consistency: hasHeld ? expected : 'Live' };
+}
+
+async function readSteadily<T>(context: JobContext, options: InstantOptions, methods: Method[], use: Use<T>) {
+  const { place, record, notes } = options;
+  const { directory } = place;
+  const users = await usersOf(context, context.operation.source);
+  const allowsFsfreeze = methods.length === 0 && (await hasOwnFileSystem(place, context.dataDir));
+  const taken = await withHooks(context, { users, record, notes, directory, allowsFsfreeze }, async (isQuiesced) => {
+    const method = await takeInstant(context, options, methods);
+    return method ?? readInPlace(context, options, { users, isQuiesced, steady: true }, use);
+  });
+  return 'value' in taken ? taken : readSnapshot(context, options, taken, use);
+}
+
+/** The methods that may work, the best first. A clone is a copy already, and a privileged hook may freeze a file system of the volume's own. */
+async function methodsOf(context: JobContext, { place }: InstantOptions, users: VolumeUser[], wanted: ViewOptions) {
+  const mayFsfreeze = users.some(({ pod }) => hookOf(pod, 'pre')?.isPrivileged);
+  const isCopied =
+    context.operation.type === 'Backup' &&
+    hasWriter(users) &&
+    !wanted.acceptsLive &&
+    !(mayFsfreeze && wanted.seat === undefined && (await hasOwnFileSystem(place, context.dataDir)));
+  return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, place)] : [])];
+}
+
+/** Reads a volume at another moment than the other claims of its pods. */
+async function readApart<T>(context: JobContext, options: InstantOptions, methods: Method[], use: Use<T>) {
+  const { value } = await readSteadily(context, options, methods, (view) => use({ ...view, expected: 'Live' }));
+  return { value, consistency: 'Live' } as const;
+}
+
+async function readPrepared<T>(context: JobContext, options: InstantOptions, wanted: ViewOptions, use: Use<T>) {
+  const { seat } = wanted;
+  const users = await usersOf(context, context.operation.source);
+  const methods = await prepareInstant(options, await methodsOf(context, options, users, wanted));
+  if (seat === undefined) return readSteadily(context, options, methods, use);
+  const [method] = methods;
+  if (method === undefined && hasWriter(users)) seat.leave();
+  try {
+    await seat.takeTogether(method && { context, options, method });
+  } catch (error) {
+    context.signal.throwIfAborted();
+    if (!(error instanceof NotTogether)) throw error;
+    options.notes.push(`it is not of one moment with the other claims of its pods: ${error.message}`);
+    if (!error.wasTried || method === undefined) return readApart(context, options, methods, use);
+    await removeScratch(options.place.scratch, context.signal);
+    return readApart(context, options, [], use);
+  }
+  return method === undefined ? readSteadily(context, options, [], use) : readSnapshot(context, options, method, use);
+}
+
+async function read<T>(context: JobContext, options: InstantOptions, wanted: ViewOptions, use: Use<T>) {
+  try {
+    return await readPrepared(context, options, wanted, use);
+  } catch (error) {
+    if (error !== diskIsFull) throw error;
+    options.notes.push(noSnapshot(error));
+    await removeScratch(options.place.scratch, context.signal);
+    return (wanted.seat === undefined ? readSteadily : readApart)(context, options, [], use);
+  }
+}
+
+export interface ViewOptions {
+  /** Without it there is no hook, freeze or snapshot. */
+  readonly steady: boolean;
+  /** The volume is not copied where its file system takes no snapshot. */
+  readonly acceptsLive?: boolean | undefined;
+  /** With the other claims of its pods. */
+  readonly seat?: GroupSeat | undefined;
+}
+
+/** Lets `use` read the operation's source. */
+export async function withVolumeView<T>(context: JobContext, wanted: ViewOptions, use: Use<T>): Promise<ViewResult<T>> {
+  const { steady } = wanted;
+  const { kubelet, operation, volume, dataDir, signal } = context;
+  const { source } = operation;
+  const generation = source.volume === volume.metadata.name ? generationOf(volume) : 0;
+  const problem = whyMissing(await inspectVolume(source, signal), generation);
+  if (problem !== undefined) throw new Error(missingMessage(source, problem));
+  // An interrupted attempt's post hooks come before this one's pre hooks.
+  if (steady) await releasePods(context);
+  const name = `${source.volume}.${randomBytes(4).toString('hex')}`;
+  const place = await placeOf(source.path, name, signal);
+  const notes = (await mountsBelow(place.directory, isolatedFiles(source.path, { signal })))
+    .filter((point) => point !== place.directory)
+    .map((point) => `what is mounted on ${point} is left out`);
+  const record = ViewRecord.open(dataDir, name);
+  const watch = kubelet.freezes.watch(source.path);
+  const options = { place, record, watch, notes };
+  try {
+    const reading = steady
+      ? await read(context, options, wanted, use)
+      : await readInPlace(context, options, { users: await usersOf(context, source), isQuiesced: false, steady }, use);
+    return { ...reading, notes: [...new Set(notes)] };
+  } finally {
+    watch.end();
+    await cleanUp(context, record);
+  }
+}

@@ -1,0 +1,43 @@
+// What a claim asks of its backups' consistency, and which claims are backed up at one moment.
+import { claimsOf, isActive } from '../../apimachinery/claim-users.ts';
+import type { PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+
+/** Annotation of a claim. */
+export const consistencyAnnotation = 'balsa.io/backup-consistency';
+
+/** `Instant`: its pods are frozen briefly. `Stopped`: they are stopped for the whole backup. `Live`: a copy of changing files will do. */
+const choices = ['Instant', 'Stopped', 'Live'] as const;
+
+const askedBy = ({ metadata }: PersistentVolumeClaim): string =>
+  metadata.annotations?.[consistencyAnnotation] ?? 'Instant';
+
+/** Undefined for a value that is none of the choices. */
+export const consistencyOf = (claim: PersistentVolumeClaim): (typeof choices)[number] | undefined =>
+  choices.find((choice) => choice.toLowerCase() === askedBy(claim).toLowerCase());
+
+export const badConsistencyNote = `the annotation ${consistencyAnnotation} is ignored: it must be one of ${choices.join(', ')}`;
+
+export const liveCopyWarning = `a database may be damaged in it, because its files are of different moments. To stop the pods for backups, annotate the claim with ${consistencyAnnotation}=Stopped; to accept such copies, with ${consistencyAnnotation}=Live`;
+
+/**
+ * The claim, and those of `others` that pods use together with it, directly or through one another. A claim that accepts a live copy
+ * stays by itself. `pods` are those of its namespace.
+ */
+export function claimsAtOneMoment(
+  claim: PersistentVolumeClaim,
+  others: readonly PersistentVolumeClaim[],
+  pods: readonly Pod[],
+): PersistentVolumeClaim[] {
+  if (consistencyOf(claim) === 'Live') return [claim];
+  const candidates = new Map(
+    [...others, claim].filter((each) => consistencyOf(each) !== 'Live').map((each) => [each.metadata.name, each]),
+  );
+  const usedTogether = pods
+    .filter(isActive)
+    .map((pod) => claimsOf(pod).flatMap((name) => candidates.get(name) ?? []))
+    .filter((claims) => claims.length > 1);
+  const group = new Set([claim]);
+  for (const member of group)
+    for (const claims of usedTogether) if (claims.includes(member)) for (const other of claims) group.add(other);
+  return [...group];
+}

@@ -1,0 +1,37 @@
+// A backup keeps its claim's labels and annotations, by which Helm and other tools know the restored claim as theirs.
+import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+
+type ClaimMetadata = Pick<PersistentVolumeClaim['metadata'], 'labels' | 'annotations'>;
+
+/** These describe the claim's volume or an earlier manifest, and would mislead the binder or kubectl. */
+const leftOut = /^((pv|volume|volume\.(alpha|beta)|kubectl)\.kubernetes\.io\/|balsa\.io\/source-backup$)/;
+/** Every listing of the repository reads them. The shortest entries are kept. */
+const maxLength = 1024;
+
+function withinLimit(map: Readonly<Record<string, string>> = {}): Record<string, string> | undefined {
+  const entries = Object.entries(map).filter(([key]) => !leftOut.test(key));
+  let length = 0;
+  const kept = entries
+    .sort((a, b) => a.join().length - b.join().length)
+    .filter((entry) => {
+      length += entry.join().length;
+      return length <= maxLength;
+    });
+  return kept.length === 0 ? undefined : Object.fromEntries(kept);
+}
+
+/** Undefined if the claim has none. */
+export function encodeClaimMetadata({ metadata }: PersistentVolumeClaim): string | undefined {
+  const json = JSON.stringify({ labels: withinLimit(metadata.labels), annotations: withinLimit(metadata.annotations) });
+  return json === '{}' ? undefined : Buffer.from(json).toString('base64url');
+}
+
+/** Damaged text must not prevent a restore. */
+export function decodeClaimMetadata(text = ''): ClaimMetadata {
+  try {
+    const { labels, annotations } = JSON.parse(Buffer.from(text, 'base64url').toString());
+    return { labels: withinLimit(labels), annotations: withinLimit(annotations) };
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,50 @@
+// What the leader and two nodes say to each other while a volume is copied. docs/internals/volume-operations.md has the passes.
+import type { Progress } from './operation.ts';
+
+/** The input of the jobs `send` and `receive`: one pass over one stream. */
+export interface CopyPass {
+  /**
+   * - `Bulk`: most of the data, as fast as possible. Nothing relies on its result.
+   * - `Live`: what has changed since the last such pass, or else all that differs by checksum.
+   * - `Last`: the same once nothing writes, with a check of the result.
+   */
+  readonly kind: 'Bulk' | 'Live' | 'Last';
+  /** Compares the checksums of all files, whatever the earlier passes have seen. */
+  readonly comparesAll?: boolean;
+  /** The new files are declared whole afterwards, unless a `Last` pass finds a difference. */
+  readonly closes?: boolean;
+  /** A difference in link counts or times is accepted, and any other fails the pass. */
+  readonly isRepeated?: boolean;
+  /** rsync sends holes as zeros. */
+  readonly compresses?: boolean;
+  /** At the start of the pass. Without it the pass reports none. */
+  readonly progress?: Progress;
+}
+
+/** The result of those jobs. What no repetition would mend fails the job instead. */
+export interface PassResult {
+  /** Why the pass has to be repeated. */
+  readonly interruption?: string;
+  /** The sender's, on its view of the source. */
+  readonly notes?: readonly string[];
+  /** Of a `Last` pass: the copy is not yet equal to its source. */
+  readonly differs?: boolean;
+  /** How long rsync ran. */
+  readonly transferMs?: number;
+  readonly receivedBytes?: number;
+}
+
+/** The result of the job `survey-source`. */
+export interface CopySource {
+  /** Every change of a file changes its ctime. */
+  readonly tracksChanges: boolean;
+  /** Only if the job's input is `{ measures: true }`. */
+  readonly size?: CopySize;
+  /** With `size`: much of what rsync would send are holes. */
+  readonly isSparse?: boolean;
+}
+
+/** The input of the job `survey-target`. */
+export interface CopySize {
+  readonly usedBytes: number;
+}

@@ -1,0 +1,44 @@
+// How much room nodes have for new local-path volumes. docs/internals/storage.md says how they report it.
+import { isAbsolute, resolve } from 'node:path';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
+
+/** Annotation of a Node: a JSON list of its `DiskRoom`s. */
+export const roomAnnotation = 'balsa.io/local-path-room';
+/** Annotation of a Node, by the controller: a JSON list of the `path`s of local-path classes. */
+export const classPathsAnnotation = 'balsa.io/local-path-class-paths';
+/** A node reports again once its room differs by this share. */
+export const roomTolerance = 0.1;
+
+/** A file system of a node. */
+export interface DiskRoom {
+  /** The directories of volumes that are on it, or would be made on it. */
+  readonly directories: readonly string[];
+  /** What can be written before it is full or pods are evicted, to within `roomTolerance`. 0 if it does not answer. */
+  readonly freeBytes: number;
+}
+
+/** Undefined if the annotation is absent or damaged. */
+function listIn<T>({ metadata }: Node, annotation: string, isWhole: (item: T) => boolean): T[] | undefined {
+  try {
+    return (JSON.parse(metadata.annotations?.[annotation] ?? 'null') as T[] | null)?.filter(isWhole);
+  } catch {
+    return undefined;
+  }
+}
+
+const parsedDisks = new WeakMap<Node, readonly DiskRoom[] | undefined>();
+const isDisk = ({ directories, freeBytes }: DiskRoom): boolean => Array.isArray(directories) && freeBytes >= 0;
+
+/** Undefined for a node of an earlier release. */
+export function disksOf(node: Node): readonly DiskRoom[] | undefined {
+  if (!parsedDisks.has(node)) parsedDisks.set(node, listIn(node, roomAnnotation, isDisk));
+  return parsedDisks.get(node);
+}
+
+/** The disk of a directory of volumes: the node's default one, or a class's `path`. Undefined if the node does not say. */
+export const diskOf = (node: Node, directory: string): DiskRoom | undefined =>
+  disksOf(node)?.find(({ directories }) => directories.includes(resolve('/', directory)));
+
+export const freeBytesOf = (node: Node, directory: string): number | undefined => diskOf(node, directory)?.freeBytes;
+
+export const classPathsOf = (node: Node): string[] => listIn(node, classPathsAnnotation, isAbsolute) ?? [];

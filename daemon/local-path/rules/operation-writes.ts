@@ -1,0 +1,128 @@
+// Writes the operation of a local-path volume. Each write names the version that was read.
+import { randomBytes } from 'node:crypto';
+import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { formatTime } from '../../apimachinery/time.ts';
+import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import {
+  describeOperation,
+  type Outcome,
+  operationAnnotation,
+  operationOf,
+  outcomesAnnotation,
+  outcomesOf,
+  type VolumeOperation,
+} from './operation.ts';
+import { stepsOf } from './step-table.ts';
+import { acceptOrderFor, type LocalPath, localPathOf } from './volume.ts';
+
+/** Enough for a client that polls to find its own, although scheduled backups follow. */
+const keptOutcomes = 3;
+export const maxMessageLength = 1000;
+
+export const newOperationId = (): string => randomBytes(6).toString('hex');
+
+export const withOperation = (volume: PersistentVolume, operation: VolumeOperation): PersistentVolume => ({
+  ...volume,
+  metadata: {
+    ...volume.metadata,
+    annotations: { ...volume.metadata.annotations, [operationAnnotation]: JSON.stringify(operation) },
+  },
+});
+
+/** The operation at its step `Undo`. */
+export const failed = (operation: VolumeOperation, error: string): VolumeOperation => ({
+  ...operation,
+  step: 'Undo',
+  error: error.slice(0, maxMessageLength),
+  note: undefined,
+  progress: undefined,
+  waitingFor: undefined,
+});
+
+export function finished(
+  volume: PersistentVolume,
+  { id, type, error, isCancelled }: VolumeOperation,
+  message?: string,
+  warning?: string,
+) {
+  const outcome: Outcome = {
+    id,
+    type,
+    finishedAt: formatTime(),
+    error,
+    isCancelled,
+    message: message?.slice(0, maxMessageLength),
+    warning,
+  };
+  const outcomes = JSON.stringify([outcome, ...outcomesOf(volume)].slice(0, keptOutcomes));
+  const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
+  return {
+    ...volume,
+    metadata: { ...volume.metadata, annotations: { ...annotations, [outcomesAnnotation]: outcomes } },
+  };
+}
+
+/** Reads a volume and writes what `change` makes of it, again after a conflict. Returns undefined if `change` does. */
+export async function changeVolume(
+  client: ApiClient,
+  name: string,
+  change: (volume: PersistentVolume) => PersistentVolume | undefined,
+): Promise<PersistentVolume | undefined> {
+  for (;;) {
+    const changed = change(await client.get(persistentvolumes, { name }));
+    try {
+      return changed && (await client.update(persistentvolumes, changed));
+    } catch (error) {
+      if (!isApiError(error, 'Conflict')) throw error;
+    }
+  }
+}
+
+export type Order = Pick<
+  VolumeOperation,
+  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery'
+> & {
+  readonly id?: string;
+  /** Default: the volume's next. */
+  readonly generation?: number;
+  /** Default: where the volume is. */
+  readonly source?: LocalPath;
+  /** Default: where the volume is. */
+  readonly target?: LocalPath;
+};
+
+const isSame = (
+  operation: VolumeOperation,
+  { type, backup, source = operation.source, target = source }: Order,
+): boolean =>
+  operation.type === type &&
+  operation.step !== 'Undo' &&
+  operation.backup === backup &&
+  operation.source.node === source.node &&
+  operation.target.node === target.node;
+
+/** The operation for an order: the one in flight if that is the same. Throws if another is, or the volume is not a bound local-path one. */
+export function operationFor(volume: PersistentVolume, order: Order): VolumeOperation {
+  const { name, uid: volumeUid = '' } = volume.metadata;
+  const source = localPathOf(volume);
+  if (source === undefined) throw apiError('BadRequest', `${name} is not a local-path volume`);
+  if (volume.status?.phase !== 'Bound') throw apiError('BadRequest', `the volume ${name} is not bound to a claim`);
+  const inFlight = operationOf(volume);
+  if (inFlight !== undefined && isSame(inFlight, order)) return inFlight;
+  if (inFlight !== undefined)
+    throw apiError('Conflict', `the volume ${name} ${describeOperation(inFlight)}: wait, or balsactl volume cancel`);
+  const { id = newOperationId(), target = source, generation = acceptOrderFor(volume), ...rest } = order;
+  return { id, source, ...rest, step: stepsOf[order.type][0], volumeUid, target, generation };
+}
+
+/** Puts an operation on a bound local-path volume. If the same is in flight, returns that; rejects if another is. */
+export async function orderOperation(client: ApiClient, name: string, order: Order): Promise<VolumeOperation> {
+  let ordered: VolumeOperation | undefined;
+  await changeVolume(client, name, (volume) => {
+    ordered = operationFor(volume, order);
+    return operationOf(volume) === undefined ? withOperation(volume, ordered) : undefined;
+  });
+  return ordered!;
+}

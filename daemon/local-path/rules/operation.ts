@@ -1,0 +1,196 @@
+// Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import { nextStepOf, type OperationType, ruleOf, type Step, stepsOf, type VolumeCase } from './step-table.ts';
+import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './volume.ts';
+
+/** Annotation of a volume: the `VolumeOperation` in flight, as JSON. */
+export const operationAnnotation = 'balsa.io/volume-operation';
+/** Annotation of a volume: its latest `Outcome`s, newest first, as JSON. */
+export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
+/** Annotation of a Node: a JSON list of the directories that ended operations have left on it. */
+export const leftoversAnnotation = 'balsa.io/volume-leftovers';
+/** Annotation of a Node whose release runs the jobs of operations. */
+export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
+
+/** In a claim's `dataSourceRef`, with a backup's ID as the name. The API has no such kind. */
+export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
+/** Annotation of a claim: the ID of the backup that its new volume gets, instead of its data source's files. */
+export const sourceBackupAnnotation = 'balsa.io/source-backup';
+
+export interface Progress {
+  readonly doneBytes: number;
+  /** 0 while it is not known. */
+  readonly totalBytes: number;
+}
+
+/** Where the cluster that is migrated keeps a volume. Only balsactl reads that path. */
+export interface OldDirectory {
+  readonly node: string;
+  readonly path: string;
+  /** The names, addresses and IDs of that node's machine. Absent if the cluster had no other node. */
+  readonly machine?: readonly string[] | undefined;
+}
+
+export interface VolumeOperation {
+  /** The volumes of a `group` share it. */
+  readonly id: string;
+  readonly type: OperationType;
+  readonly step: Step;
+  /** Makes the operation void on a copy of the PersistentVolume. Absent if the volume was created with the operation, and has no files yet. */
+  readonly volumeUid?: string;
+  /** Where the volume was when the operation was ordered. For a clone, the volume that is copied. */
+  readonly source: LocalPath;
+  /** Where the volume is afterwards. */
+  readonly target: LocalPath;
+  /** Of the identity that the new files get. */
+  readonly generation: number;
+  /** The ID of the restic snapshot to restore. */
+  readonly backup?: string;
+  /** Of an import, whose `source` is its target. */
+  readonly oldDirectory?: OldDirectory;
+  /** The import ends with an empty volume, on an administrator's order. */
+  readonly isGivenUp?: boolean;
+  /** The volumes that move or are backed up together, because a pod uses several of them. */
+  readonly group?: readonly string[];
+  /** A backup stops the volume's pods, and holds the volume until it ends. */
+  readonly stopsPods?: boolean;
+  /** Pods that no controller would create again may be deleted. */
+  readonly force?: boolean;
+  /** The volume's files were lost. The operation replaces none, and fails if they turn up. */
+  readonly isRecovery?: boolean;
+  /** The operation is a snapshot's. If it has installed its files, pods may have used them, so `Undo` leaves them. */
+  readonly keepsInstalled?: boolean;
+  readonly orderedBy: string;
+  readonly progress?: Progress | undefined;
+  /** Why the step does not advance. */
+  readonly waitingFor?: string | undefined;
+  /** What an earlier step has to say in the outcome of a success. */
+  readonly note?: string | undefined;
+  /** The cause of the step `Undo`. */
+  readonly error?: string;
+  readonly isCancelled?: boolean;
+}
+
+export interface Outcome {
+  readonly id: string;
+  readonly type: OperationType;
+  readonly finishedAt: string;
+  readonly error?: string | undefined;
+  readonly isCancelled?: boolean | undefined;
+  /** What else the user should know, such as the backup's ID or files that were left behind. */
+  readonly message?: string | undefined;
+  /** Why a success may not be what the user needs. The message has it too. */
+  readonly warning?: string | undefined;
+}
+
+/** A damaged annotation orders nothing. */
+function parsed({ metadata }: PersistentVolume, annotation: string): unknown {
+  const text = metadata.annotations?.[annotation];
+  try {
+    return text === undefined ? undefined : JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const isPlace = (place: LocalPath | undefined): boolean =>
+  typeof place?.node === 'string' &&
+  typeof place.path === 'string' &&
+  isAbsolute(place.path) &&
+  basename(place.path).startsWith(`${place.volume}_`);
+
+export function operationOf(volume: PersistentVolume): VolumeOperation | undefined {
+  const operation = parsed(volume, operationAnnotation) as VolumeOperation | null | undefined;
+  if (!operation || !Object.hasOwn(stepsOf, operation.type)) return undefined;
+  const { id, type, step, volumeUid = volume.metadata.uid, source, target, generation } = operation;
+  const isWhole =
+    /^[a-z0-9-]{1,40}$/.test(id ?? '') &&
+    [...stepsOf[type], 'Undo'].includes(step) &&
+    Number.isSafeInteger(generation) &&
+    isPlace(source) &&
+    isPlace(target);
+  return isWhole && volumeUid === volume.metadata.uid && target.volume === localPathOf(volume)?.volume
+    ? operation
+    : undefined;
+}
+
+export function withoutOperation(volume: PersistentVolume): PersistentVolume {
+  const { [operationAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
+}
+
+export function outcomesOf(volume: PersistentVolume): Outcome[] {
+  const outcomes = parsed(volume, outcomesAnnotation);
+  return Array.isArray(outcomes) ? outcomes.filter((outcome) => typeof outcome?.id === 'string') : [];
+}
+
+/** The backup that a claim's volume is first filled from. */
+export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string | undefined {
+  const annotated = metadata.annotations?.[sourceBackupAnnotation];
+  if (annotated !== undefined) return annotated;
+  const { apiGroup, kind, name } = spec.dataSourceRef ?? {};
+  return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
+}
+
+export const runsVolumeJobs = ({ metadata }: Node): boolean =>
+  metadata.annotations?.[volumeJobsAnnotation] !== undefined;
+
+/** The operation gives a new volume its first files. */
+export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
+
+/** The directory whose files an import still waits for. */
+export const awaitedDirectoryOf = (operation: VolumeOperation | undefined): OldDirectory | undefined =>
+  operation?.type === 'Import' && operation.step === 'Fill' && !operation.isGivenUp
+    ? operation.oldDirectory
+    : undefined;
+
+/** The operation replaces the files of a volume where it is. */
+export const isInPlace = (operation: VolumeOperation): boolean =>
+  operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
+
+export const stagingName = '.balsa-operations';
+
+/** Where the target gathers the new files. */
+export const stagingDirectoryOf = ({ id, target }: VolumeOperation): string =>
+  join(dirname(target.path), stagingName, `${target.volume}.${id}`);
+
+export function caseOf(operation: VolumeOperation): VolumeCase {
+  if (fillsNewVolume(operation)) return 'newVolume';
+  if (isInPlace(operation)) return 'inPlace';
+  return operation.stopsPods ? 'stopsPods' : 'other';
+}
+
+export const participles: Readonly<Record<OperationType, string>> = {
+  Backup: 'backed up',
+  Restore: 'restored',
+  Clone: 'cloned',
+  Import: 'imported',
+  Move: 'moved',
+  Adopt: 'switched to another copy',
+  Discard: 'rid of a copy',
+};
+
+/** Such as "is being moved". */
+export const describeOperation = ({ type }: VolumeOperation): string => `is being ${participles[type]}`;
+
+/** The operation that keeps new pods off the volume now, if there is one. */
+export function holdOf(volume: PersistentVolume): VolumeOperation | undefined {
+  const operation = operationOf(volume);
+  return operation && ruleOf(operation).holdsPods.includes(caseOf(operation)) ? operation : undefined;
+}
+
+/** The volume at the operation's target. This one write is the operation's commit. */
+export function committed(volume: PersistentVolume, { target, generation }: VolumeOperation): PersistentVolume {
+  const { spec } = localPathObject(target, volume.spec, volume.spec.local === undefined ? 'hostPath' : 'local');
+  const annotations = { ...volume.metadata.annotations, [generationAnnotation]: String(generation) };
+  return { ...volume, metadata: { ...volume.metadata, annotations }, spec };
+}
+
+/** The stored volume as an update is validated against it: that commit alone may change a volume's node and path. */
+export function relocated(stored: PersistentVolume, update: PersistentVolume): PersistentVolume {
+  const operation = operationOf(stored);
+  return operation !== undefined && ruleOf(operation).commits && operationOf(update)?.step === nextStepOf(operation)
+    ? committed(stored, operation)
+    : stored;
+}

@@ -1,0 +1,129 @@
+// The state machine of volume operations. docs/internals/volume-operations.md explains it.
+
+/** The steps of each type of operation. A step that succeeds leads to the next, and the last ends the operation. */
+export const stepsOf = {
+  Backup: ['BackUp'],
+  Restore: ['Fill', 'Stop', 'Install', 'Commit', 'CleanUp'],
+  Clone: ['Fill', 'Install', 'Commit', 'CleanUp'],
+  /** The files of another cluster's volume, which balsactl sends, are a new volume's first. */
+  Import: ['Fill', 'Install', 'Commit', 'CleanUp'],
+  Move: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
+  /** A copy on another node, the target, becomes the volume. */
+  Adopt: ['Stop', 'Install', 'Commit', 'CleanUp'],
+  /** A copy on another node, the source, is deleted. */
+  Discard: ['Discard'],
+} as const;
+
+export type OperationType = keyof typeof stepsOf;
+export type Step = (typeof stepsOf)[OperationType][number] | 'Undo';
+
+/** The kinds of volume that steps treat differently. */
+export type VolumeCase =
+  /** The operation gives a new volume its first files. */
+  | 'newVolume'
+  /** The operation replaces a volume's files where they are. */
+  | 'inPlace'
+  /** A backup that stops the volume's pods. */
+  | 'stopsPods'
+  | 'other';
+
+export interface StepRule {
+  /** Precondition: the step fails if the claim has been deleted. */
+  readonly needsClaim: boolean;
+  /** Precondition of the node's part: a node runs only these jobs, and only if it has that role in the operation. */
+  readonly jobs: Readonly<Record<string, 'source' | 'target'>>;
+  /** The cases in which new pods wait during the step. */
+  readonly holdsPods: readonly VolumeCase[];
+  /** The write that ends the step also gives the PersistentVolume the target's node, path and generation. */
+  readonly commits?: true;
+  /** What follows a failure: the step `Undo`, or the end with a note that files may be left behind. */
+  readonly onFailure: 'Undo' | 'End';
+  /** The cases in which the step is repeated until it succeeds or the claim is deleted, because no other files are usable. */
+  readonly neverFails: readonly VolumeCase[];
+  /** How long the step may fail in ways that can pass. It is short where pods are down meanwhile. */
+  readonly timeoutMs: number;
+  /** Whether a user can send the operation to `Undo`. */
+  readonly isCancellable: boolean;
+  /**
+   * Whether the step goes on in a cluster that was restored or reset. Pods may have written newer files since the snapshot, so this is
+   * only for steps that remove no more than what the disks still mark as the operation's. The others go to `Undo`.
+   */
+  readonly survivesRestore: boolean;
+}
+
+const always: readonly VolumeCase[] = ['newVolume', 'inPlace', 'stopsPods', 'other'];
+const [shortMs, longMs] = [120_000, 600_000];
+
+/** Until `Commit` the volume's old files are the valid ones, so `Undo` removes the new files and puts the old ones back. */
+const undoable = {
+  needsClaim: true,
+  holdsPods: ['newVolume', 'stopsPods'],
+  onFailure: 'Undo',
+  neverFails: ['newVolume'],
+  timeoutMs: shortMs,
+  isCancellable: true,
+  survivesRestore: false,
+} as const;
+
+/** These steps only tidy up. */
+const final = { needsClaim: false, onFailure: 'End', isCancellable: false, survivesRestore: true } as const;
+
+export const stepTable = {
+  /** restic reads the volume. A backup's target is its source, so the target's job `undo` ends restic. */
+  BackUp: { ...undoable, jobs: { 'back-up': 'target' }, survivesRestore: true },
+  /** The new files are gathered beside the volume's path on the target, and synced. */
+  Fill: {
+    ...undoable,
+    jobs: {
+      'survey-source': 'source',
+      'survey-target': 'target',
+      send: 'source',
+      receive: 'target',
+      restore: 'target',
+      'fill-with-nothing': 'target',
+    },
+    timeoutMs: longMs,
+  },
+  /** Waits for the other volumes of the pods. */
+  Filled: { ...undoable, jobs: {} },
+  /** The pods are evicted, and the source sets its fence. */
+  Stop: { ...undoable, jobs: { 'confirm-loss': 'source', fence: 'source' }, holdsPods: always },
+  /** The changes since `Fill` are copied. */
+  Sync: { ...undoable, jobs: { 'survey-source': 'source', send: 'source', receive: 'target' }, holdsPods: always },
+  /** The new files are renamed to the volume's path, and get the next generation. */
+  Install: { ...undoable, jobs: { install: 'target', 'adopt-copy': 'target' }, holdsPods: always },
+  /** Waits for the other volumes of the pods, and makes the new files the volume. */
+  Commit: { ...undoable, jobs: {}, holdsPods: always, commits: true, isCancellable: false, survivesRestore: true },
+  /** The target checks the new files. Then the old files are removed. */
+  CleanUp: {
+    ...final,
+    jobs: { finish: 'target', 'remove-source': 'source' },
+    holdsPods: [],
+    neverFails: [],
+    timeoutMs: longMs,
+  },
+  /** A second copy is deleted, once the target has shown that it has the volume. */
+  Discard: { ...undoable, jobs: { identify: 'target', 'discard-copy': 'source' } },
+  /** Until a restore in place is undone, its directory may hold either files. */
+  Undo: {
+    ...final,
+    jobs: { 'check-source': 'source', undo: 'target' },
+    holdsPods: ['newVolume', 'inPlace'],
+    neverFails: ['inPlace'],
+    timeoutMs: shortMs,
+  },
+} as const satisfies Record<Step, StepRule>;
+
+export type JobName = { [step in Step]: keyof (typeof stepTable)[step]['jobs'] }[Step];
+
+export const ruleOf = ({ step }: { readonly step: Step }): StepRule => stepTable[step];
+
+/** Undefined after an operation's last step. */
+export function nextStepOf({ type, step }: { readonly type: OperationType; readonly step: Step }): Step | undefined {
+  const steps: readonly Step[] = stepsOf[type];
+  return step === 'Undo' ? undefined : steps[steps.indexOf(step) + 1];
+}
+
+/** A job has the same role in all its steps. Undefined for an unknown job. */
+export const roleOf = (job: string): 'source' | 'target' | undefined =>
+  Object.values<StepRule>(stepTable).find(({ jobs }) => Object.hasOwn(jobs, job))?.jobs[job];

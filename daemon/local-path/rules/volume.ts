@@ -1,0 +1,167 @@
+import { basename, dirname, isAbsolute } from 'node:path';
+import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+
+// What the controller, the kubelet and balsactl agree on about local-path volumes; docs/internals/storage.md has the protocol.
+
+/** StorageClasses with this provisioner get directories on the node that their first pod runs on. */
+export const localPathProvisioner = 'balsa.io/local-path';
+/** k3s's provisioner, for which Balsa's stands in. */
+export const rancherProvisioner = 'rancher.io/local-path';
+/** Keeps a volume with the policy Delete in the API until its node has removed the directory. */
+export const localPathFinalizer = 'balsa.io/local-path-directory';
+/** Annotation of a volume: the controller's order to remove the directory. */
+export const deleteOrderAnnotation = 'balsa.io/delete-directory';
+/** `status.reason` of a volume whose node has carried out the order. */
+export const directoryRemoved = 'DirectoryRemoved';
+/** Annotation of a volume: the order to make the directory with that generation. The node removes it before a pod can write. */
+export const makeOrderAnnotation = 'balsa.io/make-directory';
+/** Annotation of a volume: the generation of the identity on its disk. Each `balsactl volume accept` raises it. */
+export const generationAnnotation = 'balsa.io/directory-generation';
+export const firstGeneration = 1;
+/** `status.reason` of a volume that its node does not find. */
+export const volumeMissing = 'VolumeMissing';
+/** Annotation of a Node whose release follows `makeOrderAnnotation`. An earlier one would leave the order open. */
+export const identitiesAnnotation = 'balsa.io/local-path-identities';
+/** Annotation of a Node, which may not list volumes: the names of those with an order for it, separated by commas. */
+export const orderedVolumesAnnotation = 'balsa.io/volumes-to-delete';
+/** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
+export const orphansAnnotation = 'balsa.io/orphaned-volumes';
+/** Annotation of a Node: a JSON map from those of them that have an identity to its generation. */
+export const orphanGenerationsAnnotation = 'balsa.io/orphaned-volume-generations';
+
+/** Annotation of a Node: where its volumes go unless their class names a `path`. */
+export const localPathRootAnnotation = 'balsa.io/local-path-root';
+
+/** Undefined for a node of release 0.1.0, which also makes the directory of a `hostPath` volume only. */
+export function localPathRootOf({ metadata }: Node): string | undefined {
+  const root = metadata.annotations?.[localPathRootAnnotation] ?? '';
+  return isAbsolute(root) ? root : undefined;
+}
+
+export const isLocalPathClass = ({ provisioner }: StorageClass): boolean =>
+  provisioner === localPathProvisioner || provisioner === rancherProvisioner;
+
+/** The parameter of a class that says where its volumes go. */
+export const directoryParameterOf = ({ provisioner }: StorageClass): string =>
+  provisioner === rancherProvisioner ? 'nodePath' : 'path';
+
+export const classDirectoryOf = (storageClass: StorageClass | undefined): string | undefined =>
+  storageClass?.parameters?.[directoryParameterOf(storageClass)];
+
+/** The source that a volume has in its spec. Backup agents skip `hostPath` volumes. */
+export type VolumeType = 'hostPath' | 'local';
+
+export const directoryOf = ({ spec }: Pick<PersistentVolume, 'spec'>): string | undefined =>
+  (spec.hostPath ?? spec.local)?.path;
+
+const provisionedBy = 'pv.kubernetes.io/provisioned-by';
+const hostnameLabel = 'kubernetes.io/hostname';
+
+export interface LocalPath {
+  readonly volume: string;
+  readonly node: string;
+  readonly path: string;
+}
+
+/** Parses a directory name of the provisioner's, `pvc-<claim uid>_<namespace>_<claim>`; undefined for any other. */
+export function parseDirectoryName(
+  path: string,
+): { volume: string; claim: { uid: string; namespace: string; name: string } } | undefined {
+  const [, uid, namespace = '', name = ''] = /^pvc-([a-z0-9-]+)_([a-z0-9-]+)_([a-z0-9.-]+)$/.exec(basename(path)) ?? [];
+  return uid === undefined ? undefined : { volume: `pvc-${uid}`, claim: { uid, namespace, name } };
+}
+
+/** The directory of a volume that the provisioner made; undefined for any other volume, whatever its annotations say. */
+export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | undefined {
+  if (metadata.annotations?.[provisionedBy] !== localPathProvisioner) return undefined;
+  const { name: volume = '' } = metadata;
+  const path = directoryOf({ spec }) ?? '';
+  const expressions = spec.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions;
+  const node = expressions?.find(({ key }) => key === hostnameLabel)?.values?.[0];
+  if (node === undefined || !isAbsolute(path) || !basename(path).startsWith(`${volume}_`)) return undefined;
+  return { volume, node, path };
+}
+
+/** Whether a volume is that directory or a part of it, as one is that an administrator wrote to recover the data. */
+export const usesDirectory = (volume: PersistentVolume, directory: string): boolean =>
+  `${directoryOf(volume)}/`.startsWith(`${directory}/`);
+
+/** A PersistentVolume for a directory, with the rest of its spec given. */
+export function localPathObject(
+  { volume, node, path }: LocalPath,
+  spec: PersistentVolume['spec'],
+  type: VolumeType = 'hostPath',
+): PersistentVolume {
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: {
+      name: volume,
+      annotations: { [provisionedBy]: localPathProvisioner },
+      ...(spec.persistentVolumeReclaimPolicy === 'Delete' && { finalizers: [localPathFinalizer] }),
+    },
+    spec: {
+      ...spec,
+      ...(type === 'local' ? { local: { path } } : { hostPath: { path, type: 'DirectoryOrCreate' } }),
+      nodeAffinity: {
+        required: {
+          nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [node] }] }],
+        },
+      },
+    },
+  };
+}
+
+/** The order names the object and its claim, so it is void on a copy of the volume and after a rebind. */
+export const deleteOrderFor = ({ metadata, spec }: PersistentVolume): string => `${metadata.uid}/${spec.claimRef?.uid}`;
+
+export const hasDeleteOrder = (volume: PersistentVolume): boolean =>
+  volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
+  volume.status?.phase === 'Released' &&
+  volume.metadata.annotations?.[deleteOrderAnnotation] === deleteOrderFor(volume);
+
+function generationIn({ metadata }: PersistentVolume, annotation: string): number {
+  const text = metadata.annotations?.[annotation] ?? '';
+  return /^\d{1,9}$/.test(text) ? Number(text) : 0;
+}
+
+/** 0 until the node has reported an identity. */
+export const generationOf = (volume: PersistentVolume): number => generationIn(volume, generationAnnotation);
+
+/** 0 without an order. */
+export const makeOrderOf = (volume: PersistentVolume): number => generationIn(volume, makeOrderAnnotation);
+
+/** The order with which an administrator gives up a missing volume. The provisioner's order is `firstGeneration`. */
+export const acceptOrderFor = (volume: PersistentVolume): number => Math.max(generationOf(volume), firstGeneration) + 1;
+
+export const isAccepted = (volume: PersistentVolume): boolean => makeOrderOf(volume) >= acceptOrderFor(volume);
+
+export const isMissing = (volume: PersistentVolume): boolean =>
+  volume.status?.reason === volumeMissing && localPathOf(volume) !== undefined;
+
+/** `movedTo`: another directory of volumes that holds this one. */
+export function missingMessage({ volume, node, path }: LocalPath, problem: string, movedTo?: string): string {
+  const remedy =
+    movedTo === undefined
+      ? `Mount its disk, or give its data up with: balsactl volume accept ${volume}`
+      : `It is in ${movedTo}, as after a change of --data-dir: make ${dirname(path)} a symbolic link to that directory`;
+  return `the volume is missing on node ${node}: ${path} ${problem}. ${remedy}`;
+}
+
+export interface Orphan extends LocalPath {
+  /** Of its identity, if it has one. */
+  readonly generation?: number;
+}
+
+/** The directories that a node reports as orphaned. Throws when an annotation is not the JSON that it should be. */
+export function orphansOf({ metadata }: Node): Orphan[] {
+  const paths: unknown = JSON.parse(metadata.annotations?.[orphansAnnotation] ?? '[]');
+  if (!Array.isArray(paths)) throw new Error('not a list');
+  const generations = JSON.parse(metadata.annotations?.[orphanGenerationsAnnotation] ?? '{}');
+  return paths.map(String).flatMap((path) => {
+    const volume = parseDirectoryName(path)?.volume;
+    const identity = Number.isSafeInteger(generations[path]) && { generation: generations[path] };
+    return volume === undefined ? [] : [{ volume, node: metadata.name ?? '', path, ...identity }];
+  });
+}
