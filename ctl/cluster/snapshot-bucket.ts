@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { type Command, Option } from 'commander';
 import { Bucket } from '../../daemon/cluster/backup/s3/bucket.ts';
-import { withUnnamedFile } from '../../daemon/cluster/backup/s3/unnamed-file.ts';
+import { withUnnamedSnapshot } from '../../daemon/cluster/backup/s3/unnamed-file.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { kebab } from '../../daemon/config/options.ts';
 import { s3OptionRows, usesS3 } from '../../daemon/config/s3-options.ts';
@@ -37,5 +37,5 @@ export function withSnapshot<T>(name: string, flags: BucketFlags, use: (path: st
   const object = name.startsWith(folder) ? name.slice(folder.length) : name;
   if (object.includes('/') || /^\.*$/.test(object))
     throw new UsageError(`${name} is not in ${folder}: check --etcd-s3-bucket and --etcd-s3-folder`);
-  return withUnnamedFile({ directory: tmpdir(), shownAs: bucket.urlOf(object) }, bucket.download(object), use);
+  return withUnnamedSnapshot({ directory: tmpdir(), shownAs: bucket.urlOf(object) }, bucket.download(object), use);
 }

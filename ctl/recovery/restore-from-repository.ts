@@ -9,6 +9,7 @@ import type { Config } from '../../daemon/config/options.ts';
 import { belongsToService, startService, stopService } from '../../daemon/node/service.ts';
 import { type Backup, listBackups, shortId } from '../../daemon/restic/backups.ts';
 import { bytesToRestore } from '../../daemon/restic/restore.ts';
+import { repositoryOfBackup, storedBackupOf } from '../../daemon/restic/volume-repositories.ts';
 import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { connect } from '../client/connection.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -95,7 +96,9 @@ export async function restoreFromRepository(config: Config, id: string | undefin
     const plan = () => planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
     let plans = await plan();
     (flags.output === 'json' ? process.stderr : process.stdout).write(formatPlan(snapshot, plans, config));
-    await requireRoom(plans, (backup) => bytesToRestore(given.repository, backup, {}));
+    await requireRoom(plans, async (backup) =>
+      bytesToRestore(await repositoryOfBackup(given.repository, backup, {}), storedBackupOf(backup), {}),
+    );
     if (dryRun) return { plans };
     if (existsSync(dataDir) && (await belongsToService(config))) {
       await stopService();

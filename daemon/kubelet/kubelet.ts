@@ -7,6 +7,7 @@ import { defaultKubeletSettings, type KubeletSettings } from '../config/kubelet-
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { ComponentManager } from '../lib/components/manager.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { OpenApiRelay } from '../local-path/node/jobs/job.ts';
 import type { StreamJobs } from '../local-path/rules/job.ts';
 import { awaitingComponents } from './components/awaiting-runtime.ts';
 import type { OfflineOptions } from './components/offline.ts';
@@ -45,6 +46,7 @@ export interface KubeletOptions {
   /** Absent: no HTTPS server. */
   readonly serving?: ServingOptions;
   readonly administratorRoutes?: AdministratorRoutes | undefined;
+  readonly openApiRelay?: OpenApiRelay;
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
   /** Default: the host's own. */

@@ -4,6 +4,7 @@ import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
+import { startApiRelay } from '../cluster/join/api-relay.ts';
 import { readMembership } from '../cluster/join/membership-file.ts';
 import { upgradeRoute } from '../cluster/upgrade/agent-route.ts';
 import { NodeUpgrader } from '../cluster/upgrade/node-upgrader.ts';
@@ -172,6 +173,7 @@ export async function startNodeKubelet(
     componentReport: node.componentReport,
     hostProblems,
     serving: access.serving,
+    openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
     // A server takes these requests through its control API.
     administratorRoutes: config.role.includes('server')
       ? undefined

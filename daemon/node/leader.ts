@@ -157,7 +157,7 @@ export function startServerLabels(
   const labeller = labelServers({
     client: leader.clientFor(administrator),
     nodes: informers.informer(nodes),
-    serverNames: async () => (await store.running.store.members()).map(({ name }) => name),
+    serverNames: () => serverNamesOf(store),
     k3sNames: context.config.k3sNames,
     logger: context.logger,
   });
@@ -312,3 +312,6 @@ export function startHelmController(
     logger,
   });
 }
+
+export const serverNamesOf = async ({ running }: Pick<NodeNeeds<'store'>['store'], 'running'>): Promise<string[]> =>
+  (await running.store.members()).map(({ name }) => name);

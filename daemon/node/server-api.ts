@@ -22,6 +22,8 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import { isDiskFull } from '../lib/replace-file.ts';
+import type { BackupGateway } from '../restic/gateway.ts';
+import { gatewayPath } from '../restic/job-messages.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
@@ -34,6 +36,9 @@ import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 export const clientTlsOf = (pki: LivePki, pair: KeyPair): { cert: string; key: string; ca: string } =>
   live({ cert: () => pair.cert, key: () => pair.key, ca: () => pki.cas.ca.cert });
+
+/** Signs the tokens of the backup gateway. All servers have this key. */
+export const gatewaySecretOf = (pki: LivePki): string => pki.serviceAccount.privateKey;
 
 export const adminKubeconfigPath = (config: Config): string => join(config.dataDir, 'admin.kubeconfig');
 
@@ -52,6 +57,7 @@ export async function startApi(
     `https://kubernetes.default.svc.${config.clusterDomain}`,
   ]);
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
+  let gateway: Promise<BackupGateway> | undefined;
   const api = await startApiServer({
     ...apiOptionsOf(config),
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
@@ -90,6 +96,17 @@ export async function startApi(
         storedSettings: JSON.stringify(settings.remembered.values),
       },
     }),
+    ownRoute: {
+      path: gatewayPath,
+      async handle(exchange) {
+        const client = node.removal?.client;
+        if (client === undefined) return exchange.respond(503, {}, 'this server is starting');
+        gateway ??= import('./server-backup-gateway.ts').then(({ createBackupGateway }) =>
+          createBackupGateway({ client, config, secret: () => gatewaySecretOf(pki), logger: log('backup-gateway') }),
+        );
+        await (await gateway).handle(exchange);
+      },
+    },
     storeProblem: () => running.problem(),
     failedComponents: node.failedServerComponents,
     leaderProblem: () => node.leaderWatchdog?.essentialProblem(),

@@ -1,6 +1,7 @@
 // The wiring of the scheduled backups. It is loaded only where --backup-config is set.
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
+import { withClusterSnapshot } from '../cluster/backup/repository-snapshots.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { systemClock as clock } from '../lib/clock.ts';
@@ -13,7 +14,7 @@ import { backupOriginOf } from '../local-path/rules/backup-ownership.ts';
 import { scheduleUser } from '../restic/backups.ts';
 import { staleLockMs } from '../restic/run-restic.ts';
 import { administrator } from './identities.ts';
-import { withInformers } from './leader.ts';
+import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 export async function startVolumeBackups(
@@ -38,7 +39,12 @@ export async function startVolumeBackups(
           signal,
           lockTimeoutMs: staleLockMs,
         });
-  const actions = resticActions({ repository, origin, saveSnapshot, dataDir: config.dataDir, client, clock, logger });
+  const actions = resticActions({
+    ...{ repository, origin, saveSnapshot, dataDir: config.dataDir, client, clock, logger },
+    serverNames: () => serverNamesOf({ running }),
+    verifySnapshot: (snapshot, signal) =>
+      withClusterSnapshot(repository, snapshot, async () => {}, { directory: config.dataDir, signal }),
+  });
   const events = createEventRecorder(client, { component: 'balsa-volumes', logger });
   const controller = new BackupController({ config: backupConfig, actions, client, informers, events, clock, logger });
   await withInformers(controller, informers, context);

@@ -7,11 +7,12 @@ import { moveSteps } from '../local-path/leader/copy/move-steps.ts';
 import { VolumeOperationController } from '../local-path/leader/operations/operation-controller.ts';
 import { secondCopySteps } from '../local-path/leader/operations/second-copies.ts';
 import type { StreamJobs } from '../local-path/rules/job.ts';
+import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { administrator } from './identities.ts';
-import { withInformers } from './leader.ts';
+import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
-import { clientTlsOf } from './server-api.ts';
+import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
 
 export async function startVolumeOperations(
   {
@@ -31,6 +32,12 @@ export async function startVolumeOperations(
       ...backupConfig,
       store: store.running,
       dataDir: config.dataDir,
+      gateway: live({
+        secret: () => gatewaySecretOf(pki),
+        caCert: () => pki.cas.ca.cert,
+        relayPort: () => config.apiRelayPort,
+      }),
+      isServer: async (node) => (await serverNamesOf(store)).includes(node),
     });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
   const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, readFile, realpath, unlink } from 'node:fs/promises';
 import { homedir } from 'node:os';
+import { unescape as percentDecode } from 'node:querystring';
 import type { Repository } from '../config/backup-config.ts';
 import { isInstalled, programDirectories } from '../lib/program-path.ts';
 import { proxyVariablesForChild } from '../transport/http/proxy-environment.ts';
@@ -10,12 +11,14 @@ import { ResticError } from './errors.ts';
 export interface Access {
   readonly env: Readonly<Record<string, string>>;
   readonly flags: readonly string[];
+  /** For an SFTP repository. The flags have them too. */
+  readonly sshOptions: readonly string[];
 }
 
 /** Returns a path at which this process's children can read `content`. */
 type MemoryFile = (content: string) => Promise<string>;
 
-const sshOptions = [
+const fixedSshOptions = [
   'BatchMode=yes',
   'StrictHostKeyChecking=yes',
   'UpdateHostKeys=no',
@@ -25,25 +28,32 @@ const sshOptions = [
 ];
 
 /** As restic reads `sftp://user@host:port/path` and `sftp:user@host:path`. */
-function sshDestination(location: string): string[] {
+export function parseSftpLocation(location: string) {
   const url = /^sftp:\/\/(?:([^/:]*)(?::[^/]*)?@)?(?:\[([^\]]+)\]|([^/:]+))(?::(\d+))?\//.exec(location);
-  const [, user, ipv6, host = ipv6, port] = url ?? /^sftp:(?:([^:]*)@)?()([^:@/]+):/.exec(location) ?? [];
-  const name = url && user ? user.replaceAll('%40', '@') : user;
-  if (!host || /[\s"',\\]/.test(`${name}${host}`))
+  const [start = '', name, ipv6, host = ipv6, port] = url ?? /^sftp:(?:([^:]*)@)?()([^:@/]+):/.exec(location) ?? [];
+  const user = url && name ? name.replaceAll('%40', '@') : name;
+  if (!host || /[\s"',\\]/.test(`${user}${host}`))
     throw new ResticError('Failed', 'an SFTP repository is sftp:user@host:/path or sftp://user@host:port//path');
-  return [...(name ? ['-l', name] : []), ...(port ? ['-p', port] : []), '-s', '--', host, 'sftp'];
+  const path = location.slice(start.length);
+  return { user, host, port, path: url ? percentDecode(path) : path };
 }
 
-async function sshFlags({ location, sshKey, knownHosts }: Repository, file: MemoryFile): Promise<string[]> {
+async function sshOptionsOf({ location, sshKey, knownHosts }: Repository, file: MemoryFile): Promise<string[]> {
   if (!location.startsWith('sftp:')) return [];
   if (!isInstalled('ssh'))
     throw new ResticError('NotInstalled', 'ssh is not installed, and an SFTP repository needs it: install OpenSSH');
-  const options = [...sshOptions];
+  const options = [...fixedSshOptions];
   // ssh refuses a key without the last newline.
   if (sshKey) options.push(`IdentityFile=${await file(`${sshKey.trim()}\n`)}`, 'IdentitiesOnly=yes');
   if (knownHosts) options.push(`UserKnownHostsFile=${await file(`${knownHosts}\n`)}`, 'GlobalKnownHostsFile=/dev/null');
-  const command = ['ssh', ...options.map((option) => `-o${option}`), ...sshDestination(location)];
-  return ['--option', `sftp.command=${command.join(' ')}`];
+  return options;
+}
+
+function sshFlags(location: string, options: readonly string[]): string[] {
+  if (options.length === 0) return [];
+  const { user, host, port } = parseSftpLocation(location);
+  const destination = [...(user ? ['-l', user] : []), ...(port ? ['-p', port] : []), '-s', '--', host, 'sftp'];
+  return ['--option', `sftp.command=${['ssh', ...options.map((option) => `-o${option}`), ...destination].join(' ')}`];
 }
 
 /** Go finds the host's bundle by itself, and reads SSL_CERT_DIR besides. `--cacert` replaces both. */
@@ -81,8 +91,9 @@ export async function withAccess<T>(repository: Repository, use: (access: Access
       RESTIC_REPOSITORY: location,
       RESTIC_PASSWORD: password,
     };
-    const flags = [...(caCert ? ['--cacert', await file(caCert)] : []), ...(await sshFlags(repository, file))];
-    return await use({ env, flags });
+    const sshOptions = await sshOptionsOf(repository, file);
+    const flags = [...(caCert ? ['--cacert', await file(caCert)] : []), ...sshFlags(location, sshOptions)];
+    return await use({ env, flags, sshOptions });
   } finally {
     await Promise.all(handles.map((handle) => handle.close()));
   }

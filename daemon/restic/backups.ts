@@ -38,10 +38,20 @@ const tagNames = {
   claimMetadata: 'claim-metadata',
   /** What the files took on the disk. */
   usedBytes: 'used-bytes',
+  /** Only of an entry: the folder of the volume's repository, and the ID and the path of the snapshot there. */
+  storedIn: 'stored-in',
+  storedAs: 'stored-as',
+  storedPath: 'stored-path',
 } as const;
 
+/**
+ * The kind of an entry: a snapshot of the main repository that stands for a backup in a volume's repository. It is listed as a
+ * `volume`. Its tag differs so that release 0.3.0 does not restore it as one.
+ */
+export const entryKind = 'volume-entry';
+
 export type BackupFacts = { readonly [fact in keyof typeof tagNames]?: string | undefined } & {
-  readonly kind?: 'volume' | 'cluster';
+  readonly kind?: 'volume' | 'cluster' | typeof entryKind;
 };
 
 export interface Backup extends BackupFacts {
@@ -86,7 +96,8 @@ function backupOf({ id, time, paths = [], tags = [] }: Snapshot): Backup {
     const tag = tags.find((tag) => tag.startsWith(`${name}=`));
     return tag === undefined ? [] : [[fact, tag.slice(name.length + 1)]];
   });
-  return { ...Object.fromEntries(facts), id, time: new Date(time), path: paths[0] ?? '' };
+  const backup: Backup = { ...Object.fromEntries(facts), id, time: new Date(time), path: paths[0] ?? '' };
+  return backup.kind === entryKind ? { ...backup, kind: 'volume', path: backup.storedPath ?? '' } : backup;
 }
 
 /** Balsa's backups that have all the facts of `filter`, or of one of several filters, newest first. */
@@ -95,7 +106,10 @@ export async function listBackups(
   filter: BackupFacts | BackupFacts[] = {},
   { takesLock, ...options }: Omit<ResticOptions, 'onLine'> & { readonly takesLock?: boolean } = {},
 ): Promise<Backup[]> {
-  const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...[filter].flat().flatMap(tagFlags)];
+  const filters = [filter]
+    .flat()
+    .flatMap((one): BackupFacts[] => (one.kind === 'volume' ? [one, { ...one, kind: entryKind }] : [one]));
+  const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...filters.flatMap(tagFlags)];
   const output = await runRestic(repository, args, options);
   const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
   const backups = snapshots.map(backupOf).filter(({ kind }) => kind === 'volume' || kind === 'cluster');

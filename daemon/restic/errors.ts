@@ -117,7 +117,7 @@ export function errorOf(command: string, { exitCode, signal, stderr }: Exit, rep
   const { reason = 'Failed' } =
     failures.find((row) => row.exitCode === exitCode || (exitCode === 1 && row.oldText?.test(stderr.join('\n')))) ?? {};
   const where = displayLocation(repository);
-  const mount = ': mount the same directory on every node, or use S3, SFTP or a REST server';
+  const mount = ': mount the same directory on every server, or use S3, SFTP or a REST server';
   const messages: Partial<Record<ResticReason, string>> = {
     NoRepository: `there is no restic repository at ${where}${isDirectory(repository) ? mount : ''}`,
     WrongPassword: `the password does not open the restic repository at ${where}`,

@@ -3,8 +3,16 @@ import type { Repository } from '../config/backup-config.ts';
 import type { BackupFacts } from './backups.ts';
 import type { RestoredBackup } from './restore.ts';
 
-export interface BackupInput {
+/** Of the backup gateway, on the API's port. */
+export const gatewayPath = '/balsa-backup-gateway/';
+
+export interface RepositoryInput {
   readonly repository: Repository;
+  /** The location is the servers' backup gateway, at a port of the node's loopback address. */
+  readonly isBehindGateway?: boolean;
+}
+
+export interface BackupInput extends RepositoryInput {
   readonly facts: BackupFacts;
   /** By the leader's clock, in milliseconds since the epoch. */
   readonly now: number;
@@ -21,7 +29,6 @@ export interface BackupResult {
   readonly knowsGroups?: boolean;
 }
 
-export interface RestoreInput {
-  readonly repository: Repository;
+export interface RestoreInput extends RepositoryInput {
   readonly backup: RestoredBackup;
 }

@@ -14,14 +14,41 @@ type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'onWarning'>;
 const target = '/run/balsa-volumes';
 const digTimeoutMs = 24 * 3_600_000;
 
-/** restic restores below the path that it has backed up, so the directory is mounted there. */
+/**
+ * restic restores below the path that it has backed up, so the directory is mounted there. An agent may have written the snapshot, so
+ * restic follows no symbolic link in it, where the kernel and `mount` know that option, and other paths get next to no space.
+ */
 const mountScript = `set -e
 mkdir -p ${target}
-mount -n -t tmpfs -o mode=700 tmpfs ${target}
+mount -n -t tmpfs -o mode=700,size=1m,nr_inodes=1k tmpfs ${target}
 mkdir -p "$2"
 mount -n -o bind "$1" "$2"
+for point in ${target} "$2"; do mount -n -o remount,bind,nosymfollow none "$point"; done
 shift 2
 exec "$@"`;
+
+const unshareArguments = (directory: string, mountPoint: string): string[] => [
+  '-m',
+  '--propagation',
+  'slave',
+  '/bin/sh',
+  '-c',
+  mountScript,
+  'restore',
+  directory,
+  mountPoint,
+];
+
+/** Whether this process can restore into the directory, and whether restic would follow a hostile snapshot's links there. */
+export async function restoreSupport(
+  directory: string,
+  signal: AbortSignal,
+): Promise<'safe' | 'followsLinks' | 'none'> {
+  if (process.geteuid?.() !== 0) return 'none';
+  const mountPoint = `${target}/probe`;
+  const args = [...unshareArguments(directory, mountPoint), 'grep', '-F', ` ${mountPoint} `, '/proc/self/mountinfo'];
+  return (await runProgram('unshare', args, { signal })).stdout.includes('nosymfollow') ? 'safe' : 'followsLinks';
+}
 
 /** Punching holes changes a file's time, and would take a program's capabilities. */
 const digScript = `for file; do
@@ -52,26 +79,33 @@ export async function bytesToRestore(
   return Math.max(usedBytes || 0, ...sizes);
 }
 
+interface RestoreOptions extends Options, Pick<ResticOptions, 'isLowPriority'> {
+  /** restic reads the files again, and compares them with the digests in the backup. */
+  readonly verifies?: boolean;
+  onProgress(doneBytes: number, totalBytes: number): void;
+}
+
 export async function restoreDirectory(
   repository: Repository,
   backup: RestoredBackup,
   directory: string,
-  { onProgress, ...options }: Options & { onProgress(doneBytes: number, totalBytes: number): void },
+  { onProgress, verifies, ...options }: RestoreOptions,
 ): Promise<void> {
   const { signal } = options;
   const restic = await findRestic(signal);
   const mountPoint = `${target}${resolve('/', backup.path)}`;
-  const flags = [restic.can('sparseRestore') ? '--sparse' : [], restic.can('restoreProgress') ? '--json' : []].flat();
+  const flags = [
+    restic.can('sparseRestore') ? '--sparse' : [],
+    restic.can('restoreProgress') ? '--json' : [],
+    verifies ? '--verify' : [],
+  ].flat();
   let doneBytes = 0;
   const restore = (...more: string[]): Promise<string> =>
     runRestic(repository, ['restore', ...flags, ...more, '--target', target, backup.id], {
       ...options,
       keepsLocks: true,
       progress: () => doneBytes,
-      wrap: (program, args) => [
-        ...['unshare', '-m', '--propagation', 'slave', '/bin/sh', '-c', mountScript, 'restore'],
-        ...[directory, mountPoint, program, ...args],
-      ],
+      wrap: (program, args) => ['unshare', ...unshareArguments(directory, mountPoint), program, ...args],
       onLine(line, stream) {
         if (stream === 'stderr' && isLockNotSaved(line))
           throw new ResticError('Locked', 'restic cannot lock the repository');

@@ -48,7 +48,7 @@ t.test('an error has a reason and no secret', async (t) => {
     reason: 'NoRepository',
     message: /at rest:https:..u:\*\*\*@host.$/,
   });
-  await t.rejects(runRestic({ ...repository, location: '/mnt' }, ['10']), /mount the same directory on every node/);
+  await t.rejects(runRestic({ ...repository, location: '/mnt' }, ['10']), /mount the same directory on every server/);
   await t.rejects(runRestic(repository, ['12']), { reason: 'WrongPassword' });
 });
 

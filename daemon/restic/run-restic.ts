@@ -47,7 +47,7 @@ const lowPriority = ['nice', '-n', '19', 'ionice', '-t', '-c', '2', '-n', '7'];
 const prelude =
   'echo 1000 >/proc/self/oom_score_adj; exec <"$1"; [ -z "$2" ] || { umask 077; exec >"$2"; }; shift 2; exec "$@"';
 
-interface Session extends Access {
+interface Session extends Pick<Access, 'env' | 'flags'> {
   readonly repository: Repository;
   readonly program: string;
 }

@@ -10,6 +10,8 @@ import { backUpDirectory } from '../../daemon/restic/back-up.ts';
 import { listBackups } from '../../daemon/restic/backups.ts';
 import { bytesToRestore, restoreDirectory } from '../../daemon/restic/restore.ts';
 import { runRestic } from '../../daemon/restic/run-restic.ts';
+import { startTestGateway } from '../../daemon/restic/testing/test-gateway.ts';
+import { copyBackup, folderOf, nodeKeyFor, openVolumeRepository } from '../../daemon/restic/volume-repositories.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { manifestOf, writeOddFiles } from '../harness/odd-files.ts';
 
@@ -56,6 +58,28 @@ async function roundTrip(t, repository) {
   await backUp(await made(repository));
   t.strictSame(manifestOf(await restoreLatest(repository)), manifestOf(files));
   await t.rejects(listBackups({ ...repository, password: 'wrong' }), { reason: 'WrongPassword' });
+  await throughGateway(t, repository);
+}
+
+/** An agent backs up into a volume's repository, and restores a copy of the main repository's backup. */
+async function throughGateway(t, main) {
+  const { repository, keyId } = await nodeKeyFor(main, folderOf(main, 'a'), { creates: true });
+  const writable = ['data', 'index', 'snapshots', 'locks'];
+  const gateway = await startTestGateway(t, { token: { node: 'agent', repository, keyId, writable } });
+  const agents = at(gateway.locationFor('token'), { password: repository.password });
+  const own = scratch();
+  sh('head -c 40M /dev/urandom > large', own);
+  const id = await backUp(agents, own);
+  t.strictSame(manifestOf(await restoreLatest(agents)), manifestOf(own), 'an agent gets its files back');
+  await runRestic(agents, ['tag', '--add', 'changed', id]);
+  const owners = await openVolumeRepository(main, folderOf(main, 'a'), {});
+  t.equal((await listBackups(owners)).length, 1);
+  await runRestic(owners, ['check', '--read-data']);
+  const copy = await copyBackup(main, (await listBackups(main))[0], repository, {});
+  const directory = scratch();
+  await restoreDirectory(agents, copy, directory, { onProgress() {}, verifies: true });
+  t.strictSame(manifestOf(directory), manifestOf(files));
+  t.equal(await runRestic(owners, ['list', 'locks', '--no-lock']), '');
 }
 
 async function serve(t, port: number, program: string, ...args: string[]) {

@@ -103,7 +103,11 @@ export async function startListener(
     }),
     tlsMinVersion: options.tlsMinVersion,
     onTunnel: (socket) => needs.tunnels.accept(socket),
-    onExchange: (exchange) => chain && inBackground(logger, chain.handle(exchange)),
+    onExchange(exchange) {
+      const { ownRoute } = options;
+      const handler = ownRoute !== undefined && exchange.url.startsWith(ownRoute.path) ? ownRoute : chain;
+      if (chain !== undefined && handler !== undefined) inBackground(logger, handler.handle(exchange));
+    },
     logger,
   });
   // At a restart nobody has ended the watches, and no new connection is accepted while they last.

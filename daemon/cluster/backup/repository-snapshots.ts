@@ -1,5 +1,5 @@
 // The cluster's snapshots in the restic repository of --backup-config. Each is a restic snapshot of one file, /cluster.snapshot.
-import { mkdir, realpath, rm, stat } from 'node:fs/promises';
+import { mkdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Repository } from '../../config/backup-config.ts';
@@ -10,7 +10,7 @@ import { parseMessage } from '../../restic/errors.ts';
 import { type ResticOptions, runRestic } from '../../restic/run-restic.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import { type ClusterLabel, parseLabel } from './label.ts';
-import { withUnnamedFile } from './s3/unnamed-file.ts';
+import { withUnnamedSnapshot } from './s3/unnamed-file.ts';
 import { writeSnapshot } from './snapshot-directory.ts';
 
 const fileName = 'cluster.snapshot';
@@ -50,15 +50,15 @@ export function saveClusterSnapshot(repository: Repository, { facts, take, ...op
   });
 }
 
-/** Fetches a snapshot to a file without a name in $TMPDIR, verifies it, and gives `use` its path and label. */
+/** Fetches a snapshot to a file without a name, by default in $TMPDIR, verifies it, and gives `use` its path and label. */
 export function withClusterSnapshot<T>(
   repository: Repository,
   backup: Pick<Backup, 'id'>,
   use: (path: string, label: ClusterLabel | undefined) => Promise<T>,
+  { directory = tmpdir(), signal }: { readonly directory?: string; readonly signal?: AbortSignal } = {},
 ): Promise<T> {
-  return withUnnamedFile({ directory: tmpdir(), shownAs: `snapshot ${shortId(backup)}` }, [], async (path) => {
-    const stdout = path.replace('/proc/self', await realpath('/proc/self'));
-    await runRestic(repository, ['dump', '--no-lock', backup.id, `/${fileName}`], { stdout });
+  return withUnnamedSnapshot({ directory, shownAs: `snapshot ${shortId(backup)}` }, [], async (path) => {
+    await runRestic(repository, ['dump', '--no-lock', backup.id, `/${fileName}`], { stdout: path, signal });
     return use(path, parseLabel(await snapshotLabel(path)));
   });
 }

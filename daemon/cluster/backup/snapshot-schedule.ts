@@ -1,11 +1,13 @@
 import { join } from 'node:path';
+import { intervalSchedule } from '../../apimachinery/cron/schedule.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { BackupScheduler, nextRunAt, pollMs } from '../../client/backup-scheduler.ts';
 import type { Config } from '../../config/options.ts';
 import { usesS3 } from '../../config/s3-options.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { every } from '../../lib/periodic.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { SnapshotUploads } from './s3/snapshot-uploads.ts';
 import {
@@ -26,8 +28,6 @@ import {
   writeSnapshot,
 } from './snapshot-directory.ts';
 import { takeSnapshot } from './take-snapshot.ts';
-
-const pollIntervalMs = 30_000;
 
 export interface RunningSchedule {
   /** What this server has taken, and why its last attempt failed. Needs no quorum. */
@@ -58,12 +58,12 @@ function hasRecentSnapshot(
   configMap: ConfigMap | undefined,
   now: () => Date,
 ): boolean {
-  const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime() ?? Number.NEGATIVE_INFINITY;
-  const age = now().getTime() - newest;
+  const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime();
   // An earlier cluster may have left its snapshots here.
   const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
-  const isFromBefore = newest < createdAt && createdAt <= now().getTime();
-  return age >= 0 && age < schedule.everySeconds * 1000 && !isFromBefore;
+  const at = now().getTime();
+  const isFromBefore = newest !== undefined && newest < createdAt && createdAt <= at;
+  return !isFromBefore && nextRunAt(newest, intervalSchedule(schedule.everySeconds * 1000), at) > at;
 }
 
 /** By the schedule as it is now: a snapshot takes time, and `keep` may have been raised meanwhile. */
@@ -97,9 +97,6 @@ export function startSnapshotSchedule(options: {
   const { store, config, logger } = options;
   const now = options.now ?? (() => new Date());
   const stopping = new AbortController();
-  let again = false;
-  let working: Promise<void> | undefined;
-  let failure = '';
   /** Stays until the next snapshot, as the polls in between do not prune. */
   let pruneFailure = '';
   let snapshotFailure: string | undefined;
@@ -131,7 +128,7 @@ export function startSnapshotSchedule(options: {
     });
   }
 
-  async function takeAndUpload(): Promise<void> {
+  async function takeAndUpload(): Promise<undefined> {
     const client = options.client();
     if (client === undefined) return;
     const configMap = await readScheduleConfig(client);
@@ -146,51 +143,41 @@ export function startSnapshotSchedule(options: {
       );
       snapshotFailure = undefined;
     } catch (error) {
+      if (stopping.signal.aborted) return;
       hasFailedTwice = snapshotFailure !== undefined;
       snapshotFailure = errorMessage(error);
       throw error;
     }
   }
 
-  function poll(): void {
-    if (stopping.signal.aborted) return;
-    if (working !== undefined) {
-      again = true;
-      return;
-    }
-    working = takeAndUpload()
-      .then(() => {
-        failure = pruneFailure;
-      })
-      // Tried again at the next poll: a full disk may have room by then.
-      .catch((error: unknown) => {
-        failure = errorMessage(error);
-        if (!stopping.signal.aborted) logger.error({ err: error }, 'the scheduled snapshot failed');
-      })
-      .finally(() => {
-        working = undefined;
-        if (!again) return;
-        again = false;
-        poll();
-      });
-  }
-
-  const timer = every(pollIntervalMs, { logger }, poll);
-  poll();
+  const scheduler = new BackupScheduler({
+    name: 'snapshot_schedule',
+    pass: () =>
+      takeAndUpload().catch((err: unknown) => {
+        logger.error({ err }, 'the scheduled snapshot failed');
+        throw err;
+      }),
+    retryMs: pollMs,
+    clock: systemClock,
+  });
+  scheduler.wake();
   return {
     async list() {
       const client = (await store.store.status()).leader === 0n ? undefined : options.client();
       const schedule = scheduleOf(await (client ? readScheduleConfig(client) : localScheduleConfig(store.store)));
-      return { schedule, snapshots: snapshotsIn(directoryOf(schedule, config)), failure };
+      return {
+        schedule,
+        snapshots: snapshotsIn(directoryOf(schedule, config)),
+        failure: scheduler.error ?? pruneFailure,
+      };
     },
     uploads,
     problem: () => uploads && (snapshotFailure ?? uploads.saveFailure),
     localProblem: () => (hasFailedTwice ? snapshotFailure : undefined) ?? (pruneFailure || undefined),
-    poll,
+    poll: () => scheduler.wake(),
     async stop() {
       stopping.abort();
-      void timer.stop();
-      await working;
+      await scheduler.stop();
     },
   };
 }

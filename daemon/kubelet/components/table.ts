@@ -81,8 +81,8 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   pods: row({ needs: ['runtime', 'events'], start: createPodParts }),
   'volume-jobs': row({
     needs: ['pods'],
-    start: ({ pods: { context, workers } }, { options: { nodeName, dataDir } }) =>
-      new VolumeJobsRoute({ kubelet: context, workers, nodeName, dataDir }),
+    start: ({ pods: { context, workers } }, { options: { nodeName, dataDir, openApiRelay } }) =>
+      new VolumeJobsRoute({ kubelet: context, workers, nodeName, dataDir, openApiRelay }),
   }),
   // An interrupted backup may have left pods frozen, or a snapshot.
   'backup-leftovers': row({

@@ -5,9 +5,9 @@ import { type AddressInfo, connect } from 'node:net';
 import t from 'tap';
 import { requestJson } from '../../api/authentication/https-json.ts';
 import { newCa, servingCertificate } from '../../api/testing/certificates.ts';
-import { httpFetch } from '../../cluster/backup/s3/http-fetch.ts';
 import { type HttpRequest, requestText } from './client.ts';
 import { ProxyAgent } from './proxy-agent.ts';
+import { httpFetch } from './s3-fetch.ts';
 
 const issuer = newCa('servers');
 const ca = issuer.cert;

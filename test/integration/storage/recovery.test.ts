@@ -1,6 +1,8 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { listBackups } from '../../../daemon/restic/backups.ts';
 import { killProcesses, runCommand } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNodes, eventually, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
@@ -13,7 +15,20 @@ const options = { timeout: 300_000, skip: onEtcd && 'an external etcd has no sna
 
 const [server, agent, spare] = createTestNodes(t, 3);
 const repository = join(spare.directory, 'repository');
-createRepository(repository, 'secret');
+const password = 'the-users-password';
+createRepository(repository, password);
+
+/** The agent's restic records its environment and its arguments. */
+const resticCalls = join(agent.directory, 'restic-calls');
+const realRestic = execFileSync('sh', ['-c', 'command -v restic'], { encoding: 'utf8' }).trim();
+mkdirSync(join(agent.directory, 'bin'));
+const recorder = `#!/bin/sh\n{ env; echo "$@"; } >> ${resticCalls}\nexec ${realRestic} "$@"\n`;
+writeFileSync(join(agent.directory, 'bin/restic'), recorder, { mode: 0o755 });
+const path = `PATH=${join(agent.directory, 'bin')}:${process.env.PATH}`;
+agent.programs = { ...agent.programs, balsad: ['env', path, ...agent.programs.balsad] };
+
+const restic = (location: string, itsPassword: string, ...args: string[]) =>
+  runCommand('env', [`RESTIC_PASSWORD=${itsPassword}`, 'restic', '--no-cache', '--no-lock', '-r', location, ...args]);
 
 async function succeeds(node: TestNode, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await node.balsactl(...args);
@@ -40,7 +55,7 @@ const readData = 'cat /data/data; grep -cx data /data/starts';
 
 await t.test('volumes and the cluster are backed up', options, async () => {
   const file = join(server.directory, 'backup.yaml');
-  writeFileSync(file, `repository: ${repository}\npassword: secret\nschedule: 1000d\nkeep: 9\n`);
+  writeFileSync(file, `repository: ${repository}\npassword: ${password}\nschedule: 1000d\nkeep: 9\n`);
   server.configure(`--backup-config=${file}`);
   await server.start();
   await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
@@ -57,6 +72,36 @@ await t.test('volumes and the cluster are backed up', options, async () => {
     inShop(server, 'echo cart | tee /data/data'),
   ]);
   await succeeds(server, 'volume', 'backup', '--all');
+});
+
+await t.test("an agent restores a server's backup, and never has the cluster's keys", options, async (t) => {
+  const [ofServer] = await listBackups({ location: repository, password, env: {} }, { claim: 'db' });
+  const { metadata, spec } = claim('copy');
+  await server.apply({
+    ...claim('copy'),
+    metadata: { ...metadata, annotations: { 'volume.kubernetes.io/selected-node': agent.name } },
+    spec: { ...spec, dataSourceRef: { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: ofServer.id } },
+  });
+  const restored = async () => readFileSync(join((await volumeOf(server, 'copy')).path, 'data'), 'utf8');
+  t.equal(await eventually('the copy has its files', restored, 180_000, 500), 'db\n');
+  t.equal((await volumeOf(server, 'copy')).node, agent.name);
+  await server.kubectl(['delete', 'pvc', 'copy', '--wait=false']);
+
+  const calls = readFileSync(resticCalls, 'utf8');
+  t.match(calls, / backup .* restore /s);
+  for (const secret of [password, repository]) t.notMatch(calls, secret);
+  const known = new Set(calls.match(/(?<=^RESTIC_PASSWORD=).*/gm));
+  t.equal(known.size, 2, 'a password for each of its volumes');
+  for (const each of known) t.match(await restic(repository, each, 'snapshots'), { stderr: /wrong password/ });
+  const [, token] = /^RESTIC_REPOSITORY=rest:https:..node:(\S+)@/m.exec(calls);
+  const url = `https://node:${token}@${server.namespace.address}:6443/balsa-backup-gateway/config`;
+  t.match(await agent.namespace.exec(['curl', '-sk', '--noproxy', '*', url]), /no backup or restore in flight/);
+
+  const [{ storedIn, storedAs, path }] = await listBackups(
+    { location: repository, password, env: {} },
+    { claim: 'files' },
+  );
+  t.match(await restic(join(repository, storedIn), password, 'dump', storedAs, `${path}/data`), { stdout: 'files\n' });
 });
 
 await t.test('undo of a namespace brings its claim back with the last backup', options, async (t) => {
@@ -80,7 +125,7 @@ await t.test('one command restores the cluster on another machine', options, asy
   };
   t.match(await restore('wrong'), { code: 1, stderr: /password/ });
   t.same(readdirSync(spare.dataDir), []);
-  const { code, stdout, stderr } = await restore('secret');
+  const { code, stdout, stderr } = await restore(password);
   t.equal(code, 0, stderr);
   t.match(
     stdout,

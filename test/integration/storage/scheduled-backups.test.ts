@@ -37,11 +37,13 @@ t.test('one setting backs up a volume and the cluster, and shows no secret', asy
   await inVolume(node, 'data', 'echo first > file');
   writeFileSync(file, `repository: ${repository.location}\npassword: ${repository.password}\nschedule: 1d\nkeep: 1\n`);
   t.match(await node.balsactl('config', 'set', `backup-config=${file}`), { code: 0 });
-  const state = await until('the check has ended', async () => {
+  const state = await until('the restore test has ended', async () => {
     const state = await readState();
-    return state.check !== undefined && state;
+    return state.restore !== undefined && state;
   });
   t.match(state, { snapshot: { successes: 1 }, check: { successes: 1 } });
+  t.match((await node.balsactl('status')).stdout, /restore was last proved at \S+, with backup \w{8} of default.data/);
+  t.notOk(existsSync(join(node.dataDir, 'restore-test')));
   const metrics = await node.kubectl(['get', '--raw', '/metrics']);
   t.match(
     metrics,
@@ -68,7 +70,7 @@ t.test('a repository that is gone is reported, and not created again', async (t)
 
 t.test("the round goes on when it is back, and prunes none of the user's snapshots", async (t) => {
   await until('the round has pruned', async () => (await readState()).prune.successes === 2);
-  t.notMatch((await node.balsactl('status')).stdout, 'volume-backups');
+  t.notMatch((await node.balsactl('status')).stdout, /volume-backups\/(?!restore )/);
   const [cluster, volume, ...others] = await listBackups(repository);
   t.match([cluster, volume], [{ kind: 'cluster' }, { claim: 'data', orderedBy: 'schedule' }]);
   t.same(others, []);

@@ -5,8 +5,8 @@ import type { S3mini } from 's3mini';
 import { readTextFile } from '../../../apimachinery/text-file.ts';
 import { type S3Options, s3BucketUrl, s3Prefix } from '../../../config/s3-options.ts';
 import { errorMessage } from '../../../lib/errors.ts';
+import { httpFetch } from '../../../transport/http/s3-fetch.ts';
 import { readCredentials } from './credentials.ts';
-import { httpFetch } from './http-fetch.ts';
 
 /** Says what failed and where. It has no cause: a server's error document may quote the access key and the signature. */
 class BucketError extends Error {
@@ -122,7 +122,12 @@ export class Bucket {
         ...readCredentials(etcdS3CredentialsFile, this.#options.k3s?.secrets.etcdS3CredentialsFile),
         endpoint: s3BucketUrl(this.#options).href,
         region: etcdS3Region,
-        fetch: httpFetch({ ca, idleTimeoutMs: etcdS3Timeout, signal: this.#signal }),
+        fetch: httpFetch({
+          ca,
+          idleTimeoutMs: etcdS3Timeout,
+          timeoutOption: '--etcd-s3-timeout',
+          signal: this.#signal,
+        }),
       });
       return await use(client, `${this.#prefix}${name}`);
     } catch (error) {

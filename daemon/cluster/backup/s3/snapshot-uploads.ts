@@ -12,7 +12,7 @@ import { takeSnapshot } from '../take-snapshot.ts';
 import { Bucket } from './bucket.ts';
 import { type Owner, onDemandObjectName, scheduledObjectName, snapshotsInBucket } from './object-names.ts';
 import { surplusObjects } from './retention.ts';
-import { withUnnamedFile } from './unnamed-file.ts';
+import { withUnnamedSnapshot } from './unnamed-file.ts';
 
 export interface SnapshotUploadsOptions {
   readonly store: RunningStore;
@@ -65,7 +65,7 @@ export class SnapshotUploads {
       throw apiError('BadRequest', `${path} is there already: choose another name`);
     requireRoom(config.dataDir, (await store.store.status()).dbSizeInUse);
     const { bytes, size } = await takeSnapshot(store, config, { withoutKeys, now: takenAt });
-    await withUnnamedFile({ directory: config.dataDir, shownAs: path }, bytes, async (file) => {
+    await withUnnamedSnapshot({ directory: config.dataDir, shownAs: path }, bytes, async (file) => {
       await snapshotLabel(file);
       await this.#bucket.upload(name, file);
     }).catch(failed);

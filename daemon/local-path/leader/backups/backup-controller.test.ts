@@ -27,7 +27,8 @@ import { localPathObject, volumeMissing } from '../../rules/volume.ts';
 import { BackupController } from './backup-controller.ts';
 import { backupStatuses } from './backup-report.ts';
 import { stateKey } from './backup-state.ts';
-import { backupsInUse } from './repository-actions.ts';
+import { VolumeRepositoriesFailed } from './each-repository.ts';
+import { backupsInUse } from './prune.ts';
 import { missedRound } from './round-watch.ts';
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000];
@@ -45,6 +46,8 @@ class Lab {
   events = [];
   calls = [];
   repository;
+  restoreTurns = [];
+  restoreResult = {};
   /** By action: an error to throw, or a promise to wait for. */
   faults = {};
 
@@ -87,6 +90,12 @@ class Lab {
       saveSnapshot: (signal) => act('snapshot', signal),
       prune: (_, signal) => act('prune', signal),
       check: (part, signal) => act('check', signal, `check ${part}`),
+      isKnownToAgents: async () => this.isKnownToAgents === true,
+      testRestore: async (turn) => {
+        this.restoreTurns.push(turn);
+        if (this.restoreResult instanceof Error) throw this.restoreResult;
+        return this.restoreResult;
+      },
       ...overrides,
     };
     const { client, clock, config } = this;
@@ -506,4 +515,46 @@ t.test('status names a live copy and a claim that cannot be backed up, until the
   await annotate('nfs', { annotations: { 'balsa.io/backup': 'false' } });
   await lab.pass();
   t.same(backupStatuses(lab.controller.report()), []);
+});
+
+const messageOf = (lab, row) => backupStatuses(lab.controller.report()).find(({ name }) => name === row)?.message;
+
+t.test('a restore is tested after each run until a volume has been restored, and then each week', async (t) => {
+  const lab = new Lab(t, {});
+  await lab.start();
+  t.same([lab.restoreTurns, messageOf(lab, 'restore')], [[0], undefined], 'with no backup, nothing is proved');
+  lab.restoreResult = { restored: { backup: '1a2b3c4d', claim: 'ns/a' } };
+  await lab.pass(hour);
+  await lab.pass();
+  t.match(messageOf(lab, 'restore'), /^a restore was last proved at \S+Z, with backup 1a2b3c4d of ns.a$/);
+  await lab.pass(day);
+  await lab.pass();
+  t.same(lab.restoreTurns, [0, 1]);
+  lab.restoreResult = new Error('a pack is missing');
+  await lab.pass(7 * day);
+  await lab.pass();
+  t.match(messageOf(lab, 'restore'), /could not be restored .*: a pack is missing$/);
+  t.ok(lab.events.includes(`${stateKey.name} RestoreTestFailed`));
+});
+
+t.test("a damaged repository of one volume stops only that volume's pruning", async (t) => {
+  const lab = new Lab(t, {});
+  const spared = [];
+  lab.faults.check = new VolumeRepositoriesFailed(new Map([['volume-a', new Error('a pack is missing')]]));
+  await lab.start({ prune: async (_keep, _signal, damaged) => void spared.push(damaged) });
+  for (const ms of [hour, 0, 0]) await lab.pass(ms);
+  t.match(messageOf(lab, 'check'), /in volume-a: a pack is missing/);
+  t.same(spared.at(-1), ['volume-a']);
+});
+
+t.test('a password that agents have had is reported until the repository is another', async (t) => {
+  const lab = new Lab(t, {});
+  lab.isKnownToAgents = true;
+  await lab.start();
+  lab.isKnownToAgents = false;
+  await lab.changeLeader();
+  t.match(messageOf(lab, 'password'), /set a new repository with a new password/);
+  lab.repository = 'another';
+  await lab.changeLeader();
+  t.equal(messageOf(lab, 'password'), undefined);
 });

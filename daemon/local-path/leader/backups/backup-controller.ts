@@ -1,30 +1,28 @@
 // All that --backup-config sets off. A round is: open the repository, back up each volume, save the cluster's snapshot, prune.
 
 import { isConditionTrue } from '../../../apimachinery/conditions.ts';
+import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
+import { BackupScheduler, nextRunAt, pollMs } from '../../../client/backup-scheduler.ts';
 import type { EventRecorder } from '../../../client/event-recorder.ts';
 import type { Informer, SharedInformers } from '../../../client/informer.ts';
-import { createWorkQueue, type WorkQueue } from '../../../client/work-queue.ts';
 import type { BackupConfig } from '../../../config/backup-config.ts';
 import type { Clock } from '../../../lib/clock.ts';
-import { errorMessage } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { backendOf } from '../../../restic/storage/backends.ts';
 import { outcomesOf, runsVolumeJobs } from '../../rules/operation.ts';
 import { type BackupReport, publishBackupMetrics } from './backup-report.ts';
-import { type BackupState, changeState, nextRoundAt, readState, withNewRound } from './backup-state.ts';
+import { type BackupState, changeState, readState, withNewRound } from './backup-state.ts';
 import { Maintenance } from './maintenance.ts';
 import type { RepositoryActions } from './repository-actions.ts';
 import { RepositoryOpener } from './repository-opener.ts';
 import { VolumeBackups } from './volume-backups.ts';
 
-/** Timers do not follow a clock that is set, so the time is read this often. */
-const pollMs = 30_000;
 /** A burst of changes becomes one pass. */
 const batchMs = 100;
-const key = 'backups';
 
 export interface BackupControllerOptions {
   readonly config: BackupConfig;
@@ -42,26 +40,29 @@ const readinessOf = (node: Node): string =>
 /** Runs on the leader. */
 export class BackupController {
   readonly #options: BackupControllerOptions;
-  readonly #queue: WorkQueue;
+  readonly #scheduler: BackupScheduler;
   readonly #informers: readonly Pick<Informer<unknown>, 'hasSynced'>[];
+  readonly #hasAgents: () => boolean;
   readonly #opener: RepositoryOpener;
   readonly #volumes: VolumeBackups;
   readonly #maintenance: Maintenance;
   readonly #subscriptions: readonly (() => void)[];
   #state: BackupState | undefined;
-  #error: string | undefined;
   #endedTasks = 0;
 
   constructor(options: BackupControllerOptions) {
     const { config, informers, clock, logger } = options;
     this.#options = options;
-    this.#queue = createWorkQueue('volume_backups', { logger, clock, baseDelayMs: 500, maxDelayMs: pollMs });
-    const wake = (): void => this.#queue.addAfter(key, batchMs);
+    const pass = async (): Promise<number> => Math.max(batchMs, await this.#pass());
+    this.#scheduler = new BackupScheduler({ name: 'volume_backups', pass, retryMs: 500, clock, logger });
+    const wake = (): void => this.#scheduler.wake(batchMs);
     const volumes = informers.informer(persistentvolumes);
     const claims = informers.informer(persistentvolumeclaims);
     const allNodes = informers.informer(nodes);
     const allPods = informers.informer(pods);
     this.#informers = [volumes, claims, allNodes, allPods];
+    this.#hasAgents = () =>
+      allNodes.lister.list().some(({ metadata }) => metadata.labels?.[controlPlaneLabel] === undefined);
     const onTaskEnd = (): void => {
       this.#endedTasks++;
       wake();
@@ -83,14 +84,13 @@ export class BackupController {
       allNodes.addHandler({ onUpdate: (node, old) => void (readinessOf(node) !== readinessOf(old) && wake()) }),
       publishBackupMetrics(() => this.report()),
     ];
-    this.#queue.run(() => this.#reconcile(), 1);
     wake();
   }
 
   /** Backups that are in flight go on. */
   async stop(): Promise<void> {
     for (const unsubscribe of this.#subscriptions) unsubscribe();
-    await Promise.all([this.#queue.shutDown(), this.#opener.stop(), this.#maintenance.stop()]);
+    await Promise.all([this.#scheduler.stop(), this.#opener.stop(), this.#maintenance.stop()]);
   }
 
   report(): BackupReport {
@@ -99,26 +99,17 @@ export class BackupController {
       state,
       isOpening: this.#opener.isFirstAttempt,
       repositoryError: this.#opener.problem,
-      scheduleError: this.#error,
+      scheduleError: this.#scheduler.error,
       savesSnapshots: this.#options.actions.saveSnapshot !== undefined,
+      agentsGetStorageKeys: backendOf(this.#options.config.repository) === undefined && this.#hasAgents(),
       verdicts: this.#state === undefined ? [] : this.#volumes.verdicts(state),
       unsupportedClaims: this.#volumes.unsupportedClaims().map(keyOf),
     };
   }
 
-  async #reconcile(): Promise<void> {
-    if (!this.#informers.every((informer) => informer.hasSynced())) return this.#queue.addAfter(key, batchMs);
-    try {
-      this.#queue.addAfter(key, Math.max(batchMs, Math.min(pollMs, await this.#pass())));
-      this.#error = undefined;
-    } catch (error) {
-      this.#error = errorMessage(error);
-      throw error;
-    }
-  }
-
   /** Returns the time until the next pass. */
   async #pass(): Promise<number> {
+    if (!this.#informers.every((informer) => informer.hasSynced())) return batchMs;
     const { client, config, clock } = this.#options;
     const opener = this.#opener;
     // A task that ends meanwhile has written a newer state, and asks for another pass.
@@ -126,7 +117,7 @@ export class BackupController {
     const isOutdated = (): boolean => endedTasks !== this.#endedTasks;
     let state = await readState(client);
     if (isOutdated()) return pollMs;
-    const isRoundDue = (of: BackupState): boolean => nextRoundAt(of, config.schedule, clock.now()) <= clock.now();
+    const isRoundDue = (of: BackupState): boolean => nextRunAt(of.round, config.schedule, clock.now()) <= clock.now();
     if (!opener.isFirstAttempt && isRoundDue(state)) {
       state = await changeState(client, (stored) => (isRoundDue(stored) ? withNewRound(stored, clock.now()) : stored));
       opener.request();
@@ -139,7 +130,7 @@ export class BackupController {
     const waits = [
       nextRetryMs,
       opener.pauseMs || pollMs,
-      nextRoundAt(state, config.schedule, clock.now()) - clock.now(),
+      nextRunAt(state.round, config.schedule, clock.now()) - clock.now(),
     ];
     if (opener.isPending || opener.hasFailed || isOutdated()) return Math.min(...waits);
     const mayOrder = this.#maintenance.startDue(state, { isRunning, isWaiting: ready.length > 0 });

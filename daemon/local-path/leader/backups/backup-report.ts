@@ -1,6 +1,7 @@
 // What `balsactl status`, the console and the metrics say about the scheduled backups.
 import { Gauge } from 'prom-client';
 import { keyOf } from '../../../apimachinery/object-key.ts';
+import { formatTime } from '../../../apimachinery/time.ts';
 import type { ComponentStatus } from '../../../lib/components/component.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
@@ -14,6 +15,8 @@ export interface BackupReport {
   readonly repositoryError: string | undefined;
   readonly scheduleError: string | undefined;
   readonly savesSnapshots: boolean;
+  /** The cluster has agents, and the gateway cannot reach this kind of storage. */
+  readonly agentsGetStorageKeys: boolean;
   readonly verdicts: readonly Verdict[];
   /** As `namespace/name`. */
   readonly unsupportedClaims: readonly string[];
@@ -25,9 +28,15 @@ const taskFailures: Readonly<Record<TaskName, string>> = {
   snapshot: "the cluster's snapshot is not in the repository",
   prune: 'old backups are not pruned',
   check: 'the repository has failed its check, and is not pruned until it passes',
+  restore: 'a backup could not be restored in the weekly test',
 };
 const onExternalEtcd =
   "the repository gets no snapshot of an external etcd: back it up with etcdctl snapshot save, and keep a copy of a server's pki directory";
+
+const passwordIsKnown =
+  "release 0.3.0 gave agents this repository's password and the storage's credentials, which open all backups and the cluster's keys. Replace the credentials, and set a new repository with a new password: balsactl config set backup-config=<file>. The old file still restores the old backups";
+const storageKeysAreShared =
+  "agents get this storage's credentials, so a stolen agent could delete all backups, although it can read only its own. Use S3 with an access key, SFTP, a REST server or a directory";
 
 const row = (name: string, state: ComponentStatus['state'], message: string): ComponentStatus => ({
   name,
@@ -70,6 +79,25 @@ function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentSt
   ];
 }
 
+function restoreTestRows({ state: { restore } }: BackupReport): ComponentStatus[] {
+  const { lastRun, succeededAt, error } = restore ?? {};
+  const { restored, skipped } = lastRun ?? {};
+  if (error !== undefined || (succeededAt === undefined && skipped === undefined)) return [];
+  const what =
+    restored &&
+    (restored.claim ? `backup ${restored.backup} of ${restored.claim}` : `the cluster's snapshot ${restored.backup}`);
+  const when =
+    succeededAt === undefined
+      ? 'no restore has been proved'
+      : `a restore was last proved at ${formatTime(new Date(succeededAt))}`;
+  return [row('restore', 'running', `${when}${what ? `, with ${what}` : ''}${skipped ? `; ${skipped}` : ''}`)];
+}
+
+const protectionRows = ({ state, agentsGetStorageKeys }: BackupReport): ComponentStatus[] => [
+  ...(state.isKnownToAgents ? [row('password', 'running', passwordIsKnown)] : []),
+  ...(agentsGetStorageKeys ? [row('storage', 'running', storageKeysAreShared)] : []),
+];
+
 /** The rows below the component `volume-backups`. */
 export function backupStatuses(report: BackupReport): ComponentStatus[] {
   const { state, isOpening, repositoryError, scheduleError, savesSnapshots } = report;
@@ -86,6 +114,8 @@ export function backupStatuses(report: BackupReport): ComponentStatus[] {
     ...(savesSnapshots ? [] : [row('snapshot', 'running', onExternalEtcd)]),
     ...claimRows(report),
     ...warningRows(report),
+    ...protectionRows(report),
+    ...restoreTestRows(report),
   ];
 }
 
@@ -128,13 +158,13 @@ const gauges: readonly { name: string; help: string; labelNames: string[]; serie
   },
   {
     name: 'balsa_backup_task_last_success_timestamp_seconds',
-    help: "When the cluster's snapshot was last saved to the backup repository, and when that was pruned and checked; 0 if never.",
+    help: "When the cluster's snapshot was last saved to the backup repository, when that was pruned and checked, and when a restore from it was proved; 0 if never.",
     labelNames: ['task'],
     series: ({ state }) => taskNames.map((task) => [{ task }, (state[task]?.succeededAt ?? 0) / 1000]),
   },
   {
     name: 'balsa_backup_task_failed',
-    help: "Whether the last attempt has failed to open, prune or check the backup repository, or to save the cluster's snapshot.",
+    help: "Whether the last attempt has failed to open, prune or check the backup repository, to restore from it, or to save the cluster's snapshot.",
     labelNames: ['task'],
     series: ({ state, repositoryError }) => [
       [{ task: 'open' }, Number(repositoryError !== undefined)],

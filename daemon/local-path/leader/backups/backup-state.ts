@@ -4,20 +4,24 @@ import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
 import type { ConfigMap } from '../../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
-import { clockToleranceMs } from '../../../restic/descent.ts';
+import type { RestoreTestResult } from './test-restore.ts';
 
 export const stateKey = { namespace: 'kube-system', name: 'balsa-volume-backups' } as const;
 export const deleteStateCommand = `kubectl delete configmap -n ${stateKey.namespace} ${stateKey.name}`;
 
-export const taskNames = ['snapshot', 'prune', 'check'] as const;
+export const taskNames = ['snapshot', 'prune', 'check', 'restore'] as const;
 export type TaskName = (typeof taskNames)[number];
 
 export interface TaskState {
   /** The number of backup runs that have begun since the task's last successful attempt began. */
   readonly roundsBehind?: number;
-  readonly succeededAt?: number;
+  readonly succeededAt?: number | undefined;
   readonly successes?: number;
   readonly error?: string | undefined;
+  /** Of a check that has failed only for some volumes' repositories: their folders. */
+  readonly damaged?: readonly string[] | undefined;
+  /** Of the restore test: its last run without an error, which may have found nothing to restore. */
+  readonly lastRun?: RestoreTestResult & { readonly at: number; readonly round: number | undefined };
 }
 
 /** Times are milliseconds since the epoch. */
@@ -26,6 +30,8 @@ export interface BackupState extends Readonly<Partial<Record<TaskName, TaskState
   readonly locations?: readonly string[];
   /** restic's ID of the repository that the rest describes. */
   readonly repository?: string;
+  /** Release 0.3.0 has given agents the password of this repository. */
+  readonly isKnownToAgents?: boolean;
   readonly firstRoundAt?: number;
   /** The start of the current round, which also names it. */
   readonly round?: number;
@@ -66,12 +72,6 @@ export function withNewRound(state: BackupState, now: number): BackupState {
   const behind = (task: TaskState = {}): TaskState => ({ ...task, roundsBehind: (task.roundsBehind ?? 0) + 1 });
   const firstRoundAt = Math.min(state.firstRoundAt ?? now, now);
   return { ...state, firstRoundAt, round: now, snapshot: behind(state.snapshot), prune: behind(state.prune) };
-}
-
-/** A round that began in the future is from before the clock was set back, and must not hold up the next. */
-export function nextRoundAt({ round }: BackupState, schedule: Schedule, now: number): number {
-  if (round === undefined || round > now + clockToleranceMs) return now;
-  return schedule.next(round, round) ?? Number.POSITIVE_INFINITY;
 }
 
 const graceLimits = { minMs: 60_000, maxMs: 6 * 3_600_000 };

@@ -1,11 +1,12 @@
 // The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
-import { isReadOnlyMessage, type Repository } from '../../../config/backup-config.ts';
+import { isReadOnlyMessage } from '../../../config/backup-config.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
-import { type Backup, hasId, listBackups, scheduleUser } from '../../../restic/backups.ts';
+import { type Backup, type BackupFacts, hasId, listBackups, scheduleUser } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../../../restic/job-messages.ts';
+import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
 import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../../rules/backup-consistency.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
 import { encodeClaimMetadata } from '../../rules/claim-metadata.ts';
@@ -14,18 +15,27 @@ import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext, StepResult } from '../operations/step-context.ts';
 import type { DataSteps } from '../operations/steps.ts';
 import { stopPodsForBackup } from '../operations/stop-pods.ts';
+import { type AgentBackupOptions, prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
 
-export interface BackupStepOptions {
-  readonly repository: Repository;
-  readonly readOnly: boolean;
-  readonly dataDir: string;
+export interface BackupStepOptions extends AgentBackupOptions {
   readonly store: StoreIdentity;
+  /** Only a server may know the main repository's password. */
+  isServer(node: string): Promise<boolean>;
 }
 
 /** Each claim that names a backup makes the leader run restic, and any user can make many. */
 const oneAtATime = new FairMutex();
 
-async function backUp({ repository, readOnly, store }: BackupStepOptions, context: StepContext): Promise<StepResult> {
+/** Returns a function that runs the node's job. */
+async function prepareServerBackup({ repository }: BackupStepOptions, context: StepContext, facts: BackupFacts) {
+  const { operation, signal } = context;
+  if (operation.stopsPods) await listBackups(repository, facts, { signal, takesLock: true });
+  return (input: Omit<BackupInput, 'repository'>) =>
+    context.runJob(operation.source.node, 'back-up', { ...input, repository }) as Promise<BackupResult>;
+}
+
+async function backUp(options: BackupStepOptions, context: StepContext): Promise<StepResult> {
+  const { readOnly, store, isServer } = options;
   if (readOnly) throw new StepFailed(isReadOnlyMessage);
   const { client, volume, operation } = context;
   const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
@@ -48,10 +58,10 @@ async function backUp({ repository, readOnly, store }: BackupStepOptions, contex
   } as const;
   const asked = claim && consistencyOf(claim);
   // No pod stops for a repository that is out of reach, or locked by a prune.
-  if (operation.stopsPods) await listBackups(repository, facts, { signal: context.signal, takesLock: true });
+  const prepare = (await isServer(operation.source.node)) ? prepareServerBackup : prepareAgentBackup;
+  const runBackup = await prepare(options, context, facts);
   const staying = operation.stopsPods ? await stopPodsForBackup(context) : undefined;
-  const input: BackupInput = { repository, facts, now: Date.now(), acceptsLive: asked === 'Live' };
-  const result = (await context.runJob(operation.source.node, 'back-up', input)) as BackupResult;
+  const result = await runBackup({ facts, now: Date.now(), acceptsLive: asked === 'Live' });
   const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
   const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
   const parts = [
@@ -70,9 +80,7 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
   const { client, volume, operation, signal } = context;
   const { namespace = '' } = volume.spec.claimRef ?? {};
   const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
-  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list()).catch((error: unknown) =>
-    Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error),
-  );
+  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list());
   const uid = await namespaceUidOf(client, namespace);
   for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))
     if (!fillsNewVolume(operation) || backup.namespaceUid === uid || (await isGranted(client, uid, backup.id)))
@@ -80,17 +88,27 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
   throw new StepFailed(`the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups`);
 }
 
-async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
-  const { id, path, usedBytes } = await backupFor(options, context);
-  const input: RestoreInput = { repository: options.repository, backup: { id, path, usedBytes } };
-  const warnings = (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;
-  return warnings?.join('; ') || undefined;
+async function restoreOnServer({ repository, dataDir }: BackupStepOptions, context: StepContext, backup: Backup) {
+  const input: RestoreInput = {
+    repository: await repositoryOfBackup(repository, backup, { signal: context.signal, dataDir }),
+    backup: storedBackupOf(backup),
+  };
+  return (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;
 }
 
+async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
+  const restore = (await options.isServer(context.operation.target.node)) ? restoreOnServer : restoreOnAgent;
+  return (await restore(options, context, await backupFor(options, context)))?.join('; ') || undefined;
+}
+
+/** restic has retried already. */
+const failAfterRestic = (error: unknown): Promise<never> =>
+  Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error);
+
 export const backupSteps = (options: BackupStepOptions): DataSteps => ({
-  'Backup/BackUp': (context) => backUp(options, context),
+  'Backup/BackUp': (context) => backUp(options, context).catch(failAfterRestic),
   // This only ends restic. A node that does not answer ends it by itself, and must not keep the volume from a restore.
   'Backup/Undo': async ({ runJob, operation }) =>
     void (await Promise.allSettled([runJob(operation.target.node, 'undo')])),
-  'Restore/Fill': (context) => fill(options, context),
+  'Restore/Fill': (context) => fill(options, context).catch(failAfterRestic),
 });

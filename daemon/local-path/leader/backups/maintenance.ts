@@ -1,8 +1,9 @@
-// Decides when the cluster's snapshot is saved, and when the repository is pruned and checked.
+// Decides when the cluster's snapshot is saved, and when the repository is pruned and checked, and when a restore is tested.
 import { errorMessage } from '../../../lib/errors.ts';
 import { isResticError } from '../../../restic/errors.ts';
 import type { BackupControllerOptions } from './backup-controller.ts';
 import { type BackupState, changeState, stateKey, type TaskName, type TaskState } from './backup-state.ts';
+import { VolumeRepositoriesFailed } from './each-repository.ts';
 import { Task } from './task.ts';
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
@@ -11,6 +12,7 @@ const tasks = {
   snapshot: { reason: 'SnapshotFailed', timeoutMs: hourMs, retry: { initialMs: 15_000, maxMs: hourMs } },
   prune: { reason: 'PruneFailed', timeoutMs: 6 * hourMs, retry: { initialMs: 15_000, maxMs: hourMs } },
   check: { reason: 'CheckFailed', timeoutMs: 24 * hourMs, retry: { initialMs: minuteMs, maxMs: 12 * hourMs } },
+  restore: { reason: 'RestoreTestFailed', timeoutMs: 24 * hourMs, retry: { initialMs: minuteMs, maxMs: 12 * hourMs } },
 } as const;
 
 const checkIntervalMs = 7 * 24 * hourMs;
@@ -23,6 +25,12 @@ const toleratedLockedRuns = 8;
 
 type Options = Pick<BackupControllerOptions, 'config' | 'actions' | 'client' | 'events' | 'clock' | 'logger'>;
 
+/** Each week, and after each backup run until a volume has been restored. */
+function isRestoreTestDue({ restore: { lastRun, error } = {}, round }: BackupState, now: number): boolean {
+  if (lastRun === undefined || error !== undefined || Math.abs(now - lastRun.at) >= checkIntervalMs) return true;
+  return lastRun.restored?.claim === undefined && lastRun.skipped === undefined && lastRun.round !== round;
+}
+
 export class Maintenance {
   readonly #options: Options;
   readonly #tasks: Readonly<Record<TaskName, Task>>;
@@ -30,7 +38,7 @@ export class Maintenance {
   constructor(options: Options, onEnd: () => void) {
     this.#options = options;
     const task = (name: TaskName): Task => new Task(tasks[name], options.clock, onEnd);
-    this.#tasks = { snapshot: task('snapshot'), prune: task('prune'), check: task('check') };
+    this.#tasks = { snapshot: task('snapshot'), prune: task('prune'), check: task('check'), restore: task('restore') };
   }
 
   /** Until the next retry; 0 if none waits. */
@@ -42,7 +50,7 @@ export class Maintenance {
   /** Starts what is due. Returns whether backups may be ordered: pruning needs the repository for itself. */
   startDue(state: BackupState, backups: { readonly isRunning: boolean; readonly isWaiting: boolean }): boolean {
     const { config, actions, clock } = this.#options;
-    const { snapshot, prune, check } = this.#tasks;
+    const { snapshot, prune, check, restore } = this.#tasks;
     if (prune.isRunning) return false;
     const { keep } = config;
     const { saveSnapshot } = actions;
@@ -50,28 +58,47 @@ export class Maintenance {
     const snapshotsBehind = saveSnapshot === undefined ? 0 : (state.snapshot?.roundsBehind ?? 0);
     const prunesBehind = state.prune?.roundsBehind ?? 0;
     // Pruning a damaged repository could remove what a repair needs.
-    const canPrune = prune.canStart && !backups.isRunning && !check.isRunning && state.check?.error === undefined;
+    const { succeededAt = Number.NEGATIVE_INFINITY, successes = 0, error, damaged } = state.check ?? {};
+    const isRead = backups.isRunning || check.isRunning || restore.isRunning;
+    const canPrune = prune.canStart && !isRead && (error === undefined || damaged !== undefined);
     const isPruneNext = prunesBehind > snapshotsBehind || snapshot.pauseMs > 0;
     // Where a round is not over before the next begins, pruning takes its turn between two backups.
     if (keep !== 'all' && canPrune && isPruneNext && prunesBehind > (isRoundOver ? 0 : 1)) {
-      if (!snapshot.isRunning) this.#start('prune', state, (signal) => actions.prune(keep, signal));
+      if (!snapshot.isRunning) this.#start('prune', state, (signal) => actions.prune(keep, signal, damaged));
       return false;
     }
     const isSnapshotLate = snapshotsBehind > 1 || clock.now() - (state.round ?? 0) >= maxSnapshotDelayMs;
     if (saveSnapshot !== undefined && snapshotsBehind > 0 && (isRoundOver || isSnapshotLate))
       this.#start('snapshot', state, saveSnapshot);
-    const { succeededAt = Number.NEGATIVE_INFINITY, successes = 0, error } = state.check ?? {};
     const isCheckDue = error !== undefined || Math.abs(clock.now() - succeededAt) >= checkIntervalMs;
-    if (isCheckDue && !snapshot.isRunning && (isRoundOver || state.snapshot?.roundsBehind === 0 || prunesBehind > 1))
+    const isQuiet = !snapshot.isRunning && (isRoundOver || state.snapshot?.roundsBehind === 0 || prunesBehind > 1);
+    if (isCheckDue && isQuiet && !restore.isRunning)
       this.#start('check', state, (signal) => actions.check(`${(successes % checkParts) + 1}/${checkParts}`, signal));
+    if (isQuiet && !check.isRunning && isRestoreTestDue(state, clock.now())) this.#startRestoreTest(state);
     return true;
+  }
+
+  #startRestoreTest(state: BackupState): void {
+    const { actions, clock } = this.#options;
+    const { successes = 0, succeededAt } = state.restore ?? {};
+    const work = (signal: AbortSignal) => actions.testRestore(successes, signal);
+    this.#start('restore', state, work, (result) => ({
+      lastRun: { ...result, at: clock.now(), round: state.round },
+      ...(result.restored === undefined && { succeededAt }),
+    }));
   }
 
   async stop(): Promise<void> {
     await Promise.all(Object.values(this.#tasks).map((task) => task.stop()));
   }
 
-  #start(name: TaskName, before: BackupState, work: (signal: AbortSignal) => Promise<unknown>): void {
+  /** `stateAfter` returns what the record of a success has besides its time and count. */
+  #start<T>(
+    name: TaskName,
+    before: BackupState,
+    work: (signal: AbortSignal) => Promise<T>,
+    stateAfter?: (result: T) => TaskState,
+  ): void {
     const { client, events, clock, logger } = this.#options;
     const record = (change: (task: TaskState) => TaskState): Promise<unknown> =>
       changeState(client, (state) =>
@@ -79,11 +106,12 @@ export class Maintenance {
       );
     this.#tasks[name].start(
       async (signal) => {
-        await work(signal);
+        const result = await work(signal);
         await record(({ roundsBehind = 0, successes = 0 }) => ({
           roundsBehind: Math.max(0, roundsBehind - (before[name]?.roundsBehind ?? 0)),
           succeededAt: clock.now(),
           successes: successes + 1,
+          ...stateAfter?.(result),
         }));
       },
       async (err, failures) => {
@@ -91,9 +119,11 @@ export class Maintenance {
         const error = errorMessage(err);
         logger.error({ err, task: name }, 'a task on the backup repository has failed');
         events.event({ apiVersion: 'v1', kind: 'ConfigMap', ...stateKey }, 'Warning', tasks[name].reason, error);
-        await record((task) => ({ ...task, error })).catch((err: unknown) =>
-          logger.error({ err }, 'cannot record the failure'),
-        );
+        await record((task) => ({
+          ...task,
+          error,
+          damaged: err instanceof VolumeRepositoriesFailed && name === 'check' ? err.folders : undefined,
+        })).catch((err: unknown) => logger.error({ err }, 'cannot record the failure'));
       },
     );
   }

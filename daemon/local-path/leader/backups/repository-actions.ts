@@ -1,90 +1,55 @@
 // What the leader itself has restic do to the repository.
-
-import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../../client/api-client.ts';
-import type { Keep, Repository } from '../../../config/backup-config.ts';
-import type { Clock } from '../../../lib/clock.ts';
-import type { Logger } from '../../../lib/logger.ts';
-import { listBackups, shortId } from '../../../restic/backups.ts';
-import { ResticError } from '../../../restic/errors.ts';
-import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
-import { backupNamedBy, operationOf } from '../../rules/operation.ts';
-import { backupsToForget, type Pruning } from './retention.ts';
-import { lastSuccessOf } from './volume-record.ts';
+import { nodes } from '../../../apimachinery/types/resources.ts';
+import { listBackups } from '../../../restic/backups.ts';
+import { runRestic } from '../../../restic/run-restic.ts';
+import { checkRepositories } from './check.ts';
+import { createPruner, type Prune, type PruneOptions } from './prune.ts';
+import { type RestoreTestOptions, type RestoreTestResult, testRestore } from './test-restore.ts';
 
 export interface RepositoryActions {
   /** Rejects with a `ResticError` unless the repository opens. */
   readId(signal: AbortSignal): Promise<string>;
   create(signal: AbortSignal): Promise<unknown>;
+  isKnownToAgents(signal: AbortSignal): Promise<boolean>;
   /** Undefined on an external etcd. */
   readonly saveSnapshot: ((signal: AbortSignal) => Promise<unknown>) | undefined;
-  prune(keep: Keep, signal: AbortSignal): Promise<void>;
-  /** `part`, such as `2/10`, is the share of the data to read. */
+  readonly prune: Prune;
   check(part: string, signal: AbortSignal): Promise<unknown>;
+  /** `turn` chooses the claim. */
+  testRestore(turn: number, signal: AbortSignal): Promise<RestoreTestResult>;
 }
 
-export interface ResticActionsOptions extends Pick<RepositoryActions, 'saveSnapshot'> {
-  readonly repository: Repository;
-  readonly origin: () => Promise<Pruning['origin']>;
-  readonly dataDir: string;
-  readonly client: ApiClient;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface ResticActionsOptions
+  extends Pick<RepositoryActions, 'saveSnapshot'>,
+    PruneOptions,
+    RestoreTestOptions {
+  serverNames(): Promise<readonly string[]>;
 }
 
-/** A command line has a limit. */
-const maxIdsPerRun = 1000;
-
-/** Read from the API each time. A new claim names its backup before it has a volume. */
-export async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
-  const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
-  const { items } = await client.list(persistentvolumes);
-  return {
-    beingRestored: [...waiting.map(backupNamedBy), ...items.map((volume) => operationOf(volume)?.backup)].flatMap(
-      (id) => id ?? [],
-    ),
-    lastOperations: new Set(
-      items.flatMap((volume) => [lastSuccessOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
-    ),
-  };
+/** The backups of release 0.3.0 have no sequence number. A restore to an agent left no trace, so any agent counts. */
+async function isKnownToAgents(options: ResticActionsOptions, signal: AbortSignal): Promise<boolean> {
+  const { repository: main, dataDir, client, serverNames } = options;
+  const old = (await listBackups(main, {}, { signal, dataDir })).filter(({ sequence }) => sequence === undefined);
+  if (old.length === 0) return false;
+  const servers = await serverNames();
+  const present = (await client.list(nodes)).items.map(({ metadata }) => metadata.name);
+  const past = old.filter(({ kind }) => kind === 'volume').map(({ node }) => node);
+  const pastServers = old.filter(({ kind }) => kind === 'cluster').map(({ node }) => node);
+  return [...present, ...past.filter((node) => !pastServers.includes(node))].some(
+    (node = '') => !servers.includes(node),
+  );
 }
 
 export function resticActions(options: ResticActionsOptions): RepositoryActions {
-  const { repository, origin, dataDir, client, clock, logger, saveSnapshot } = options;
-  const run = (args: readonly string[], signal: AbortSignal): Promise<string> =>
-    runRestic(repository, args, { signal, dataDir });
-  const runLong = (args: readonly string[], signal: AbortSignal): Promise<string> =>
-    runRestic(repository, args, { signal, dataDir, isLowPriority: true, onLine: () => {} });
-  let locksSeenAt = new Map<string, number>();
-  let hasUnusedData = false;
-
-  /** restic judges a lock by this host's clock, and might prune under a backup. A live lock gets a new ID every five minutes. */
-  async function requireNoLiveLock(signal: AbortSignal): Promise<void> {
-    const ids = (await run(['list', 'locks', '--no-lock'], signal)).match(/^[0-9a-f]{64}$/gm) ?? [];
-    locksSeenAt = new Map(ids.map((id) => [id, locksSeenAt.get(id) ?? clock.elapsed()]));
-    if ([...locksSeenAt.values()].some((seenAt) => clock.elapsed() - seenAt < staleLockMs))
-      throw new ResticError('Locked', 'another restic holds a lock on the repository');
-  }
-
+  const { repository, dataDir, saveSnapshot } = options;
   return {
-    readId: async (signal) => JSON.parse(await run(['cat', 'config', '--no-lock'], signal)).id,
-    create: (signal) => run(['init'], signal),
+    readId: async (signal) =>
+      JSON.parse(await runRestic(repository, ['cat', 'config', '--no-lock'], { signal, dataDir })).id,
+    create: (signal) => runRestic(repository, ['init'], { signal, dataDir }),
+    isKnownToAgents: (signal) => isKnownToAgents(options, signal),
     saveSnapshot,
-    async prune(keep, signal) {
-      const backups = await listBackups(repository, {}, { signal, dataDir });
-      const surplus = async () =>
-        backupsToForget(backups, { keep, now: clock.now(), origin: await origin(), ...(await backupsInUse(client)) });
-      if (!hasUnusedData && (await surplus()).length === 0) return;
-      await requireNoLiveLock(signal);
-      const forgotten = (await surplus()).slice(-maxIdsPerRun);
-      hasUnusedData = true;
-      // Without an ID, forget would apply to all snapshots.
-      if (forgotten.length > 0) await runLong(['forget', ...forgotten.map(({ id }) => id)], signal);
-      await runLong(['prune'], signal);
-      hasUnusedData = false;
-      logger.info({ backups: forgotten.map(shortId) }, 'old backups pruned');
-    },
-    // Its exclusive lock would hold up backups and restores for hours. This leader does not prune meanwhile.
-    check: (part, signal) => runLong(['check', '--no-lock', `--read-data-subset=${part}`], signal),
+    prune: createPruner(options),
+    check: (part, signal) => checkRepositories(options, part, signal),
+    testRestore: (turn, signal) => testRestore(options, turn, signal),
   };
 }

@@ -1,5 +1,6 @@
 import type { JobName } from '../../rules/step-table.ts';
 import { backUp } from '../backup/back-up.ts';
+import { withGatewayRelay } from '../backup/gateway-relay.ts';
 import { restore } from '../backup/restore.ts';
 import { surveySource, surveyTarget } from '../copy/checks.ts';
 import { receive, send } from '../copy/copy-jobs.ts';
@@ -14,8 +15,8 @@ export const jobs: Readonly<Record<JobName, Job>> = {
   'survey-target': surveyTarget,
   send,
   receive,
-  'back-up': backUp,
-  restore,
+  'back-up': withGatewayRelay(backUp),
+  restore: withGatewayRelay(restore),
   'fill-with-nothing': fillWithNothing,
   fence: fenceSource,
   install,

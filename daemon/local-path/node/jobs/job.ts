@@ -4,12 +4,16 @@ import type { KubeletContext } from '../../../kubelet/context.ts';
 import type { PodWorkers } from '../../../kubelet/pods/pod-workers.ts';
 import type { Progress, VolumeOperation } from '../../rules/operation.ts';
 
+/** Opens a loopback port that leads to the API port of a server that is ready. */
+export type OpenApiRelay = () => Promise<{ readonly port: number; stop(): Promise<void> }>;
+
 /** The node that runs jobs. */
 export interface JobHost {
   readonly kubelet: KubeletContext;
   readonly workers: PodWorkers;
   readonly nodeName: string;
   readonly dataDir: string;
+  readonly openApiRelay?: OpenApiRelay | undefined;
 }
 
 export interface JobContext extends JobHost {

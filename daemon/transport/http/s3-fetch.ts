@@ -1,13 +1,15 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
-import { sendRequest, targetOf, textChunks } from '../../../transport/http/client.ts';
-import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
+import { sendRequest, targetOf, textChunks } from './client.ts';
+import { ProxyAgent } from './proxy-agent.ts';
 
 export interface HttpFetchOptions {
   /** PEM. Undefined: Node's own CAs. */
   readonly ca: string | undefined;
   /** How long a connection may move no data. */
   readonly idleTimeoutMs: number;
+  /** The option that sets the timeout, for its message. */
+  readonly timeoutOption?: string;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -32,7 +34,7 @@ function toResponse(message: IncomingMessage, isDownload: boolean): Response {
 
 /** A `fetch` for the S3 client. Unlike Node's, it takes a CA, times out only without progress, and follows no redirect. */
 export const httpFetch =
-  ({ ca, idleTimeoutMs, signal }: HttpFetchOptions): typeof fetch =>
+  ({ ca, idleTimeoutMs, timeoutOption, signal }: HttpFetchOptions): typeof fetch =>
   (url, { method = 'GET', headers, body } = {}) =>
     sendRequest({
       ...targetOf(new URL(String(url))),
@@ -44,5 +46,5 @@ export const httpFetch =
       signal,
       timeoutMs: 'none',
       idleTimeoutMs,
-      timeoutMessage: `no progress for ${idleTimeoutMs / 1000} s (--etcd-s3-timeout)`,
-    }).then((message) => toResponse(message, method === 'GET' && !/[?&]list-type=/.test(String(url))));
+      timeoutMessage: `no progress for ${idleTimeoutMs / 1000} s${timeoutOption ? ` (${timeoutOption})` : ''}`,
+    }).then((message) => toResponse(message, method === 'GET' && !/[?&](list-type|location)=/.test(String(url))));

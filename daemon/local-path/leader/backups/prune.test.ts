@@ -8,7 +8,7 @@ import { ManualClock } from '../../../lib/testing/manual-clock.ts';
 import { staleLockMs } from '../../../restic/run-restic.ts';
 import { installRestic } from '../../../restic/testing/fake-restic.ts';
 import { backupSource } from '../../rules/operation.ts';
-import { resticActions } from './repository-actions.ts';
+import { createPruner } from './prune.ts';
 
 const [oldId, newId, lockId] = ['a', 'b', 'c'].map((digit) => digit.repeat(64));
 const tags = ['balsa=volume', 'cluster=ours', 'claim-uid=claim'];
@@ -21,7 +21,7 @@ function setUp(t: Test, cases = '') {
     `case $command in ${cases} snapshots) echo '${JSON.stringify(snapshots)}';; forget) echo "$@" > forgotten;; esac`,
   );
   const [client, clock] = [new FakeClient(), new ManualClock()];
-  const actions = resticActions({
+  const prune = createPruner({
     repository: { location: directory, password: 'password', env: {} },
     origin: async () => ({ cluster: 'ours' }),
     client,
@@ -31,7 +31,7 @@ function setUp(t: Test, cases = '') {
   return {
     client,
     clock,
-    prune: () => actions.prune({ last: 1 }, new AbortController().signal),
+    prune: () => prune({ last: 1 }, new AbortController().signal),
     deletions: () => calls().filter((command) => ['forget', 'prune'].includes(command)),
     forgotten: () => readFileSync(join(directory, 'forgotten'), 'utf8'),
   };

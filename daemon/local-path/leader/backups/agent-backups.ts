@@ -1,0 +1,133 @@
+// Backs up and restores a volume on an agent, which gets neither the main repository's password nor the storage's credentials.
+import type { Repository } from '../../../config/backup-config.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { FairMutex } from '../../../lib/mutex.ts';
+import { type Backup, type BackupFacts, hasId, listBackups, shortId } from '../../../restic/backups.ts';
+import { placeAfter } from '../../../restic/descent.ts';
+import {
+  type BackupInput,
+  type BackupResult,
+  gatewayPath,
+  type RepositoryInput,
+  type RestoreInput,
+} from '../../../restic/job-messages.ts';
+import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
+import { backendOf } from '../../../restic/storage/backends.ts';
+import {
+  addEntry,
+  copyBackup,
+  folderOf,
+  type NodeKey,
+  nodeKeyFor,
+  storedBackupOf,
+} from '../../../restic/volume-repositories.ts';
+import { issueToken } from '../../rules/gateway-token.ts';
+import { StepFailed } from '../operations/node-jobs.ts';
+import type { StepContext } from '../operations/step-context.ts';
+
+export interface AgentBackupOptions {
+  readonly repository: Repository;
+  readonly readOnly: boolean;
+  readonly dataDir: string;
+  readonly gateway: {
+    readonly secret: string;
+    /** The CA of the API servers. */
+    readonly caCert: string;
+    /** A node of release 0.3.0 reaches the gateway at this port of its loopback address. */
+    readonly relayPort: number;
+  };
+}
+
+/** The variables of the backup file that tune restic, and open nothing. */
+const tuningVariable = /^(RESTIC_(COMPRESSION|PACK_SIZE|READ_CONCURRENCY|FEATURES)|GO(GC|MAXPROCS|MEMLIMIT)|TMPDIR)$/;
+const consistencies = ['Instant', 'Hooks', 'Stopped', 'Live'];
+
+/** Any user can make many claims that name a backup. */
+const oneCopyAtATime = new FairMutex();
+
+/** Where the gateway cannot reach the storage, the node needs the storage's credentials. */
+function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, key: NodeKey): RepositoryInput {
+  const { repository, folder, keyId } = key;
+  if (backendOf(repository) === undefined) return { repository };
+  const { id, step, target } = operation;
+  const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId };
+  return {
+    isBehindGateway: true,
+    repository: {
+      location: `rest:https://node:${issueToken(gateway.secret, grant)}@127.0.0.1:${gateway.relayPort}${gatewayPath}`,
+      password: repository.password,
+      env: Object.fromEntries(Object.entries(repository.env).filter(([name]) => tuningVariable.test(name))),
+      caCert: gateway.caCert,
+    },
+  };
+}
+
+/** Opens the volume's repository, and returns a function that runs the node's job and lists its backup in the main repository. */
+export async function prepareAgentBackup(options: AgentBackupOptions, context: StepContext, facts: BackupFacts) {
+  const { repository: main, dataDir } = options;
+  const { operation, signal } = context;
+  const restic = { signal, dataDir, lockTimeoutMs: staleLockMs };
+  const earlier = await listBackups(main, { cluster: facts.cluster }, { ...restic, takesLock: true });
+  const key = await nodeKeyFor(main, folderOf(main, operation.target.volume), { ...restic, creates: true });
+  return async (input: Omit<BackupInput, keyof RepositoryInput>): Promise<BackupResult> => {
+    const beganAt = new Date();
+    const job: BackupInput = { ...input, ...inputFor(options, context, key) };
+    const result = (await context.runJob(operation.target.node, 'back-up', job)) as BackupResult;
+    // The node says no more about the backup than what only it can know.
+    const saved = await listBackups(key.repository, { operation: operation.id }, restic);
+    const stored = saved.find((backup) => hasId(backup, String(result.id)));
+    if (stored === undefined || !/^\/[\w./-]{1,600}$/.test(stored.path))
+      throw new StepFailed(`the backup that node ${operation.target.node} has reported is not in the repository`);
+    const consistency = consistencies.includes(result.consistency) ? result.consistency : 'Live';
+    const entry = {
+      ...facts,
+      ...placeAfter(earlier, facts),
+      operation: operation.id,
+      group: operation.group?.length.toString(),
+      consistency: operation.group && !result.knowsGroups && consistency !== 'Stopped' ? 'Live' : consistency,
+      usedBytes: /^\d{1,18}$/.exec(stored.usedBytes ?? '')?.[0],
+      storedIn: key.folder,
+      storedAs: stored.id,
+      storedPath: stored.path,
+    };
+    return { ...result, consistency, id: shortId({ id: await addEntry(main, entry, beganAt, restic) }) };
+  };
+}
+
+/** Returns restic's warnings. A backup of the main repository goes to the agent by way of a copy in the volume's repository. */
+export async function restoreOnAgent(
+  options: AgentBackupOptions,
+  context: StepContext,
+  backup: Backup,
+): Promise<string[]> {
+  const { repository: main, readOnly, dataDir } = options;
+  const { operation, volume, signal } = context;
+  const { node } = operation.target;
+  const restic = { signal, dataDir };
+  const restore = async (key: NodeKey, stored: Backup): Promise<string[]> => {
+    const input: RestoreInput = { ...inputFor(options, context, key), backup: storedBackupOf(stored) };
+    return ((await context.runJob(node, 'restore', input)) as string[] | undefined) ?? [];
+  };
+  if (backup.storedIn !== undefined)
+    return restore(await nodeKeyFor(main, backup.storedIn, { ...restic, creates: false }), backup);
+
+  const cannotCopy = (cause: string): StepFailed =>
+    new StepFailed(
+      `the agent ${node} may read this backup only as a copy in the repository, and ${cause}. Or restore it on a server, and use balsactl volume move`,
+    );
+  if (readOnly) throw cannotCopy('that is read-only');
+  await context.report({ waitingFor: 'the leader to copy the backup for the agent' });
+  const { key, copy } = await oneCopyAtATime
+    .run(volume.spec.claimRef?.namespace ?? '', async () => {
+      const key = await nodeKeyFor(main, folderOf(main, operation.target.volume), { ...restic, creates: true });
+      return { key, copy: await copyBackup(main, backup, key.repository, restic) };
+    })
+    .catch((error: unknown) => Promise.reject(signal.aborted ? error : cannotCopy(errorMessage(error))));
+  const warnings = await restore(key, copy);
+  // The volume's next backup shares the copy's data, and its next prune frees the rest.
+  await runRestic(key.repository, ['forget', copy.id], restic).catch((error: unknown) => {
+    signal.throwIfAborted();
+    warnings.push(`the copy ${shortId(copy)} stays in ${key.folder} of the repository: ${errorMessage(error)}`);
+  });
+  return warnings;
+}

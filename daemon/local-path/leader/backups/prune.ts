@@ -1,0 +1,103 @@
+// Removes the backups that `retention.ts` chooses.
+import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import type { Keep, Repository } from '../../../config/backup-config.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
+import { ResticError } from '../../../restic/errors.ts';
+import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
+import { backupNamedBy, operationOf } from '../../rules/operation.ts';
+import { inVolumeRepositories, type RepositoryOptions, runLong, VolumeRepositoriesFailed } from './each-repository.ts';
+import { backupsToForget, type Pruning } from './retention.ts';
+import { lastSuccessOf } from './volume-record.ts';
+
+export interface PruneOptions extends RepositoryOptions {
+  readonly origin: () => Promise<Pruning['origin']>;
+  readonly client: ApiClient;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** `damaged` are the folders of the volumes' repositories that are left as they are. */
+export type Prune = (keep: Keep, signal: AbortSignal, damaged?: readonly string[]) => Promise<void>;
+
+/** A command line has a limit. */
+const maxIdsPerRun = 1000;
+
+/** Read from the API each time. A new claim names its backup before it has a volume. */
+export async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
+  const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
+  const { items } = await client.list(persistentvolumes);
+  return {
+    beingRestored: [...waiting.map(backupNamedBy), ...items.map((volume) => operationOf(volume)?.backup)].flatMap(
+      (id) => id ?? [],
+    ),
+    lastOperations: new Set(
+      items.flatMap((volume) => [lastSuccessOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
+    ),
+  };
+}
+
+export function createPruner(options: PruneOptions): Prune {
+  const { repository: main, origin, dataDir, client, clock, logger } = options;
+  /** By repository, and by the lock's ID. */
+  const locksSeenAt = new Map<string, Map<string, number>>();
+  let hasUnusedData = false;
+
+  /** restic judges a lock by this host's clock, and might prune under a backup. A live lock gets a new ID every five minutes. */
+  async function requireNoLiveLock(repository: Repository, signal: AbortSignal): Promise<void> {
+    const output = await runRestic(repository, ['list', 'locks', '--no-lock'], { signal, dataDir });
+    const ids = (output.match(/^[0-9a-f]{64}$/gm) ?? []).slice(0, maxIdsPerRun);
+    const seenAt = new Map(ids.map((id) => [id, locksSeenAt.get(repository.location)?.get(id) ?? clock.elapsed()]));
+    if (ids.length === 0) locksSeenAt.delete(repository.location);
+    else locksSeenAt.set(repository.location, seenAt);
+    if ([...seenAt.values()].some((at) => clock.elapsed() - at < staleLockMs))
+      throw new ResticError('Locked', 'another restic holds a lock on the repository');
+  }
+
+  async function forgetAndPrune(
+    repository: Repository,
+    backups: readonly Backup[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const ids = backups.slice(-maxIdsPerRun).map(({ id }) => id);
+    // Without an ID, forget would apply to all snapshots.
+    if (ids.length > 0) await runLong({ repository, dataDir }, ['forget', ...ids], signal);
+    await runLong({ repository, dataDir }, ['prune'], signal);
+  }
+
+  return async (keep, signal, damaged = []) => {
+    const backups = await listBackups(main, {}, { signal, dataDir });
+    const surplus = async (): Promise<Backup[]> =>
+      backupsToForget(backups, { keep, now: clock.now(), origin: await origin(), ...(await backupsInUse(client)) })
+        .filter(({ storedIn = '' }) => !damaged.includes(storedIn))
+        .slice(-maxIdsPerRun);
+    const first = await surplus();
+    if (!hasUnusedData && first.length === 0) return;
+    await requireNoLiveLock(main, signal);
+    // An entry goes after its files, so that an interruption leaves no files that nothing names.
+    const emptied: Backup[] = [];
+    const errors = await inVolumeRepositories(options, first, signal, async (repository, folder, signal) => {
+      await requireNoLiveLock(repository, signal);
+      const stored = await listBackups(repository, {}, { signal, dataDir });
+      const entries = (await surplus()).filter(({ storedIn }) => storedIn === folder);
+      const kept = new Set(backups.filter((backup) => !entries.includes(backup)).map(({ storedAs }) => storedAs));
+      // A job that was repeated has left a snapshot without an entry.
+      const operations = new Set(entries.map(({ operation }) => operation));
+      await forgetAndPrune(
+        repository,
+        stored.filter(({ id, operation }) => operations.has(operation) && !kept.has(id)),
+        signal,
+      );
+      emptied.push(...entries);
+    });
+    if (emptied.length > 0) await requireNoLiveLock(main, signal);
+    const forgotten = [...(await surplus()).filter(({ storedIn }) => storedIn === undefined), ...emptied];
+    hasUnusedData = true;
+    await forgetAndPrune(main, forgotten, signal);
+    hasUnusedData = false;
+    logger.info({ backups: forgotten.map(shortId) }, 'old backups pruned');
+    if (errors.size > 0) throw new VolumeRepositoriesFailed(errors);
+  };
+}

@@ -1,0 +1,116 @@
+// The weekly proof that a backup gives its data back: the leader restores one into its data directory, and removes it again.
+import { mkdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Repository } from '../../../config/backup-config.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { groupBy } from '../../../lib/group-by.ts';
+import { repeat } from '../../../lib/periodic.ts';
+import { runProgram } from '../../../lib/run-program.ts';
+import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
+import { restoreDirectory, restoreSupport } from '../../../restic/restore.ts';
+import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
+import type { Pruning } from './retention.ts';
+
+export interface RestoreTestOptions {
+  readonly repository: Repository;
+  readonly origin: () => Promise<Pruning['origin']>;
+  readonly dataDir: string;
+  /** Fetches a snapshot of the cluster into the data directory, and checks its digest. */
+  verifySnapshot(snapshot: Backup, signal: AbortSignal): Promise<unknown>;
+}
+
+export interface RestoreTestResult {
+  /** Absent if there was no backup, or no space for any. `claim` is absent for the cluster's snapshot. */
+  readonly restored?: { readonly backup: string; readonly claim?: string };
+  /** Why no volume was restored, although some have backups. */
+  readonly skipped?: string | undefined;
+}
+
+/** The kubelet evicts pods below 15%. */
+const reservedShare = 0.16;
+const spacePollMs = 250;
+const removalTimeoutMs = 3_600_000;
+const noSpace = "no volume's backup fits into the free space of the leader's data directory";
+
+async function spareBytesIn(directory: string): Promise<number> {
+  const { bavail, blocks, bsize } = await statfs(directory);
+  return (bavail - reservedShare * blocks) * bsize;
+}
+
+/** Returns false if the space runs out: a backup's size is its node's word, and files that shared blocks no longer do. */
+async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, directory: string, given: AbortSignal) {
+  const { dataDir } = options;
+  const [full, ended] = [new AbortController(), new AbortController()];
+  const signal = AbortSignal.any([given, full.signal]);
+  const watching = repeat(spacePollMs, ended.signal, async () => {
+    if ((await spareBytesIn(dataDir)) < 0) full.abort();
+  }).catch((error: unknown) => ended.signal.aborted || full.abort(error));
+  try {
+    const repository = await repositoryOfBackup(options.repository, backup, { signal, dataDir });
+    const restoring = { signal, dataDir, verifies: true, isLowPriority: true, onProgress: () => {} };
+    await restoreDirectory(repository, storedBackupOf(backup), directory, restoring);
+    return true;
+  } catch (cause) {
+    if (full.signal.aborted && !given.aborted) return false;
+    given.throwIfAborted();
+    throw new Error(`backup ${shortId(backup)} of ${backup.namespace}/${backup.claim}: ${errorMessage(cause)}`, {
+      cause,
+    });
+  } finally {
+    ended.abort();
+    await watching;
+  }
+}
+
+/** `latest` has one backup of each claim. */
+async function restoreVolume(
+  options: RestoreTestOptions,
+  latest: readonly Backup[],
+  turn: number,
+  signal: AbortSignal,
+): Promise<RestoreTestResult> {
+  if (latest.length === 0) return {};
+  // The outer directory keeps other users from the files, whatever the mode of the volume's root.
+  const outer = join(options.dataDir, 'restore-test');
+  const directory = join(outer, 'volume');
+  const remove = () => runProgram('rm', ['-rf', outer], { timeoutMs: removalTimeoutMs });
+  await remove();
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  try {
+    const support = await restoreSupport(directory, signal);
+    const safe = latest.filter(
+      ({ storedIn }) => support === 'safe' || (support === 'followsLinks' && storedIn === undefined),
+    );
+    if (safe.length === 0)
+      return { skipped: "a volume's backup needs a leader that runs as root, and an agent's needs Linux 5.10 there" };
+    const spareBytes = await spareBytesIn(directory);
+    const fitting = safe.filter(({ usedBytes = 0 }) => Number(usedBytes) < spareBytes);
+    const backup = fitting[turn % fitting.length];
+    return backup !== undefined && (await restoreWithinSpace(options, backup, directory, signal))
+      ? { restored: { backup: shortId(backup), claim: `${backup.namespace}/${backup.claim}` } }
+      : { skipped: noSpace };
+  } finally {
+    await remove();
+  }
+}
+
+/** The claims take turns. If no volume can be restored, the cluster's snapshot is. */
+export async function testRestore(
+  options: RestoreTestOptions,
+  turn: number,
+  signal: AbortSignal,
+): Promise<RestoreTestResult> {
+  const { repository, origin, dataDir, verifySnapshot } = options;
+  const backups = await listBackups(repository, await origin(), { signal, dataDir });
+  const ofVolumes = backups.filter(({ kind }) => kind === 'volume');
+  const latest = [...groupBy(ofVolumes, ({ namespace, claim }) => `${namespace}/${claim}`)]
+    .sort(([a], [b]) => a.localeCompare(b))
+    .flatMap(([, series]) => series.slice(0, 1));
+  const result = await restoreVolume(options, latest, turn, signal);
+  const snapshot = backups.find(({ kind }) => kind === 'cluster');
+  if (result.restored !== undefined || snapshot === undefined) return result;
+  if (Number(snapshot.usedBytes) > (await spareBytesIn(dataDir)))
+    return { skipped: "no backup fits into the free space of the leader's data directory" };
+  await verifySnapshot(snapshot, signal);
+  return { ...result, restored: { backup: shortId(snapshot) } };
+}

@@ -1,0 +1,14 @@
+import type { RepositoryInput } from '../../../restic/job-messages.ts';
+import type { Job } from '../jobs/job.ts';
+
+/** Runs a job whose repository may be behind the servers' backup gateway. A relay of its own then takes restic to a server that is ready. */
+export const withGatewayRelay =
+  (job: Job): Job =>
+  async (context) => {
+    const input = context.input as RepositoryInput;
+    if (!input.isBehindGateway || context.openApiRelay === undefined) return job(context);
+    const relay = await context.openApiRelay();
+    const location = input.repository.location.replace(/:\d+\//, `:${relay.port}/`);
+    const repository = { ...input.repository, location };
+    return job({ ...context, input: { ...input, repository } }).finally(() => relay.stop());
+  };

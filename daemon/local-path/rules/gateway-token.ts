@@ -1,0 +1,41 @@
+// A token of the backup gateway. The leader issues it for one step of one operation, and any server checks it.
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
+import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { operationOf } from './operation.ts';
+import type { Step } from './step-table.ts';
+
+export interface GatewayGrant {
+  readonly node: string;
+  /** The PersistentVolume that has the operation. */
+  readonly volume: string;
+  readonly operation: string;
+  readonly step: Step;
+  /** Of the repository to which the node gets access. */
+  readonly folder: string;
+  readonly keyId: string;
+}
+
+const signatureOf = (secret: string, payload: string): string =>
+  createHmac('sha256', secret).update(`balsa backup gateway ${payload}`).digest('base64url');
+
+/** `secret` is one that all servers have, and no agent. */
+export function issueToken(secret: string, grant: GatewayGrant): string {
+  const payload = Buffer.from(JSON.stringify(grant)).toString('base64url');
+  return `${payload}.${signatureOf(secret, payload)}`;
+}
+
+/** Undefined unless a server has issued the token, its step is still in flight, and its node is still in the cluster. */
+export async function grantOf(client: ApiClient, secret: string, token: string): Promise<GatewayGrant | undefined> {
+  const [payload = '', signature = ''] = token.split('.');
+  const [given, expected] = [Buffer.from(signature), Buffer.from(signatureOf(secret, payload))];
+  if (given.length !== expected.length || !timingSafeEqual(given, expected)) return undefined;
+  const grant: GatewayGrant = JSON.parse(Buffer.from(payload, 'base64url').toString());
+  const [volume, node] = await Promise.all([
+    unlessNotFound(client.get(persistentvolumes, { name: grant.volume })),
+    unlessNotFound(client.get(nodes, { name: grant.node })),
+  ]);
+  const { id, step, target } = (volume && operationOf(volume)) ?? {};
+  return node && id === grant.operation && step === grant.step && target?.node === grant.node ? grant : undefined;
+}

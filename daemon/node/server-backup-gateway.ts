@@ -1,0 +1,26 @@
+// The wiring of the backup gateway. It is loaded for the first request.
+import type { ApiClient } from '../client/api-client.ts';
+import { backupConfigOf } from '../config/backup-config.ts';
+import type { Config } from '../config/config.ts';
+import type { Logger } from '../lib/logger.ts';
+import { grantOf } from '../local-path/rules/gateway-token.ts';
+import { BackupGateway, type GatewayAccess } from '../restic/gateway.ts';
+import { repositoryIn } from '../restic/volume-repositories.ts';
+
+export function createBackupGateway(options: {
+  readonly client: ApiClient;
+  readonly config: Config;
+  readonly secret: () => string;
+  readonly logger: Logger;
+}): BackupGateway {
+  const { client, config, secret, logger } = options;
+  async function authorize(token: string): Promise<GatewayAccess | undefined> {
+    const grant = await grantOf(client, secret(), token);
+    const backups = grant && backupConfigOf(config);
+    if (grant === undefined || backups === undefined) return undefined;
+    const writable = grant.step === 'BackUp' ? ['data', 'index', 'snapshots', 'locks'] : ['locks'];
+    const repository = repositoryIn(backups.repository, grant.folder);
+    return { node: grant.node, keyId: grant.keyId, repository, writable: backups.readOnly ? [] : writable };
+  }
+  return new BackupGateway({ authorize, spoolDirectory: config.dataDir, logger });
+}

@@ -1,0 +1,229 @@
+// The backup gateway: restic's REST protocol on the API's port. Through it an agent reaches one volume's repository, without the
+// storage's credentials, and can only add to it.
+import { createHash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Repository } from '../config/backup-config.ts';
+import { errorMessage } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { withUnnamedFile } from '../lib/unnamed-file.ts';
+import { causeOf } from './errors.ts';
+import { gatewayPath } from './job-messages.ts';
+import { backendOf } from './storage/backends.ts';
+import { restMediaType } from './storage/rest.ts';
+import { type ByteRange, type Storage, transferTimeoutMs } from './storage/storage.ts';
+
+type Headers = Record<string, string | number>;
+
+/** The part of the API server's `Exchange` that the gateway uses. */
+export interface GatewayExchange {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly bodyStream: NodeJS.ReadableStream;
+  readonly headersSent: boolean;
+  respond(status: number, headers: Headers, body: string): void;
+  stream(status: number, headers: Headers): { write(chunk: Buffer): boolean; drained(): Promise<void>; end(): void };
+  onClose(listener: () => void): void;
+  abort(): void;
+}
+
+/** What a token allows at this moment. */
+export interface GatewayAccess {
+  readonly node: string;
+  /** The volume's repository, with the storage's credentials. */
+  readonly repository: Repository;
+  /** The beginning of the ID of the node's key. The other keys would let the node guess at the user's password. */
+  readonly keyId: string;
+  /** The folders to which files may be added. */
+  readonly writable: readonly string[];
+}
+
+export interface GatewayOptions {
+  authorize(token: string): Promise<GatewayAccess | undefined>;
+  /** Files are kept there, without a name, on their way. */
+  readonly spoolDirectory: string;
+  readonly logger: Logger;
+}
+
+interface GatewayRequest {
+  readonly exchange: GatewayExchange;
+  readonly token: string;
+  readonly access: GatewayAccess;
+  readonly storage: Storage;
+  readonly folder: string;
+  /** Empty for a list, and for `config`. */
+  readonly name: string;
+  readonly path: string;
+  readonly signal: AbortSignal;
+}
+
+const mebibyte = 1 << 20;
+/** restic's largest pack has 128 MiB, and may end with a large blob. */
+const maxFileBytes = 192 * mebibyte;
+/** A read counts as one pack of the default size. */
+const readBytes = 16 * mebibyte;
+const maxBytesInFlight = { ofNode: 256 * mebibyte, inAll: 1024 * mebibyte };
+const maxRequestsOfNode = 64;
+const admissionPollMs = 50;
+const rememberedSnapshots = 256;
+const pathPattern = /^(?:config|(data|index|keys|locks|snapshots)\/([0-9a-f]{64})?)$/;
+/** The causes that restic need not retry. Programs and servers give them only as text. */
+const isFull = /No space left|ENOSPC|[Qq]uota exceeded|answers 507/;
+
+class Refusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** The password of basic authentication. */
+const tokenOf = ({ authorization = '' }: IncomingHttpHeaders): string =>
+  Buffer.from(authorization.replace(/^Basic /, ''), 'base64')
+    .toString()
+    .replace(/^[^:]*:/, '');
+
+function rangeOf({ range = 'bytes=0-' }: IncomingHttpHeaders): ByteRange {
+  const [, start, end] = /^bytes=(\d{1,12})-(\d{1,12})?$/.exec(range) ?? [];
+  if (start === undefined || Number(end) < Number(start)) throw new Refusal(416, 'give one range of bytes');
+  return { start: Number(start), end: end === undefined ? undefined : Number(end) };
+}
+
+const isVisible = ({ folder, access }: GatewayRequest, name: string): boolean =>
+  folder !== 'keys' || name.startsWith(access.keyId);
+
+async function list(request: GatewayRequest): Promise<void> {
+  const { exchange, storage, folder, signal } = request;
+  if (folder === 'data') throw new Refusal(403, 'packs are not listed');
+  const files = (await storage.list(folder, signal)).filter(({ name }) => isVisible(request, name));
+  exchange.respond(200, { 'content-type': restMediaType }, JSON.stringify(files));
+}
+
+async function read(request: GatewayRequest): Promise<void> {
+  const { exchange, storage, name, path, signal } = request;
+  const range = rangeOf(exchange.headers);
+  const send = async (content: AsyncIterable<Uint8Array>, length: number): Promise<void> => {
+    const isPart = exchange.headers.range !== undefined && length > 0;
+    const response = exchange.stream(isPart ? 206 : 200, {
+      ...(Number.isInteger(length) && { 'content-length': length }),
+      ...(isPart && { 'content-range': `bytes ${range.start}-${range.start + length - 1}/*` }),
+    });
+    for await (const { buffer, byteOffset, byteLength } of exchange.method === 'HEAD' ? [] : content) {
+      if (!response.write(Buffer.from(buffer, byteOffset, byteLength))) await response.drained();
+      signal.throwIfAborted();
+    }
+    response.end();
+  };
+  if (!isVisible(request, name) || !(await storage.read(path, range, send, signal)))
+    throw new Refusal(404, 'no such file');
+}
+
+/** A file's name is the digest of its content, so no upload can change a file that is there. */
+async function store({ exchange, storage, name, path, signal }: GatewayRequest, spoolDirectory: string): Promise<void> {
+  const size = Number(exchange.headers['content-length']);
+  const [sha256, md5] = [createHash('sha256'), createHash('md5')];
+  let received = 0;
+  async function* body(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of exchange.bodyStream as AsyncIterable<Buffer>) {
+      received += chunk.length;
+      if (received > size) throw new Refusal(400, 'the body is longer than its Content-Length');
+      sha256.update(chunk);
+      md5.update(chunk);
+      yield chunk;
+    }
+  }
+  await withUnnamedFile(spoolDirectory, body(), async (spooled) => {
+    if (sha256.digest('hex') !== name) throw new Refusal(400, "the file's name is not its SHA-256");
+    await storage.write(path, { path: spooled, size: received, md5: md5.digest('base64') }, signal);
+  });
+}
+
+export class BackupGateway {
+  readonly #options: GatewayOptions;
+  /** The requests that run or wait. */
+  readonly #requests = new Set<{ readonly node: string; bytes: number }>();
+  /** restic removes a snapshot of its own to change a tag, or because it lacks files. */
+  #newSnapshots: string[] = [];
+  /** The last that was used: a storage keeps what it has found out, such as a bucket's region. */
+  #storage: { readonly key: string; readonly storage: Storage | undefined } | undefined;
+
+  constructor(options: GatewayOptions) {
+    this.#options = options;
+  }
+
+  async handle(exchange: GatewayExchange): Promise<void> {
+    const ended = new AbortController();
+    exchange.onClose(() => ended.abort());
+    const timer = setTimeout(() => exchange.abort(), transferTimeoutMs).unref();
+    let access: GatewayAccess | undefined;
+    try {
+      const token = tokenOf(exchange.headers);
+      access = await this.#options.authorize(token);
+      const storage = access && this.#storageOf(access.repository);
+      if (access === undefined || storage === undefined)
+        throw new Refusal(401, 'no backup or restore in flight has this token');
+      const [path, folder = '', name = ''] = pathPattern.exec(exchange.url.slice(gatewayPath.length)) ?? [];
+      if (path === undefined) throw new Refusal(403, 'no file of a repository has this path');
+      await this.#admit({ exchange, token, access, storage, folder, name, path, signal: ended.signal });
+    } catch (error) {
+      if (!ended.signal.aborted) this.#fail(exchange, error, access);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #fail(exchange: GatewayExchange, error: unknown, access: GatewayAccess | undefined): void {
+    const cause = access ? causeOf([errorMessage(error)], access.repository) : errorMessage(error);
+    const isRefusal = error instanceof Refusal;
+    if (!isRefusal) this.#options.logger.warn({ node: access?.node, cause }, 'the backup gateway cannot serve a node');
+    if (exchange.headersSent) exchange.abort();
+    else if (isRefusal) exchange.respond(error.status, { 'content-type': 'text/plain' }, cause);
+    else exchange.respond(isFull.test(cause) ? 507 : 502, { 'content-type': 'text/plain' }, "see the server's log");
+  }
+
+  #storageOf(repository: Repository): Storage | undefined {
+    const key = JSON.stringify(repository);
+    if (this.#storage?.key !== key)
+      this.#storage = { key, storage: backendOf(repository)?.open(repository, this.#options.spoolDirectory) };
+    return this.#storage.storage;
+  }
+
+  /** Bounds the files that are on this server's disk at once, and each node's share of them. */
+  async #admit(request: GatewayRequest): Promise<void> {
+    const { exchange, access, signal } = request;
+    const bytes = exchange.method === 'POST' ? Number(exchange.headers['content-length']) : readBytes;
+    if (!(bytes >= 0 && bytes <= maxFileBytes)) throw new Refusal(413, 'give a Content-Length of at most 192 MiB');
+    const ofNode = () => [...this.#requests].filter(({ node }) => node === access.node);
+    if (ofNode().length >= maxRequestsOfNode) throw new Refusal(503, 'this node has too many requests in flight');
+    const fits = (others: readonly { bytes: number }[], maxBytes: number): boolean =>
+      others.reduce((sum, other) => sum + other.bytes, bytes) <= maxBytes;
+    const entry = { node: access.node, bytes: 0 };
+    this.#requests.add(entry);
+    try {
+      while (!fits(ofNode(), maxBytesInFlight.ofNode) || !fits([...this.#requests], maxBytesInFlight.inAll))
+        await sleep(admissionPollMs, undefined, { signal });
+      entry.bytes = bytes;
+      await this.#serve(request);
+    } finally {
+      this.#requests.delete(entry);
+    }
+  }
+
+  async #serve(request: GatewayRequest): Promise<void> {
+    const { exchange, token, access, storage, folder, name, path, signal } = request;
+    if (['GET', 'HEAD'].includes(exchange.method)) return path.endsWith('/') ? list(request) : read(request);
+    if (name === '' || !access.writable.includes(folder)) throw new Refusal(403, 'this file cannot be changed');
+    const ownFile = `${token} ${path}`;
+    if (exchange.method === 'POST') {
+      const isNewSnapshot = folder === 'snapshots' && !(await storage.read(path, { start: 0 }, async () => {}, signal));
+      await store(request, this.#options.spoolDirectory);
+      if (isNewSnapshot) this.#newSnapshots = [...this.#newSnapshots, ownFile].slice(-rememberedSnapshots);
+    } else if (exchange.method === 'DELETE' && (folder === 'locks' || this.#newSnapshots.includes(ownFile)))
+      await storage.remove(path, signal);
+    else throw new Refusal(403, 'the repository is append-only');
+    exchange.respond(200, {}, '');
+  }
+}

@@ -1,0 +1,62 @@
+// A repository in a directory, which is often on a share that can hang.
+import { constants } from 'node:fs';
+import { join } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
+import { isolatedFiles, type OpenFile } from '../../lib/isolated-files/isolated-files.ts';
+import { runProgram } from '../../lib/run-program.ts';
+import { layoutPathOf, lengthOf, type Storage, transferTimeoutMs } from './storage.ts';
+
+const chunkBytes = 1 << 20;
+
+/** Without `config` the share is not mounted, and the file would go to the disk below it. restic gives all files the mode of `config`. */
+const writeScript = `set -e
+mode=$(stat -c %a "$1/config")
+umask 077
+mkdir -p "\${2%/*}"
+draft="$2-tmp-$$"
+trap 'rm -f "$draft"' EXIT
+cat "$3" >"$draft"
+chmod "$mode" "$draft"
+sync "$draft"
+mv -f "$draft" "$2"
+sync "\${2%/*}"`;
+
+async function* chunksOf(file: OpenFile, start: number, length: number): AsyncGenerator<Uint8Array> {
+  for (let done = 0; done < length; ) {
+    const chunk = await file.read(Math.min(chunkBytes, length - done), start + done);
+    if (chunk.length === 0) throw new Error('the file has become shorter');
+    done += chunk.length;
+    yield chunk;
+  }
+}
+
+export function directoryStorage(root: string): Storage {
+  const pathOf = (path: string): string => join(root, layoutPathOf(path));
+  return {
+    async list(folder, signal) {
+      const files = isolatedFiles(root, { signal });
+      const names = await files.readdir(pathOf(folder), 'latin1').catch(ifMissing([]));
+      const sizes = await Promise.all(
+        names.map((name) => files.stat(join(root, folder, name)).catch(ifMissing(undefined))),
+      );
+      return names.flatMap((name, index) => (sizes[index] === undefined ? [] : { name, size: sizes[index].size }));
+    },
+    async read(path, range, use, signal) {
+      const files = isolatedFiles(root, { signal });
+      const file = await files.open(pathOf(path), constants.O_RDONLY).catch(ifMissing(undefined));
+      if (file === undefined) return false;
+      try {
+        const length = lengthOf(range, (await files.stat(file.path)).size);
+        await use(chunksOf(file, range.start, length), length);
+        return true;
+      } finally {
+        await file.close();
+      }
+    },
+    async write(path, upload, signal) {
+      const args = ['-c', writeScript, 'write', root, pathOf(path), upload.path];
+      await runProgram('/bin/sh', args, { signal, timeoutMs: transferTimeoutMs, isTethered: true });
+    },
+    remove: (path, signal) => isolatedFiles(root, { signal }).unlink(pathOf(path)).catch(ifMissing(undefined)),
+  };
+}

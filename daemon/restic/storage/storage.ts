@@ -1,0 +1,42 @@
+// The files of a restic repository, as the backup gateway reads and writes them for an agent.
+
+export interface StoredFile {
+  readonly name: string;
+  readonly size: number;
+}
+
+/** `end` is the last byte, as in HTTP. Without it the range goes to the end of the file. */
+export interface ByteRange {
+  readonly start: number;
+  readonly end?: number | undefined;
+}
+
+export interface Upload {
+  /** Of a local file with the content. */
+  readonly path: string;
+  readonly size: number;
+  /** In base64. */
+  readonly md5: string;
+}
+
+export type UseContent = (content: AsyncIterable<Uint8Array>, length: number) => Promise<void>;
+
+/** Paths are those of restic's REST protocol, such as `config` or `data/<id>`. The gateway has checked them. */
+export interface Storage {
+  /** A folder that does not exist is empty. */
+  list(folder: string, signal: AbortSignal): Promise<StoredFile[]>;
+  /** Returns false if there is no such file. */
+  read(path: string, range: ByteRange, use: UseContent, signal: AbortSignal): Promise<boolean>;
+  /** Afterwards the file is there whole, or not at all. */
+  write(path: string, upload: Upload, signal: AbortSignal): Promise<void>;
+  remove(path: string, signal: AbortSignal): Promise<void>;
+}
+
+/** Every backend but REST keeps a pack in a folder that is named by its first two digits. */
+export const layoutPathOf = (path: string): string => path.replace(/^data\/(..)/, 'data/$1/$1');
+
+export const lengthOf = ({ start, end = Number.POSITIVE_INFINITY }: ByteRange, size: number): number =>
+  Math.max(0, Math.min(size, end + 1) - start);
+
+export const transferTimeoutMs = 30 * 60_000;
+export const idleTimeoutMs = 120_000;
