@@ -4,7 +4,7 @@ import type { ObjectView, Target } from '../../ctl/console/protocol.ts';
 import { useCall } from '../hooks.ts';
 import { Failure } from '../parts.tsx';
 import { callServer } from '../server.ts';
-import { Confirm, type DialogProps } from './confirm.tsx';
+import { Confirm, type DialogProps, TextField } from './confirm.tsx';
 import { Undo } from './review.tsx';
 
 interface ActionProps extends DialogProps {
@@ -92,17 +92,7 @@ function Delete({ object, ...props }: ActionProps): JSX.Element {
       run={() => callServer('delete', { ...target, uid: object?.uid ?? '' })}
     >
       <p>{warning ?? 'Objects that it owns are deleted too. If a controller owns it, that may create another.'}</p>
-      {warning !== undefined && (
-        <label class="field">
-          Type its name
-          <input
-            type="text"
-            autocomplete="off"
-            value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
-        </label>
-      )}
+      {warning !== undefined && <TextField label="Type its name" value={typed} onInput={setTyped} />}
     </Confirm>
   );
 }

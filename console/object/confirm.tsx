@@ -22,6 +22,18 @@ function ignoreRepeat(event: MouseEvent): void {
   if (event.detail > 1) event.preventDefault();
 }
 
+export const TextField = (props: { label: string; value: string; onInput(value: string): void }): JSX.Element => (
+  <label class="field">
+    {props.label}
+    <input
+      type="text"
+      autocomplete="off"
+      value={props.value}
+      onInput={(event) => props.onInput(event.currentTarget.value)}
+    />
+  </label>
+);
+
 /** Asks before an action, and stays open with the error if that fails. */
 export function Confirm({ look, verb, target, disabled, children, run, onClose }: ConfirmProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { idOf, type ObjectView, type Target } from '../../ctl/console/protocol.ts';
+import { Backups } from '../backups/backups.tsx';
 import { type Cluster, type Item, itemsOf, worstFirst } from '../cluster.ts';
 import { useCall, useNow, useStream } from '../hooks.ts';
 import { Check, Empty, Failure, Mark } from '../parts.tsx';
@@ -44,6 +45,13 @@ export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target:
   const ofContainer = (View: typeof Logs) => (): JSX.Element => (
     <ContainerChoice namespace={target.namespace} pods={podNames} View={View} />
   );
+  // A deleted claim keeps its backups.
+  const backups = (): JSX.Element | false =>
+    object !== undefined || value?.absent ? (
+      <Backups target={target} uid={object?.uid} />
+    ) : (
+      error === undefined && <Empty>Loading…</Empty>
+    );
   const tabs = [
     {
       name: '',
@@ -66,6 +74,7 @@ export function ObjectPage({ cluster, target, tab }: { cluster: Cluster; target:
           { name: 'terminal', label: 'Terminal', view: ofContainer(Terminal) },
         ]
       : []),
+    ...(target.kind === 'PersistentVolumeClaim' ? [{ name: 'backups', label: 'Backups', view: backups }] : []),
   ];
   const current = tabs.find(({ name }) => name === tab) ?? tabs[0]!;
   return (

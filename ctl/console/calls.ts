@@ -2,13 +2,23 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import type { ObjectReference } from '../objects/objects.ts';
 import { isCurrent } from '../objects/rollout.ts';
 import { deploymentOf, historyOf, restartWorkload, rollBack, scaleWorkload } from '../objects/workload-actions.ts';
+import {
+  type ConsoleClients,
+  createBackup,
+  getOperation,
+  type InPlaceRestore,
+  listBackups,
+  restoreInPlace,
+  restoreIntoNewClaim,
+  reviewRestore,
+} from './backups.ts';
 import { changesOf } from './changes.ts';
 import { deleteObject } from './delete.ts';
 import { diagnose } from './diagnosis.ts';
 import { listKinds } from './discovery.ts';
 import { reviewEdit, saveEdit } from './edit.ts';
 import type { Parameters } from './http-server.ts';
-import { type Located, locate, textIn, wholeNumberIn } from './parameters.ts';
+import { type Located, locate, nonEmptyTextIn, textIn, wholeNumberIn } from './parameters.ts';
 import type { Calls, Edit, RevisionView } from './protocol.ts';
 import { UndoReviews } from './undo.ts';
 
@@ -17,6 +27,12 @@ type Handlers = { readonly [Name in keyof Calls]: (parameters: Parameters) => Pr
 const editIn = (parameters: Parameters): Edit => ({
   base: textIn(parameters, 'base'),
   text: textIn(parameters, 'text'),
+});
+
+/** The server takes an empty `backup` for the latest, which the user has not chosen. */
+const inPlaceRestoreIn = (parameters: Parameters): InPlaceRestore => ({
+  backup: nonEmptyTextIn(parameters, 'backup'),
+  uid: textIn(parameters, 'uid'),
 });
 
 async function revisionsOf(client: ControlClient, reference: ObjectReference): Promise<RevisionView[]> {
@@ -30,12 +46,18 @@ async function revisionsOf(client: ControlClient, reference: ObjectReference): P
 }
 
 /** What the page can ask for and do. The API server decides whether the user may. */
-export function callsOf(client: ControlClient): Handlers {
+export function callsOf(clients: ConsoleClients): Handlers {
+  const client = clients.control;
   const undos = new UndoReviews(client);
   const onObject =
     <Reply>(handle: (object: Located, parameters: Parameters) => Promise<Reply>) =>
     async (parameters: Parameters): Promise<Reply> =>
       handle(await locate(client, parameters), parameters);
+  const onClaim = <Reply>(handle: (claim: Located, parameters: Parameters) => Promise<Reply>) =>
+    onObject((object, parameters) => {
+      if (object.kind !== 'PersistentVolumeClaim') throw new Error('kind: expected PersistentVolumeClaim');
+      return handle(object, parameters);
+    });
   return {
     kinds: () => listKinds(client),
     why: onObject((object) => diagnose(client, object.reference)),
@@ -65,5 +87,17 @@ export function callsOf(client: ControlClient): Handlers {
       const { object, outcome, revision } = await rollBack(client, reference, wholeNumberIn(parameters, 'revision'));
       return { done: `${object} ${outcome === 'skipped' ? 'is already at' : 'rolled back to'} revision ${revision}` };
     }),
+    backups: onClaim((claim) => listBackups(clients, claim)),
+    backUp: onClaim((claim) => createBackup(clients, claim)),
+    reviewRestore: onClaim((claim, parameters) => reviewRestore(clients, claim, inPlaceRestoreIn(parameters))),
+    restoreInPlace: onClaim((claim, parameters) => restoreInPlace(clients, claim, inPlaceRestoreIn(parameters))),
+    restoreInto: onClaim((claim, parameters) =>
+      restoreIntoNewClaim(clients, claim, {
+        backup: nonEmptyTextIn(parameters, 'backup'),
+        // The server takes an empty name for a restore in place.
+        into: nonEmptyTextIn(parameters, 'into'),
+      }),
+    ),
+    volumeOperation: onClaim((claim, parameters) => getOperation(clients, claim, textIn(parameters, 'id'))),
   };
 }

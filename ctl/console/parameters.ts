@@ -13,6 +13,12 @@ export function textIn(parameters: Parameters, name: string): string {
   return value;
 }
 
+export function nonEmptyTextIn(parameters: Parameters, name: string): string {
+  const value = textIn(parameters, name);
+  if (value === '') throw new Error(`${name}: must not be empty`);
+  return value;
+}
+
 export function wholeNumberIn(parameters: Parameters, name: string): number {
   const value = parameters[name];
   if (typeof value !== 'number' || !Number.isInteger(value) || value < 0)

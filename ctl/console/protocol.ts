@@ -269,6 +269,56 @@ export interface RevisionView {
   readonly current: boolean;
 }
 
+/** A backup of a claim's volume. */
+export interface BackupView {
+  readonly id: string;
+  readonly claim: string;
+  /** Milliseconds since 1970. */
+  readonly time: number;
+  readonly usedBytes: number;
+  /** Instant, Hooks, Stopped or Live. */
+  readonly consistency: string;
+  /** Empty while its claim exists. Else "deleted claim", "earlier namespace" or "other cluster". */
+  readonly origin: string;
+  /** The ID of the operation that made it. */
+  readonly operation: string;
+}
+
+/** A backup, restore, clone or move of a claim's volume. */
+export interface OperationView {
+  readonly id: string;
+  readonly claim: string;
+  readonly type: string;
+  /** In words. Empty once the operation has finished or failed. */
+  readonly step: string;
+  readonly doneBytes: number;
+  /** 0: not known. */
+  readonly totalBytes: number;
+  readonly error: string;
+  /** The outcome, with its warnings. */
+  readonly message: string;
+}
+
+export interface BackupList {
+  readonly hasRepository: boolean;
+  /** Newest first. */
+  readonly backups: readonly BackupView[];
+  readonly inFlight?: OperationView;
+}
+
+export interface StartedOperations {
+  readonly operations: readonly OperationView[];
+  readonly note?: string;
+}
+
+/** The dry run of a restore in place. */
+export interface RestoreReview {
+  /** The pods that restart. */
+  readonly pods: readonly string[];
+  /** The backups of those pods' other claims that were taken with this one. */
+  readonly sameMoment: readonly BackupView[];
+}
+
 /** Each call is a POST of JSON to `/calls/<name>`. */
 export interface Calls {
   why: { request: Target; reply: Diagnosis };
@@ -287,6 +337,12 @@ export interface Calls {
   scale: { request: Target & { replicas: number }; reply: { done: string } };
   restart: { request: Target; reply: { done: string } };
   rollback: { request: Target & { revision: number }; reply: { done: string } };
+  backups: { request: Target; reply: BackupList };
+  backUp: { request: Target; reply: StartedOperations };
+  reviewRestore: { request: Target & { backup: string; uid: string }; reply: RestoreReview };
+  restoreInPlace: { request: Target & { backup: string; uid: string }; reply: StartedOperations };
+  restoreInto: { request: Target & { backup: string; into: string }; reply: StartedOperations };
+  volumeOperation: { request: Target & { id: string }; reply: OperationView };
 }
 
 /** A browser cannot set a WebSocket's headers, so the session is offered as a second subprotocol beside this one. */

@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { commonNameOf } from '../../daemon/transport/tls/subject.ts';
+import { BackupsClient } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
 import { Access, tokenMinutes } from './access.ts';
@@ -68,6 +70,7 @@ async function offerLinks(newLink: () => string, open: boolean): Promise<void> {
 export async function runConsole(flags: ConnectionFlags, { port, namespace, open }: ConsoleOptions): Promise<void> {
   const { context } = kubeconfigOf(flags);
   const client = connect(flags);
+  const clients = { control: client, backups: connect(flags, BackupsClient), volumes: connect(flags, VolumesClient) };
   const stopped = new AbortController();
   try {
     // A wrong address or certificate is reported here, as by any other command.
@@ -82,7 +85,7 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
       port,
       access,
       assets: readAssets(),
-      calls: callsOf(client),
+      calls: callsOf(clients),
       streams: {
         cluster: (socket, _, closed) => cluster.stream(socket, closed),
         object: streamObject(client),
@@ -97,6 +100,6 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
     await offerLinks(() => `http://127.0.0.1:${server.port}/#token=${access.newToken()}`, open).finally(server.stop);
   } finally {
     stopped.abort();
-    client.close();
+    for (const each of Object.values(clients)) each.close();
   }
 }

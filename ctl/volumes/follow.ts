@@ -35,8 +35,11 @@ export async function withVolumes<T>(program: Command, work: (client: VolumesCli
   }
 }
 
-const stateOf = ({ namespace, claim, step, waitingFor }: VolumeOperation): string =>
-  `${namespace}/${claim}: ${stepTexts[step] ?? step}${waitingFor && ` (waiting: ${waitingFor})`}`;
+export const describeStep = ({ step, waitingFor }: VolumeOperation): string =>
+  `${stepTexts[step] ?? step}${waitingFor && ` (waiting: ${waitingFor})`}`;
+
+const stateOf = (operation: VolumeOperation): string =>
+  `${operation.namespace}/${operation.claim}: ${describeStep(operation)}`;
 
 function lineOf(operation: VolumeOperation): string {
   const [done, total] = [Number(operation.doneBytes), Number(operation.totalBytes)];

@@ -72,7 +72,7 @@ const ctlLayers: Layers = {
   'program.ts': 'anything',
   commands: 'anything',
 
-  console: [...belowFeatures, 'why', 'history', 'undo', 'daemon/api/table'],
+  console: [...belowFeatures, 'why', 'history', 'undo', 'volumes', 'daemon/api/table'],
   // These two run the daemon's own rules, so that their verdict cannot differ from the daemon's.
   why: [
     ...belowFeatures,

@@ -1,11 +1,14 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { commandLinesOf } from '../../docs/command-lines.ts';
 import { pages } from '../../docs/pages.ts';
+import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
+import { claim, deploymentWithClaim, inVolume, volumeOf } from '../../harness/volumes.ts';
 import { markup, openPage, startChromium, startConsole } from './harness.ts';
 
-/** The console's logs and terminal with real containers, and the commands of its guide. */
+/** The console's logs, terminal and backups with real containers, and the commands of its guide. */
 requireRoot();
 t.setTimeout(900_000);
 t.jobs = 1;
@@ -152,13 +155,17 @@ await t.test("the guide's commands", async (t) => {
   }
 });
 
-await t.test('a claim shows what its volume uses', async (t) => {
-  await node.apply(claim('data'), deploymentWithClaim('data'));
+await t.test('a claim shows what its volume uses, and that no backup repository is set', async (t) => {
+  // No scheduled backup gets in the way, and those on request are Live.
+  const annotations = { 'balsa.io/backup': 'false', 'balsa.io/backup-consistency': 'Live' };
+  await node.apply(claim('data', { annotations }), deploymentWithClaim('data'));
   await inVolume(node, 'data', 'head -c 3145728 /dev/zero > file; sync file');
   await page.goto(`${running.origin}/#/resources/PersistentVolumeClaim`);
   await page.getByRole('cell', { name: '3 MiB' }).waitFor();
   await page.getByRole('link', { name: 'data', exact: true }).click();
   await page.getByRole('definition').getByText('3 MiB').waitFor();
+  await page.getByRole('link', { name: 'Backups' }).click();
+  await page.getByText('No backup repository is set').waitFor();
   t.same(faults, []);
 });
 
@@ -168,10 +175,61 @@ await t.test('the page is stale while the server is away, and catches up', async
   await node.kill();
   await page.getByRole('alert').getByText('may be out of date').waitFor();
   await page.getByRole('link', { name: /^Pod talker/ }).waitFor();
+  // The tests of backups use this restart to get a repository.
+  const [repository, config] = [join(node.directory, 'repository'), join(node.directory, 'backup.yaml')];
+  createRepository(repository, 'secret');
+  writeFileSync(config, JSON.stringify({ repository, password: 'secret', keep: 'all' }));
+  node.configure(`--backup-config=${config}`);
   await node.start();
   await node.kubectl(['create', 'service', 'clusterip', 'later', '--tcp=80']);
   await page.getByRole('link', { name: /^Service later/ }).waitFor();
   await page.getByText('Live', { exact: true }).waitFor();
+  t.same(faults, []);
+});
+
+const dialog = page.getByRole('dialog');
+const pressInDialog = (verb: string): Promise<void> => dialog.getByRole('button', { name: verb }).click();
+const openRestore = (): Promise<void> => page.getByRole('button', { name: /^Restore backup/ }).click();
+const fileOf = async (name: string): Promise<string> => join((await volumeOf(node, name)).path, 'file');
+
+await t.test('a claim is backed up, and restored in place and into a new claim', async (t) => {
+  const file = await fileOf('data');
+  writeFileSync(file, 'saved');
+  await page.goto(`${running.origin}/#/object/PersistentVolumeClaim/default/data/backups`);
+  await page.getByText('This claim has no backups.').waitFor();
+  await page.getByRole('button', { name: 'Back up now' }).click();
+  await pressInDialog('Back up');
+  const outcome = await page.getByText('Backup of data finished').textContent();
+  const [, id] = /backup (\w{8})/.exec(outcome);
+  await page.getByRole('row', { name: new RegExp(`^${id} .*Live.*a database in it may be damaged`) }).waitFor();
+
+  writeFileSync(file, 'changed');
+  await openRestore();
+  await dialog.getByLabel('Type the name of the claim').fill('data');
+  t.match(await dialog.textContent(), new RegExp(`${id} is \\w+ old.*files are replaced.*pods restart: data-`));
+  t.equal(readFileSync(file, 'utf8'), 'changed', 'the dry run changes nothing');
+  await pressInDialog('Restore');
+  await page.getByText('Restore of data finished').waitFor();
+  t.equal(readFileSync(file, 'utf8'), 'saved');
+
+  await openRestore();
+  await dialog.getByLabel('Into a new claim').check();
+  await dialog.getByLabel('Name of the new claim').fill('copy');
+  await pressInDialog('Restore');
+  await page.getByText('Restore of copy finished').waitFor();
+  t.equal(readFileSync(await fileOf('copy'), 'utf8'), 'saved');
+  t.same(faults, []);
+});
+
+await t.test('a restore refuses a claim that was recreated after the dialog opened', async (t) => {
+  await openRestore();
+  await dialog.getByLabel('Type the name of the claim').fill('data');
+  await node.kubectl(['delete', 'deployment/data', 'pvc/data']);
+  await node.apply(claim('data'));
+  await pressInDialog('Restore');
+  await dialog.getByText('Not restored: another claim has taken its name').waitFor();
+  await pressInDialog('Cancel');
+  await page.getByRole('cell', { name: 'It is of an earlier claim of this name.' }).waitFor();
   t.same(faults, []);
   await browser.close();
   t.equal(await running.stop(), 0);

@@ -1,0 +1,55 @@
+import type { JSX } from 'preact';
+import type { BackupView } from '../../ctl/console/protocol.ts';
+import { formatAge, formatMemory } from '../format.ts';
+import { useNow } from '../hooks.ts';
+import { Badge } from '../parts.tsx';
+import { Table } from '../table.tsx';
+
+export const shortIdOf = ({ id }: BackupView): string => id.slice(0, 8);
+
+export const isLive = ({ consistency }: BackupView): boolean => consistency === 'Live';
+
+export const liveWarning = 'Its files are of different moments, so a database in it may be damaged.';
+
+const originTexts: ReadonlyMap<string, string> = new Map([
+  ['deleted claim', 'It is of an earlier claim of this name.'],
+  ['earlier namespace', 'It is of a claim in an earlier namespace of this name.'],
+  ['other cluster', 'It is of a claim in another cluster.'],
+]);
+
+/** Empty for a backup of the present claim. */
+export const originText = ({ origin }: BackupView): string => originTexts.get(origin) ?? origin;
+
+export function BackupTable(props: {
+  backups: readonly BackupView[];
+  onRestore(backup: BackupView): void;
+}): JSX.Element {
+  useNow(5000);
+  return (
+    <Table headings={['Backup', 'Age', 'Size', 'Consistency', 'Note', 'Action']}>
+      {props.backups.map((backup) => (
+        <tr key={backup.id}>
+          <td>
+            <code>{shortIdOf(backup)}</code>
+          </td>
+          <td title={new Date(backup.time).toLocaleString()}>{formatAge(backup.time)}</td>
+          <td>{formatMemory(backup.usedBytes)}</td>
+          <td>{isLive(backup) ? <Badge health="warning">Live</Badge> : backup.consistency}</td>
+          <td class="wraps">
+            {isLive(backup) && liveWarning} {originText(backup)}
+          </td>
+          <td>
+            <button
+              type="button"
+              aria-haspopup="dialog"
+              aria-label={`Restore backup ${shortIdOf(backup)}`}
+              onClick={() => props.onRestore(backup)}
+            >
+              Restore
+            </button>
+          </td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,122 @@
+// Lists, creates and restores the backups of a PersistentVolumeClaim. The server checks the user's rights.
+import { status } from '@grpc/grpc-js';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type {
+  CreateBackupResponse,
+  ListBackupsResponse,
+  RestoreBackupResponse,
+  VolumeBackup,
+} from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
+import { rawJson } from '../client/raw.ts';
+import type { BackupClients } from '../volumes/backup.ts';
+import { describeStep } from '../volumes/follow.ts';
+import { codeOf, isNotFound } from './failure.ts';
+import type { Located } from './parameters.ts';
+import type { BackupList, BackupView, OperationView, RestoreReview, StartedOperations } from './protocol.ts';
+
+export interface ConsoleClients extends BackupClients {
+  readonly control: ControlClient;
+}
+
+/** A backup, and the UID of the claim whose files it is to replace. */
+export interface InPlaceRestore {
+  readonly backup: string;
+  readonly uid: string;
+}
+
+const isBadRequest = (error: unknown): boolean => codeOf(error) === status.INVALID_ARGUMENT;
+
+function backupView({ id, claim, time, usedBytes, consistency, origin, operation }: VolumeBackup): BackupView {
+  return { id, claim, time: Date.parse(time), usedBytes: Number(usedBytes), consistency, origin, operation };
+}
+
+function operationView(operation: VolumeOperation): OperationView {
+  const { id, claim, type, step, error, message } = operation;
+  const [doneBytes, totalBytes] = [Number(operation.doneBytes), Number(operation.totalBytes)];
+  return { id, claim, type, step: step && describeStep(operation), doneBytes, totalBytes, error, message };
+}
+
+/** An empty `id` means the operation in flight. */
+export async function getOperation({ volumes }: BackupClients, claim: Located, id: string): Promise<OperationView> {
+  const request = { namespace: claim.namespace, claim: claim.name, id };
+  return operationView(await call<VolumeOperation>((done) => volumes.getOperation(request, done)));
+}
+
+export async function listBackups(clients: BackupClients, claim: Located): Promise<BackupList> {
+  const list = (ifConfigured: boolean): Promise<ListBackupsResponse> =>
+    call((done) => clients.backups.list({ namespace: claim.namespace, claim: claim.name, ifConfigured }, done));
+  // This is read first, so a backup that ends meanwhile is either followed or listed.
+  const inFlight = await getOperation(clients, claim, '').catch((error: unknown) => {
+    // The claim is idle or deleted, or has no local-path volume.
+    if (isNotFound(error) || isBadRequest(error)) return undefined;
+    throw error;
+  });
+  const { backups } = await list(true);
+  // The two requests differ only if no repository is set.
+  const hasRepository =
+    backups.length > 0 ||
+    (await list(false).then(
+      () => true,
+      (error: unknown) => (isBadRequest(error) ? false : Promise.reject(error)),
+    ));
+  return { hasRepository, backups: backups.map(backupView), inFlight };
+}
+
+export async function createBackup({ backups }: BackupClients, claim: Located): Promise<StartedOperations> {
+  const { operation, others, wasInFlight } = await call<CreateBackupResponse>((done) =>
+    backups.create({ namespace: claim.namespace, claim: claim.name }, done),
+  );
+  const operations = [operation!, ...others].map(operationView);
+  if (!wasInFlight) return { operations };
+  const note = `No new backup was started, because one of ${operation!.claim} was in flight. To save the latest writes, back up again after it.`;
+  return { operations, note };
+}
+
+function restore(
+  { backups }: BackupClients,
+  { namespace, name }: Located,
+  request: { backup: string; into: string; dryRun: boolean },
+): Promise<RestoreBackupResponse> {
+  return call((done) => backups.restore({ namespace, claim: name, force: false, ...request }, done));
+}
+
+/** Backups.Restore takes no UID precondition, so the console checks it. */
+async function requireSameClaim({ control }: ConsoleClients, { path }: Located, uid: string): Promise<void> {
+  if ((await rawJson<KubernetesObject>(control, path)).metadata?.uid !== uid)
+    throw new Error('Not restored: another claim has taken its name. Cancel, and look at the new one first.');
+}
+
+/** A dry run of `restoreInPlace`. */
+export async function reviewRestore(
+  clients: ConsoleClients,
+  claim: Located,
+  { backup, uid }: InPlaceRestore,
+): Promise<RestoreReview> {
+  await requireSameClaim(clients, claim, uid);
+  const { pods, others } = await restore(clients, claim, { backup, into: '', dryRun: true });
+  const sameMoment = others.filter(({ relation }) => relation === 'same moment');
+  return { pods, sameMoment: sameMoment.map((other) => backupView(other.backup!)) };
+}
+
+export async function restoreInPlace(
+  clients: ConsoleClients,
+  claim: Located,
+  { backup, uid }: InPlaceRestore,
+): Promise<StartedOperations> {
+  await requireSameClaim(clients, claim, uid);
+  const { operation } = await restore(clients, claim, { backup, into: '', dryRun: false });
+  return { operations: [operationView(operation!)] };
+}
+
+export async function restoreIntoNewClaim(
+  clients: BackupClients,
+  claim: Located,
+  { backup, into }: { backup: string; into: string },
+): Promise<StartedOperations> {
+  const { operation } = await restore(clients, claim, { backup, into, dryRun: false });
+  if (operation !== undefined) return { operations: [operationView(operation)] };
+  return { operations: [], note: `The claim ${into} was created, and gets the files when its first pod is scheduled.` };
+}
