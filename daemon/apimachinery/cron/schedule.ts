@@ -32,15 +32,18 @@ export function intervalSchedule(periodMs: number): Schedule {
 export function calendarSchedule(fields: CronFields, timeZone: string | undefined): Schedule {
   const offsetAt = (minute: number): number => offsetMinutes(timeZone, minute * minuteMs);
   const search = (start: number, direction: 1 | -1): number | undefined => {
+    // Where the last step has kept the offset, the rest of its distance still holds.
+    let known: { readonly offset: number; readonly distance: number } | undefined;
     for (let minute = start; Math.abs(minute - start) < horizonMinutes; ) {
       const offset = offsetAt(minute);
-      const distance = minutesToMatch(fields, minute + offset, direction);
+      const distance = known?.offset === offset ? known.distance : minutesToMatch(fields, minute + offset, direction);
       if (distance === undefined) break;
       if (distance === 0) return minute * minuteMs;
       // The distance is valid only as far as the offset is.
       let step = Math.min(distance, longestStepMinutes);
       while (step > 1 && offsetAt(minute + direction * step) !== offset) step = Math.ceil(step / 2);
       minute += direction * step;
+      known = { offset, distance: distance - step };
     }
     return undefined;
   };
