@@ -28,11 +28,22 @@ export interface VolumeUser {
 
 export const hasVolume = (pid: number): boolean => existsSync(`/proc/${pid}/root/data/pgdata`);
 
+/** Those of the last scan. A process keeps its pod and its node. */
+let knownUsers = new Map<number, VolumeUser>();
+
 /** The processes that have a database's volume mounted, oldest first. */
-export const volumeUsers = (): VolumeUser[] =>
-  allProcesses()
+export function volumeUsers(): VolumeUser[] {
+  const read = (pid: number) => ({
+    pid,
+    pod: readOf(pid, 'root/etc/hostname').trim(),
+    mounts: readOf(pid, 'mountinfo'),
+  });
+  const users = allProcesses()
     .filter(hasVolume)
-    .map((pid) => ({ pid, pod: readOf(pid, 'root/etc/hostname').trim(), mounts: readOf(pid, 'mountinfo') }));
+    .map((pid) => knownUsers.get(pid) ?? read(pid));
+  knownUsers = new Map(users.filter(({ pod, mounts }) => pod && mounts).map((user) => [user.pid, user]));
+  return users;
+}
 
 export function isFrozen(pid: number): boolean {
   const cgroups = readOf(pid, 'cgroup');

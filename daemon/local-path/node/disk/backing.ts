@@ -121,7 +121,7 @@ export async function renameDirectory(from: string, to: string, signal?: AbortSi
   await isolatedFiles(to, { signal }).renameDurably(from, to);
 }
 
-/** Rejects, and removes nothing, while anything else is mounted on or below it. */
+/** Rejects, and removes nothing, while anything else is mounted on or below it. A power cut does not bring the directory back. */
 export async function removeDirectory(path: string, signal?: AbortSignal): Promise<void> {
   const files = isolatedFiles(path, { signal });
   await refuseMountsBelow(path, files);
@@ -131,4 +131,5 @@ export async function removeDirectory(path: string, signal?: AbortSignal): Promi
     await (image === undefined ? removeQuota(directory, signal) : removeImage(image, signal));
   }
   await runProgram('rm', argv`-rf -- ${path}`, { signal, timeoutMs: removeTimeoutMs });
+  await files.sync(dirname(path)).catch(ifMissing(undefined));
 }

@@ -117,5 +117,7 @@ export async function writeIdentity({ path }: LocalPath, generation: number): Pr
   await files.replaceFile(identityFile(path), `${JSON.stringify(identity)}\n`, draft);
 }
 
-export const removeIdentity = ({ path }: LocalPath): Promise<void> =>
-  isolatedFiles(path).unlink(identityFile(path)).catch(ifMissing(undefined));
+export async function removeIdentity({ path }: LocalPath): Promise<void> {
+  const [files, file] = [isolatedFiles(path), identityFile(path)];
+  await files.unlink(file).then(() => files.sync(dirname(file)), ifMissing(undefined));
+}
