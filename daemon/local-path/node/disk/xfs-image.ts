@@ -84,7 +84,10 @@ export async function unmountImage(mountPoint: string): Promise<void> {
   await unmountBelow(mountPoint);
   // This ends the copies of the mount in other mount namespaces, which would keep the loop device.
   await files.rmdir(mountPoint);
-  await files.mkdir(mountPoint);
+  // A full disk must not keep the volume from being deleted. The next mount makes the directory.
+  await files.mkdir(mountPoint).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOSPC') throw error;
+  });
 }
 
 /** For `catch`: XFS answers every call with EIO once it has met damage. */
