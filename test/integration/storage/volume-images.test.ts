@@ -68,6 +68,17 @@ for (const type of ['ext4', 'btrfs'])
     }
   });
 
+await t.test('an image is deleted from a full disk', async (t) => {
+  const { disk, used } = setUp(t, 'xfs', 320);
+  const { path } = await used('20Mi');
+  sh(
+    'at=0; for n in 8388608 262144 4096; do while fallocate -o $at -l $n "$1"; do at=$((at + n)); done; done',
+    join(disk, 'filler'),
+  );
+  await removeDirectory(path);
+  t.same(readdirSync(join(disk, '.balsa-images')), []);
+});
+
 await t.test('too little room leaves nothing behind', async (t) => {
   const { disk, provision } = setUp(t);
   const { path, admit } = provision('pvc-1', '1Gi');
