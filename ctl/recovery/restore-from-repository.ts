@@ -92,6 +92,8 @@ export async function restoreFromRepository(config: Config, id: string | undefin
   const { plans, restored } = await withClusterSnapshot(given.repository, snapshot, async (path, label) => {
     const objects = await readSnapshotObjects(path);
     requireReadable(label, objects.hasUnreadableVolumes, flags);
+    if (flags.trial && objects.settings === undefined)
+      throw new Error("--trial cannot make the repository read-only, because the snapshot's settings cannot be read");
     const backups = objects.hasUnreadableVolumes ? [] : backupsFor(all, snapshot);
     const plan = () => planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
     let plans = await plan();

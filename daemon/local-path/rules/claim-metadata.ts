@@ -35,3 +35,13 @@ export function decodeClaimMetadata(text = ''): ClaimMetadata {
     return {};
   }
 }
+
+/** Names what `encodeClaimMetadata` has no space for. */
+export function claimMetadataNote({ metadata }: PersistentVolumeClaim): string | undefined {
+  const lost = [metadata.labels, metadata.annotations].flatMap((map = {}) => {
+    const kept = withinLimit(map) ?? {};
+    return Object.keys(map).filter((key) => !leftOut.test(key) && !Object.hasOwn(kept, key));
+  });
+  if (lost.length === 0) return undefined;
+  return `the backup keeps only 1 KiB each of the claim's labels and annotations, and lacks ${lost.slice(0, 3).join(', ')}${lost.length > 3 ? ' and others' : ''}`;
+}

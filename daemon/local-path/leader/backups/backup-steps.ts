@@ -9,7 +9,7 @@ import type { BackupInput, BackupResult, RestoreInput } from '../../../restic/jo
 import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
 import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../../rules/backup-consistency.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
-import { encodeClaimMetadata } from '../../rules/claim-metadata.ts';
+import { claimMetadataNote, encodeClaimMetadata } from '../../rules/claim-metadata.ts';
 import { fillsNewVolume } from '../../rules/operation.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext, StepResult } from '../operations/step-context.ts';
@@ -69,6 +69,7 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
     warning,
     isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
     claim && asked === undefined && badConsistencyNote,
+    claim && claimMetadataNote(claim),
     staying,
     ...result.notes,
   ];
