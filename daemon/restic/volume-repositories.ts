@@ -32,7 +32,7 @@ export function repositoryIn(main: Repository, folder: string): Repository {
 }
 
 /** It derives from the main repository's master key, so it says nothing about the user's password, and outlives a change of that. */
-async function nodePasswordOf(main: Repository, folder: string, options: Options): Promise<string> {
+export async function nodePasswordOf(main: Repository, folder: string, options: Options): Promise<string> {
   const output = await runRestic(main, ['cat', 'masterkey', '--no-lock'], options);
   const [, key] = /"encrypt": *"([^"]+)"/.exec(output) ?? [];
   if (key === undefined) throw new ResticError('Failed', 'restic cat masterkey has shown no key');

@@ -37,7 +37,7 @@ export function sftpStorage(repository: Repository, spoolDirectory: string): Sto
   return {
     async list(folder, signal) {
       const lines = (await unlessMissing(run(signal, `ls -ln ${folder}`))) ?? '';
-      const files = lines.matchAll(/^-\S+ +\S+ +\d+ +\d+ +(\d+) .*[ /](\w+)$/gm);
+      const files = lines.matchAll(/^-.* (\d+) \w{3} +\d+ +[\d:]+ \S*([0-9a-f]{64})$/gm);
       return [...files].map(([, size, name = '']) => ({ name, size: Number(size) }));
     },
     read: (path, range, use, signal) =>
