@@ -19,17 +19,24 @@ function seal(key: Buffer, value: object): Buffer {
   return Buffer.concat([nonce, sealed, mac]);
 }
 
-export function createRepository(directory: string, password: string): void {
+export function createRepository(directory: string, ...passwords: string[]): void {
   for (const name of ['data', 'index', 'keys', 'locks', 'snapshots'])
     mkdirSync(join(directory, name), { recursive: true });
   const [master, salt, cost] = [randomBytes(64), randomBytes(64), { N: 16, r: 1, p: 1 }];
   const part = (from: number, to: number): string => master.toString('base64', from, to);
-  const data = seal(scryptSync(password, salt, 64, cost), {
-    encrypt: part(0, 32),
-    mac: { k: part(32, 48), r: part(48, 64) },
-  });
-  const key = JSON.stringify({ kdf: 'scrypt', ...cost, salt: salt.toString('base64'), data: data.toString('base64') });
-  writeFileSync(join(directory, 'keys', createHash('sha256').update(key).digest('hex')), key);
+  for (const password of passwords) {
+    const data = seal(scryptSync(password, salt, 64, cost), {
+      encrypt: part(0, 32),
+      mac: { k: part(32, 48), r: part(48, 64) },
+    });
+    const key = JSON.stringify({
+      kdf: 'scrypt',
+      ...cost,
+      salt: salt.toString('base64'),
+      data: data.toString('base64'),
+    });
+    writeFileSync(join(directory, 'keys', createHash('sha256').update(key).digest('hex')), key);
+  }
   const config = { version: 2, id: randomBytes(32).toString('hex'), chunker_polynomial: '25b468838dcb75' };
   writeFileSync(join(directory, 'config'), seal(master, config));
 }

@@ -33,6 +33,7 @@ execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', '/run/netns']);
 // As under systemd. The mounts have no peers outside.
 execFileSync('mount', ['--make-rshared', '/']);
 
+const fileSystems = ['btrfs', 'xfs', 'ext4'] as const;
 const trialsPerSeed = 10;
 const shuffler = new Random(0);
 /** Each seed takes the next few, so consecutive seeds leave none out. */
@@ -46,7 +47,9 @@ function trialsOf(seed: number, random: Random): string[] {
   const names = listed ?? Array.from({ length: trialsPerSeed }, (_, i) => shuffled[(first + i) % shuffled.length]);
   return names.map((name) => {
     const percent = random.pick([0, 100, random.between(1, 99), random.between(1, 99)]);
-    const database = name.startsWith('grow:') ? 'sized' : random.pick(['plain', 'sized']);
+    // A backup of a sized volume freezes its file system, and no process.
+    const databases = name.endsWith('-frozen') ? ['plain'] : ['plain', 'sized'];
+    const database = name.startsWith('grow:') ? 'sized' : random.pick(databases);
     return allTrials.includes(name) ? `${name}:${percent}:${database}` : name;
   });
 }
@@ -66,7 +69,7 @@ async function saveLogs(site: Site, directory: string): Promise<void> {
 
 async function runSeed(seed: number): Promise<void> {
   const log = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)} seed ${seed}: ${line}`);
-  const setting = { servers: seed % 4 === 0 ? 3 : 1, fileSystem: seed % 3 === 0 ? 'btrfs' : 'xfs' } as const;
+  const setting = { servers: seed % 4 === 0 ? 3 : 1, fileSystem: fileSystems[seed % 3] } as const;
   log(`${setting.servers} of 3 nodes are servers; volumes on ${setting.fileSystem}`);
   const site = new Site({ ...setting, programs: programsIn(options.dist, 'node'), log });
   const interrupt = (): void => void site.destroy().finally(() => process.exit(130));

@@ -12,7 +12,11 @@ function read(path: string): string {
 
 const readOf = (pid: number, file: string): string => read(`/proc/${pid}/${file}`);
 
-const allProcesses = (): number[] => readdirSync('/proc').map(Number).filter(Number.isInteger);
+const allProcesses = (): number[] =>
+  readdirSync('/proc')
+    .map(Number)
+    .filter(Number.isInteger)
+    .sort((a, b) => a - b);
 
 export const processesNamed = (...names: string[]): number[] =>
   allProcesses().filter((pid) => names.includes(readOf(pid, 'comm').trim()) && readOf(pid, 'cmdline') !== '');

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { folderOf, nodePasswordOf } from '../../daemon/restic/volume-repositories.ts';
 import { leaderOf } from '../chaos/chaos.ts';
 import { runCommand } from '../harness/commands.ts';
 import { createRepository } from '../harness/restic-repository.ts';
@@ -89,6 +90,11 @@ export class Site {
     const enforced = localPathClass(enforcedClass, { enforceSize: 'true' }, { allowVolumeExpansion: true });
     await this.server.apply(enforced, await this.gate.listen(this.#address));
     await Promise.all([this.databases.plain.start(), this.databases.sized.start(enforcedClass)]);
+    const main = { location: this.repository, password: 'secret', env: {} };
+    for (const database of Object.values(this.databases)) {
+      const folder = folderOf(main, (await database.volume()).metadata.name);
+      createRepository(join(this.repository, folder), main.password, await nodePasswordOf(main, folder, {}));
+    }
     for (const machine of this.machines) machine.sync();
   }
 
