@@ -44,6 +44,8 @@ export function volumeUsers(): VolumeUser[] {
   });
   const users = allProcesses()
     .filter(hasVolume)
+    // While runc starts a container, its mount table still has the directories of all nodes.
+    .filter((pid) => knownUsers.has(pid) || !readOf(pid, 'comm').startsWith('runc'))
     .map((pid) => knownUsers.get(pid) ?? read(pid));
   knownUsers = new Map(users.filter(({ pod, mounts }) => pod && mounts).map((user) => [user.pid, user]));
   return users;
