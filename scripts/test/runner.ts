@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
+import { nodeOptions } from '../node-options.mjs';
 import { bundleTap, precompile } from './precompile.ts';
 import { schedule } from './schedule.ts';
 import { shippedStack } from './shipped-stack.ts';
@@ -39,12 +41,29 @@ function scratchDirectory(prefix: string): string {
   return directory;
 }
 
-let compileCache: string | undefined;
+let shippedEnvironment: Promise<NodeJS.ProcessEnv> | undefined;
 
-/** The archive's Node.js can keep what it compiles, which saves a third of the work of starting balsad or balsactl. */
-async function shippedVariables(): Promise<NodeJS.ProcessEnv> {
-  compileCache ??= scratchDirectory(join(tmpdir(), 'balsa-compiled-'));
-  return { ...(await shippedStack()), NODE_COMPILE_CACHE: compileCache };
+/** The archive's Node.js can keep what it compiles, which saves half of the work of starting balsad, and a third for balsactl. */
+async function createShippedVariables(): Promise<NodeJS.ProcessEnv> {
+  const cache = scratchDirectory(join(tmpdir(), 'balsa-compiled-'));
+  const variables = { ...(await shippedStack()), NODE_COMPILE_CACHE: cache };
+  const node = (...args: string[]) =>
+    execFileSync('node', [...nodeOptions, ...args], { env: { ...process.env, ...variables } });
+  const balsad = join(projectRoot, 'dist/balsad.js');
+  node(balsad, '--version');
+  node(
+    '--experimental-vm-modules',
+    '--no-warnings',
+    join(projectRoot, 'scripts/test/eager-code-cache.mjs'),
+    balsad,
+    cache,
+  );
+  return variables;
+}
+
+function shippedVariables(): Promise<NodeJS.ProcessEnv> {
+  shippedEnvironment ??= createShippedVariables();
+  return shippedEnvironment;
 }
 
 const seedModule = '--import=./scripts/property-seed.mjs';

@@ -15,8 +15,8 @@ const size =
     ? { memoryMiB: 1024, crds: 150, releases: 200, reports: 3000, flags: [] }
     : { memoryMiB: 512, crds: 5, releases: 10, reports: 200, flags: ['--max-stored-bytes=8Mi'] };
 const host = new SmallHost(t, size.memoryMiB);
-// The test runner sets NODE_OPTIONS for every child, which would load its hooks and source maps into the small heap.
-const balsad = host.enter(['env', '-u', 'NODE_OPTIONS', ...builtPrograms.balsad]);
+// The test runner sets NODE_OPTIONS for every child, which would load its hooks and source maps into the small heap. Its compile cache takes memory too.
+const balsad = host.enter(['env', '-u', 'NODE_OPTIONS', '-u', 'NODE_COMPILE_CACHE', ...builtPrograms.balsad]);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
 node.configure(...size.flags);
 

@@ -8,6 +8,7 @@ import { NamespaceOption } from '../../../ctl/commands/namespace-flag.ts';
 import { program } from '../../../ctl/program.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import { root } from '../../docs/pages.ts';
+import { compileCache } from '../../harness/compile-cache.ts';
 
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
@@ -21,7 +22,7 @@ const directory = t.testdir({
 });
 
 function balsactl(words: string, ...manifests: object[]): Promise<{ code: number; out: string; err: string }> {
-  const env = { KUBECONFIG: `${join(directory, 'shell')}:${cluster.kubeconfigPath}` };
+  const env = { ...compileCache, KUBECONFIG: `${join(directory, 'shell')}:${cluster.kubeconfigPath}` };
   return new Promise((resolve) =>
     execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], { env }, (error, out, err) =>
       resolve({ code: Number(error?.code ?? 0), out, err }),

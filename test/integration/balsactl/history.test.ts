@@ -10,6 +10,7 @@ import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
+import { compileCache } from '../../harness/compile-cache.ts';
 
 t.setTimeout(300_000);
 
@@ -19,7 +20,7 @@ t.teardown(() => cluster.stop());
 
 function sh(command: string): Promise<{ code: number; out: string; err: string }> {
   const script = `balsactl() { '${process.execPath}' '${join(root, 'dist/balsactl.js')}' "$@"; }\n${command}`;
-  const env = { PATH: process.env.PATH, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath };
+  const env = { ...compileCache, PATH: process.env.PATH, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath };
   return new Promise((resolve) =>
     execFile('sh', ['-c', script], { cwd: directory, env }, (error, out, err) =>
       resolve({ code: Number(error?.code ?? 0), out, err }),

@@ -10,6 +10,7 @@ import { applyUndo, planUndo, undoApi } from '../../../ctl/undo/index.ts';
 import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
+import { compileCache } from '../../harness/compile-cache.ts';
 
 t.setTimeout(300_000);
 
@@ -24,7 +25,7 @@ t.teardown(() => {
 const api = undoApi(control);
 
 function balsactl(words: string, input = ''): Promise<{ code: number; out: string; err: string }> {
-  const options = { cwd: directory, env: { TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath } };
+  const options = { cwd: directory, env: { ...compileCache, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath } };
   return new Promise((resolve) =>
     execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], options, (error, out, err) =>
       resolve({ code: Number(error?.code ?? 0), out, err }),

@@ -11,6 +11,7 @@ import { explanationText } from '../../../ctl/why/text.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
+import { compileCache } from '../../harness/compile-cache.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
 import { edits } from './why/edits.ts';
 import { demoPod, deployment, object } from './why/manifests.ts';
@@ -48,7 +49,12 @@ writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}
 });
 
 function sh(line: string, edit = ''): Promise<{ code: number; output: string }> {
-  const env = { PATH: `${directory}:${process.env['PATH']}`, KUBECONFIG: cluster.kubeconfigPath, HOME: directory };
+  const env = {
+    ...compileCache,
+    PATH: `${directory}:${process.env['PATH']}`,
+    KUBECONFIG: cluster.kubeconfigPath,
+    HOME: directory,
+  };
   return new Promise((resolve) => {
     execFile(
       'sh',
