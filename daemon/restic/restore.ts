@@ -82,6 +82,8 @@ export async function bytesToRestore(
 interface RestoreOptions extends Options, Pick<ResticOptions, 'isLowPriority'> {
   /** restic reads the files again, and compares them with the digests in the backup. */
   readonly verifies?: boolean;
+  /** The caller knows that nothing prunes the repository meanwhile. */
+  readonly needsNoLock?: boolean;
   onProgress(doneBytes: number, totalBytes: number): void;
 }
 
@@ -89,7 +91,7 @@ export async function restoreDirectory(
   repository: Repository,
   backup: RestoredBackup,
   directory: string,
-  { onProgress, verifies, ...options }: RestoreOptions,
+  { onProgress, verifies, needsNoLock, ...options }: RestoreOptions,
 ): Promise<void> {
   const { signal } = options;
   const restic = await findRestic(signal);
@@ -116,7 +118,7 @@ export async function restoreDirectory(
       },
     });
   // A lock keeps a prune away, but neither a dead node's lock nor a read-only or full repository may hold up a restore. restic checks what it reads.
-  await restore().catch((error: unknown) =>
+  await (needsNoLock ? restore('--no-lock') : restore()).catch((error: unknown) =>
     isResticError(error, 'Locked') ? restore('--no-lock') : Promise.reject(error),
   );
   if (!restic.can('sparseRestore')) await digHoles(directory, signal);

@@ -70,7 +70,7 @@ export async function orderRestore(
   if (operationOf(volume) === undefined && needed > free)
     throw apiError(
       'BadRequest',
-      `node ${target.node} has room for ${mebibytes(free)}, and the backup needs ${mebibytes(needed)}`,
+      `node ${target.node} has room for ${mebibytes(free)}, and the backup needs ${mebibytes(needed)} beside the present files: make room, or delete the claim and restore it with --into ${claim}`,
     );
   const operation = dryRun ? undefined : replyFor(request, await orderOperation(client, local.volume, order));
   return { backup: backupReply(backup), operation, pods: users.map(({ metadata }) => metadata.name ?? '') };

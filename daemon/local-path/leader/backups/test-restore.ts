@@ -47,7 +47,7 @@ async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, d
   }).catch((error: unknown) => ended.signal.aborted || full.abort(error));
   try {
     const repository = await repositoryOfBackup(options.repository, backup, { signal, dataDir });
-    const restoring = { signal, dataDir, verifies: true, isLowPriority: true, onProgress: () => {} };
+    const restoring = { signal, dataDir, verifies: true, needsNoLock: true, isLowPriority: true, onProgress: () => {} };
     await restoreDirectory(repository, storedBackupOf(backup), directory, restoring);
     return true;
   } catch (cause) {
