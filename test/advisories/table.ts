@@ -236,11 +236,15 @@ const clients = [
 ];
 
 const subprojects = [
-  guarded(unit('volumes/operation-controller'), 'a clone does not follow its original to another namespace', {
-    'CVE-2019-11255': "CSI sidecars clone, snapshot or resize another's volume",
-  }),
   guarded(
-    unit('kubelet/volumes/local-path-reclaim'),
+    unit('local-path/leader/operations/operation-controller'),
+    'a clone does not follow its original to another namespace',
+    {
+      'CVE-2019-11255': "CSI sidecars clone, snapshot or resize another's volume",
+    },
+  ),
+  guarded(
+    unit('local-path/node/disk/reclaim'),
     'a directory goes on a valid order for that very volume, and on nothing else',
     {
       'CVE-2026-3864': "A volume's path makes the NFS driver delete another directory",

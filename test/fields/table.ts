@@ -355,7 +355,7 @@ const storageRows: readonly Row[] = [
     CSIDriverSpec: 'preventPodSchedulingIfMissing storageCapacity',
     CSIStorageCapacity: 'capacity maximumVolumeSize nodeTopology storageClassName',
   }),
-  honoured(unit('kubelet/volumes/local-path-reclaim'), { PersistentVolumeStatus: 'message' }),
+  honoured(unit('local-path/node/disk/reclaim'), { PersistentVolumeStatus: 'message' }),
   honoured(fieldEffects, { StorageClass: 'allowVolumeExpansion' }),
   honoured(integration('kubelet/kubelet-features'), {
     PersistentVolumeSpec: 'local mountOptions',
