@@ -4,7 +4,15 @@ import { join } from 'node:path';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles, type OpenFile } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { layoutPathOf, lengthOf, type Storage, transferTimeoutMs } from './storage.ts';
+import {
+  layoutPathOf,
+  lengthOf,
+  maxListedFiles,
+  type Storage,
+  type StoredFile,
+  tooManyFiles,
+  transferTimeoutMs,
+} from './storage.ts';
 
 const chunkBytes = 1 << 20;
 
@@ -35,11 +43,16 @@ export function directoryStorage(root: string): Storage {
   return {
     async list(folder, signal) {
       const files = isolatedFiles(root, { signal });
-      const names = await files.readdir(pathOf(folder), 'latin1').catch(ifMissing([]));
-      const sizes = await Promise.all(
-        names.map((name) => files.stat(join(root, folder, name)).catch(ifMissing(undefined))),
-      );
-      return names.flatMap((name, index) => (sizes[index] === undefined ? [] : { name, size: sizes[index].size }));
+      const listed: StoredFile[] = [];
+      const readFolder = async (): Promise<void> => {
+        for await (const { name } of await files.opendir(pathOf(folder), { encoding: 'latin1' })) {
+          const status = await files.stat(join(root, folder, name)).catch(ifMissing(undefined));
+          if (status !== undefined && listed.push({ name, size: status.size }) > maxListedFiles)
+            throw tooManyFiles(folder);
+        }
+      };
+      await readFolder().catch(ifMissing(undefined));
+      return listed;
     },
     async read(path, range, use, signal) {
       const files = isolatedFiles(root, { signal });

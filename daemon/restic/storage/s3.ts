@@ -4,7 +4,7 @@ import { ReadableStream } from 'node:stream/web';
 import type { S3mini } from 's3mini';
 import type { Repository } from '../../config/backup-config.ts';
 import { httpFetch } from '../../transport/http/s3-fetch.ts';
-import { idleTimeoutMs, layoutPathOf, type Storage } from './storage.ts';
+import { idleTimeoutMs, layoutPathOf, maxListedFiles, type Storage, tooManyFiles } from './storage.ts';
 
 const defaultRegion = 'us-east-1';
 
@@ -64,8 +64,9 @@ export function s3Storage({ location, env, caCert }: Repository): Storage {
   return {
     list: (folder, signal) =>
       call(`${folder}/`, signal, async (client, key) => {
-        const objects = await client.listObjects('/', key);
+        const objects = await client.listObjects('/', key, maxListedFiles + 1);
         if (objects === null) throw new Error('the bucket does not exist');
+        if (objects.length > maxListedFiles) throw tooManyFiles(folder);
         return objects.map(({ Key, Size }) => ({ name: Key.slice(key.length), size: Size }));
       }),
     read: (path, { start, end }, use, signal) =>

@@ -79,9 +79,16 @@ export class Maintenance {
   }
 
   #startRestoreTest(state: BackupState): void {
-    const { actions, clock } = this.#options;
+    const { actions, client, clock } = this.#options;
     const { successes = 0, succeededAt } = state.restore ?? {};
-    const work = (signal: AbortSignal) => actions.testRestore(successes, signal);
+    const work = async (signal: AbortSignal) => {
+      // This needs a list of all backups too, and the first test comes right after an upgrade.
+      if (await actions.isKnownToAgents(signal))
+        await changeState(client, (now) =>
+          now.repository === state.repository ? { ...now, isKnownToAgents: true } : now,
+        );
+      return actions.testRestore(successes, signal);
+    };
     this.#start('restore', state, work, (result) => ({
       lastRun: { ...result, at: clock.now(), round: state.round },
       ...(result.restored === undefined && { succeededAt }),

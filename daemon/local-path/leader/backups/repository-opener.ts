@@ -88,13 +88,12 @@ export class RepositoryOpener {
       logger.info({ location: where }, 'backup repository created');
       return actions.readId(signal);
     });
-    const known = (await actions.isKnownToAgents(signal)) && { isKnownToAgents: true };
     await changeState(client, (state): BackupState => {
       const locations = [...new Set([...(state.locations ?? []), location])];
       // What another repository holds is of no use.
       return state.repository === repository
-        ? { ...state, locations, ...known }
-        : withNewRound({ locations, repository, ...known }, clock.now());
+        ? { ...state, locations }
+        : withNewRound({ locations, repository }, clock.now());
     });
   }
 }
