@@ -54,7 +54,7 @@ async function createShippedVariables(): Promise<NodeJS.ProcessEnv> {
   node(
     '--experimental-vm-modules',
     '--no-warnings',
-    join(projectRoot, 'scripts/test/eager-code-cache.mjs'),
+    join(projectRoot, 'scripts/test/eager-code-cache.ts'),
     balsad,
     cache,
   );

@@ -1,4 +1,4 @@
-// node <balsad's options> --experimental-vm-modules eager-code-cache.mjs <bundle> <directory>
+// node <balsad's options> --experimental-vm-modules eager-code-cache.ts <bundle> <directory>
 //
 // Node's compile cache holds only a bundle's top level, so each start of balsad compiles its functions again: a quarter of its CPU time.
 // This replaces the bundle's entry with one that holds all functions. Node checks an entry, and ignores one that it cannot read.
@@ -12,7 +12,7 @@ import { crc32 } from 'node:zlib';
 /** The offsets of an entry's header, in src/compile_cache.cc of Node.js 24. */
 const header = { cacheSize: 8, sourceCrc: 12, cacheCrc: 16, length: 20 };
 
-const [bundle, directory] = process.argv.slice(2);
+const [bundle = '', directory = ''] = process.argv.slice(2);
 const source = readFileSync(bundle, 'utf8');
 const entries = readdirSync(directory, { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
@@ -24,7 +24,8 @@ setFlagsFromString('--no-lazy');
 const compiled = new vm.SourceTextModule(source, { identifier: pathToFileURL(bundle).href });
 // V8 accepts a cache only with the flags under which it was written.
 setFlagsFromString('--lazy');
-const cache = compiled.createCachedData();
+// Node's types lack this method.
+const cache = (compiled as unknown as { createCachedData(): Buffer }).createCachedData();
 const start = readFileSync(path).subarray(0, header.length);
 start.writeUInt32LE(cache.length, header.cacheSize);
 start.writeUInt32LE(crc32(cache), header.cacheCrc);
