@@ -157,11 +157,17 @@ t.test("each node's state equals that of plain lists, across cuts and moves betw
       if (one.node === undefined) await write(one);
       else Object.assign(agents[one.node], one).cut();
     }
-    const wanted = await plainState();
+    let wanted = await plainState();
     const late = agent(t);
     await late.informers.start();
     for (const node of [...agents, late]) {
-      await eventually('the same state', () => node.state().join() === wanted.join(), 15_000, 5).catch((error) => {
+      const isSame = () => node.state().join() === wanted.join();
+      const isSameNow = async () => {
+        // The two servers keep writing their own ports to the EndpointSlice `kubernetes`.
+        if (!isSame()) wanted = await plainState();
+        return isSame();
+      };
+      await eventually('the same state', isSameNow, 15_000, 5).catch((error) => {
         t.same(node.state(), wanted);
         throw error;
       });
