@@ -41,11 +41,15 @@ t.test('a restore that is refused, or only tried, orders nothing', async (t) => 
   const { client, local, restore, operation } = setUp();
   await t.rejects(restore({ claim: 'other' }), /default\/other has no volume yet/, "it names another claim's volume");
   await t.rejects(restore({ target: { ...local, node: 'b' } }), /node b is gone/);
-  await t.rejects(restore({ backup: { ...backup, usedBytes: String(2 ** 30) } }), /node a has room for 1 MiB/);
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   client.seed(pods, pod('bare', { nodeName: 'a', volumes }));
   await t.rejects(restore(), /no controller would create pod default\/bare again/);
   t.same((await restore({ force: true, dryRun: true })).pods, ['bare']);
+  const large = { ...backup, usedBytes: String(2 ** 30) };
+  await t.resolves(
+    restore({ backup: large, force: true, dryRun: true }),
+    "the node's last report of its space decides nothing",
+  );
   t.equal(await operation(), undefined);
 
   await restore({ force: true });

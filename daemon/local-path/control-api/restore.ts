@@ -1,6 +1,5 @@
 // Checks and orders the restore of a backup: in place, on another node, or into a new claim.
 
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type {
   GrantBackupRequest,
@@ -22,7 +21,6 @@ import {
 import { selectedNode } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { RestCaller } from '../../cluster/control/rest-caller.ts';
-import { mebibytes } from '../../lib/mebibytes.ts';
 import { type Backup, shortId } from '../../restic/backups.ts';
 import { grantBackup } from '../rules/backup-ownership.ts';
 import { decodeClaimMetadata } from '../rules/claim-metadata.ts';
@@ -62,16 +60,10 @@ export async function orderRestore(
     await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
   const order: Order = { ...rest, type: 'Restore', backup: backup.id, orderedBy: caller.name };
   operationFor(volume, order);
-  const node = await requireReadyNode(client, target.node);
+  await requireReadyNode(client, target.node);
   const users = podsUsing((await client.list(pods, { namespace })).items, claim);
   const [stays] = force ? [] : users.flatMap((pod) => whyPodStays(pod) ?? []);
   if (stays !== undefined) throw apiError('BadRequest', stays);
-  const [needed, free = Infinity] = [Number(backup.usedBytes), freeBytesOf(node, dirname(target.path))];
-  if (operationOf(volume) === undefined && needed > free)
-    throw apiError(
-      'BadRequest',
-      `node ${target.node} has room for ${mebibytes(free)}, and the backup needs ${mebibytes(needed)} beside the present files: make room, or delete the claim and restore it with --into ${claim}`,
-    );
   const operation = dryRun ? undefined : replyFor(request, await orderOperation(client, local.volume, order));
   return { backup: backupReply(backup), operation, pods: users.map(({ metadata }) => metadata.name ?? '') };
 }

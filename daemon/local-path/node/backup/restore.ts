@@ -4,6 +4,9 @@ import { repeat } from '../../../lib/periodic.ts';
 import type { RestoreInput } from '../../../restic/job-messages.ts';
 import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';
 import { findRestic } from '../../../restic/versions.ts';
+import { fillsNewVolume, isInPlace } from '../../rules/operation.ts';
+import { enforcesSize } from '../../rules/size.ts';
+import { spaceAtTarget } from '../copy/room.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { closeStaging, openStaging } from '../jobs/staging.ts';
@@ -28,9 +31,17 @@ export async function restore(context: JobContext): Promise<string[]> {
     return bavail * bsize;
   };
   const roomBytes = await freeBytes();
-  if (neededBytes > roomBytes) {
+  // An image has its size, and a new volume's pod was placed by the scheduler.
+  const keepsReserve = !enforcesSize(context.volume) && !fillsNewVolume(operation);
+  const usableBytes = Math.max(0, roomBytes - (keepsReserve ? (await spaceAtTarget(context)).keptBytes : 0));
+  if (neededBytes > usableBytes) {
     const hint = neededBytes > Number(backup.usedBytes) ? `, because restic ${restic.version} writes holes out` : '';
-    throw new Error(`there is room for ${mebibytes(roomBytes)}, and the backup needs ${mebibytes(neededBytes)}${hint}`);
+    const wayOut = isInPlace(operation)
+      ? '. The present files stay until it is done: make room, or delete the claim and restore it with --into'
+      : '';
+    throw new Error(
+      `there is room for ${mebibytes(usableBytes)}, and the backup needs ${mebibytes(neededBytes)}${hint}${wayOut}`,
+    );
   }
   const onProgress = (doneBytes: number, totalBytes: number): void => report({ doneBytes, totalBytes });
   const restored = new AbortController();

@@ -15,7 +15,7 @@ import { openStaging, stagingOf } from '../jobs/staging.ts';
 
 const checkIntervalMs = 500;
 
-async function spaceAtTarget({ kubelet, operation }: JobContext) {
+export async function spaceAtTarget({ kubelet, operation }: JobContext) {
   const directory = dirname(operation.target.path);
   const { node, images = node } = await findFileSystems(kubelet)();
   const [space, ofNode, ofImages] = await Promise.all([freeSpaceAt(directory), freeSpaceAt(node), freeSpaceAt(images)]);
