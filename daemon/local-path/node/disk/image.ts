@@ -177,6 +177,8 @@ export const removeImage = (image: VolumeImage, signal?: AbortSignal): Promise<v
     await refuseMountsBelow(image.files, filesOf(image, signal)).catch(ifShutDown);
     await unmountImage(image.mountPoint);
     await runProgram('rm', argv`-rf -- ${image.directory}`, { signal });
+    // btrfs makes only the removals in a synced directory durable, and without its link nothing would find the image again.
+    await filesOf(image, signal).sync(dirname(image.directory)).catch(ifMissing(undefined));
   });
 
 /** For a node whose pods have stopped. The files can then be copied. */
