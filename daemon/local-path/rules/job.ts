@@ -16,6 +16,11 @@ export interface JobRequest {
   readonly input?: unknown;
 }
 
+export interface SecretInput {
+  /** The input opens the whole cluster, so the kubelet must prove that it is a server's. */
+  readonly isForServer?: true;
+}
+
 export type JobReply =
   | { readonly state: 'Running'; readonly progress?: Progress | undefined; readonly waitingFor?: string | undefined }
   | { readonly state: 'Done'; readonly result?: unknown }

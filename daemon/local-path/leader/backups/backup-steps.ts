@@ -10,6 +10,7 @@ import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repos
 import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../../rules/backup-consistency.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
 import { claimMetadataNote, encodeClaimMetadata } from '../../rules/claim-metadata.ts';
+import type { SecretInput } from '../../rules/job.ts';
 import { fillsNewVolume } from '../../rules/operation.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext, StepResult } from '../operations/step-context.ts';
@@ -26,12 +27,14 @@ export interface BackupStepOptions extends AgentBackupOptions {
 /** Each claim that names a backup makes the leader run restic, and any user can make many. */
 const oneAtATime = new FairMutex();
 
+const forServer: SecretInput = { isForServer: true };
+
 /** Returns a function that runs the node's job. */
 async function prepareServerBackup({ repository }: BackupStepOptions, context: StepContext, facts: BackupFacts) {
   const { operation, signal } = context;
   if (operation.stopsPods) await listBackups(repository, facts, { signal, takesLock: true });
   return (input: Omit<BackupInput, 'repository'>) =>
-    context.runJob(operation.source.node, 'back-up', { ...input, repository }) as Promise<BackupResult>;
+    context.runJob(operation.source.node, 'back-up', { ...input, repository, ...forServer }) as Promise<BackupResult>;
 }
 
 async function backUp(options: BackupStepOptions, context: StepContext): Promise<StepResult> {
@@ -91,6 +94,7 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
 
 async function restoreOnServer({ repository, dataDir }: BackupStepOptions, context: StepContext, backup: Backup) {
   const input: RestoreInput = {
+    ...forServer,
     repository: await repositoryOfBackup(repository, backup, { signal: context.signal, dataDir }),
     backup: storedBackupOf(backup),
   };

@@ -1,13 +1,14 @@
 // The leader's end of `POST /volume-jobs`. Each server reaches each kubelet, directly or through the agent's tunnel.
 import type { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { checkServerIdentity } from 'node:tls';
 import { internalIpsOf } from '../../../apimachinery/node-addresses.ts';
 import { nodes } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { type HttpRequest, requestText } from '../../../transport/http/client.ts';
 import type { Dialer } from '../../../transport/http/dialer.ts';
-import { type JobReply, type JobRequest, type StreamJobs, volumeJobsPath } from '../../rules/job.ts';
+import { type JobReply, type JobRequest, type SecretInput, type StreamJobs, volumeJobsPath } from '../../rules/job.ts';
 import type { Progress } from '../../rules/operation.ts';
 
 const pollTimeoutMs = 20_000;
@@ -40,10 +41,26 @@ export async function kubeletOf(
   return { host, port, agent, dialer: dialerFor(name, { host, port }) };
 }
 
+/**
+ * A name does not prove a server: an agent may have had it earlier, and kept its certificates. Only the certificates that a server
+ * issues to itself are valid for localhost.
+ */
+const toServer = (dialer: Dialer): Dialer => ({
+  key: `${dialer.key} as a server`,
+  dial: (signal) => dialer.dial(signal),
+  tls: {
+    checkServerIdentity: (host, certificate) =>
+      (dialer.tls?.checkServerIdentity ?? checkServerIdentity)(host, certificate) ??
+      (checkServerIdentity('localhost', certificate) && new Error("an agent answers under this server's name")),
+  },
+});
+
 async function poll(kubelets: Kubelets, node: string, request: JobRequest, signal: AbortSignal): Promise<JobReply> {
   try {
+    const kubelet = await kubeletOf(kubelets, node);
     const { code, text } = await requestText({
-      ...(await kubeletOf(kubelets, node)),
+      ...kubelet,
+      ...((request.input as SecretInput | undefined)?.isForServer && { dialer: toServer(kubelet.dialer!) }),
       method: 'POST',
       path: volumeJobsPath,
       body: JSON.stringify(request),
