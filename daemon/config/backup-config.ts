@@ -32,11 +32,24 @@ export interface BackupConfig {
   readonly keep: Keep | 'all';
   /** The cluster restores from the repository, and neither backs up nor prunes. */
   readonly readOnly: boolean;
+  /** Agents may get the credentials of a storage that the backup gateway cannot reach. */
+  readonly trustAgents: boolean;
 }
 
 const defaultSchedule = '0 2 * * *';
 const defaultKeep: Keep = { last: 3, daily: 7, weekly: 4, monthly: 6 };
-const keys = ['repository', 'password', 'schedule', 'keep', 'readOnly', 'env', 'caCert', 'sshKey', 'knownHosts'];
+const keys = [
+  'repository',
+  'password',
+  'schedule',
+  'keep',
+  'readOnly',
+  'trustAgents',
+  'env',
+  'caCert',
+  'sshKey',
+  'knownHosts',
+];
 const backends = ['s3', 'sftp', 'rest', 'b2', 'azure', 'gs', 'swift', 'rclone'];
 /** They would replace `repository` or `password`. */
 const reservedVariable = /^RESTIC_(REPOSITORY|PASSWORD)(_|$)/;
@@ -229,6 +242,7 @@ export function parseBackupConfig(text: string, file = '--backup-config'): Backu
     schedule: readSchedule(fields.get('schedule')),
     keep: readKeep(fields.get('keep')),
     readOnly: readSwitch(fields.get('readOnly')),
+    trustAgents: readSwitch(fields.get('trustAgents')),
   };
 }
 

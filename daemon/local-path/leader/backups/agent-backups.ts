@@ -28,6 +28,7 @@ import type { StepContext } from '../operations/step-context.ts';
 export interface AgentBackupOptions {
   readonly repository: Repository;
   readonly readOnly: boolean;
+  readonly trustAgents: boolean;
   readonly dataDir: string;
   readonly gateway: {
     readonly secret: string;
@@ -44,6 +45,14 @@ const consistencies = ['Instant', 'Hooks', 'Stopped', 'Live'];
 
 /** Any user can make many claims that name a backup. */
 const oneCopyAtATime = new FairMutex();
+
+/** Whoever can write to the storage can swap repositories, and so have a server wrap or use a key for them. */
+function refuseSharedStorage({ repository, trustAgents }: AgentBackupOptions): void {
+  if (backendOf(repository) === undefined && !trustAgents)
+    throw new StepFailed(
+      "the agent would need this storage's credentials, with which it could take over the cluster: use S3 with an access key, SFTP, a REST server or a directory, or add trustAgents: true to the backup file",
+    );
+}
 
 /** Where the gateway cannot reach the storage, the node needs the storage's credentials. */
 function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, key: NodeKey): RepositoryInput {
@@ -64,6 +73,7 @@ function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, k
 
 /** Opens the volume's repository, and returns a function that runs the node's job and lists its backup in the main repository. */
 export async function prepareAgentBackup(options: AgentBackupOptions, context: StepContext, facts: BackupFacts) {
+  refuseSharedStorage(options);
   const { repository: main, dataDir } = options;
   const { operation, signal } = context;
   const restic = { signal, dataDir, lockTimeoutMs: staleLockMs };
@@ -100,6 +110,7 @@ export async function restoreOnAgent(
   context: StepContext,
   backup: Backup,
 ): Promise<string[]> {
+  refuseSharedStorage(options);
   const { repository: main, readOnly, dataDir } = options;
   const { operation, volume, signal } = context;
   const { node } = operation.target;

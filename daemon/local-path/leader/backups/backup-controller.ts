@@ -101,7 +101,10 @@ export class BackupController {
       repositoryError: this.#opener.problem,
       scheduleError: this.#scheduler.error,
       savesSnapshots: this.#options.actions.saveSnapshot !== undefined,
-      agentsGetStorageKeys: backendOf(this.#options.config.repository) === undefined && this.#hasAgents(),
+      agentsGetStorageKeys:
+        this.#options.config.trustAgents &&
+        backendOf(this.#options.config.repository) === undefined &&
+        this.#hasAgents(),
       verdicts: this.#state === undefined ? [] : this.#volumes.verdicts(state),
       unsupportedClaims: this.#volumes.unsupportedClaims().map(keyOf),
     };

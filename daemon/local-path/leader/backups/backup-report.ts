@@ -36,7 +36,7 @@ const onExternalEtcd =
 const passwordIsKnown =
   "release 0.3.0 gave agents this repository's password and the storage's credentials, which open all backups and the cluster's keys. Replace the credentials, and set a new repository with a new password: balsactl config set backup-config=<file>. The old file still restores the old backups";
 const storageKeysAreShared =
-  "agents get this storage's credentials, so a stolen agent could delete all backups, although it can read only its own. Use S3 with an access key, SFTP, a REST server or a directory";
+  "trustAgents gives agents this storage's credentials, so a stolen agent could read and delete all backups, and take over the cluster. Use S3 with an access key, SFTP, a REST server or a directory";
 
 const row = (name: string, state: ComponentStatus['state'], message: string): ComponentStatus => ({
   name,
