@@ -38,7 +38,8 @@ const failures: readonly { reason: ResticReason; exitCode: number; oldText?: Reg
 
 /** restic's texts for failures without an exit code. */
 const texts = {
-  missingBucket: / returned error, retrying after .*The specified bucket does not exist\.?$/,
+  retry: / returned error, retrying after /,
+  missingBucket: /The specified bucket does not exist\.?$/,
   lockNotSaved: /Save\(<lock\/|unable to create lock/,
   noSftpSession: /unable to start the sftp session/,
 };
@@ -95,7 +96,7 @@ export function causeOf(stderr: readonly string[], repository: Repository): stri
 
 /** restic retries that for 15 minutes. */
 export function missingBucketIn(stderrLine: string, repository: Repository): ResticError | undefined {
-  if (!texts.missingBucket.test(stderrLine)) return undefined;
+  if (!texts.retry.test(stderrLine) || !texts.missingBucket.test(stderrLine)) return undefined;
   return new ResticError('NoRepository', `the bucket of ${displayLocation(repository)} does not exist`);
 }
 

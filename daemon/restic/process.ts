@@ -1,11 +1,14 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { spawnTethered } from '../lib/supervisor/spawn-child.ts';
-import type { Exit } from './errors.ts';
+import { type Exit, ResticError } from './errors.ts';
 
 const keptStderrLines = 20;
 const maxStderrLineLength = 8192;
+/** restic quotes what an agent has put into its repository. The list of snapshots is one line. */
+const maxLineBytes = { stdout: 64 << 20, stderr: 1 << 20 };
 /** After SIGINT, restic removes its lock. */
 const interruptTimeoutMs = 3000;
 const killTimeoutMs = 2000;
@@ -18,6 +21,18 @@ export interface ProcessOptions {
   onLine(line: string, stream: 'stdout' | 'stderr'): void;
 }
 
+/** readline would collect a line of any length. */
+function limitLines(input: Readable, maxBytes: number, onExcess: () => void): void {
+  let lineBytes = 0;
+  input.on('data', (chunk: Buffer) => {
+    const newline = chunk.lastIndexOf('\n');
+    lineBytes = newline === -1 ? lineBytes + chunk.length : chunk.length - newline;
+    if (lineBytes <= maxBytes) return;
+    input.destroy();
+    onExcess();
+  });
+}
+
 /** Runs a command that ends with this process, and keeps only the end of its standard error. */
 export async function runProcess([program = '', ...args]: readonly string[], options: ProcessOptions): Promise<Exit> {
   const { env, cwd = '/', onLine } = options;
@@ -27,7 +42,10 @@ export async function runProcess([program = '', ...args]: readonly string[], opt
   const child = spawnTethered({ program, args, cwd, env });
   await once(child, 'spawn');
   const stderr: string[] = [];
-  for (const stream of ['stdout', 'stderr'] as const)
+  for (const stream of ['stdout', 'stderr'] as const) {
+    limitLines(child[stream]!, maxLineBytes[stream], () =>
+      refusal.abort(new ResticError('Failed', 'restic wrote too long a line')),
+    );
     createInterface({ input: child[stream]!, crlfDelay: Infinity }).on('line', (line) => {
       if (
         stream === 'stderr' &&
@@ -41,6 +59,7 @@ export async function runProcess([program = '', ...args]: readonly string[], opt
         refusal.abort(error);
       }
     });
+  }
   // The tether then kills what the program has left behind, such as ssh.
   child.on('exit', () => child.stdin?.destroy());
   const closed = new Promise((resolve) => child.once('close', resolve));

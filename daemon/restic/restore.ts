@@ -23,7 +23,7 @@ mkdir -p ${target}
 mount -n -t tmpfs -o mode=700,size=1m,nr_inodes=1k tmpfs ${target}
 mkdir -p "$2"
 mount -n -o bind "$1" "$2"
-for point in ${target} "$2"; do mount -n -o remount,bind,nosymfollow none "$point"; done
+for point in ${target} "$2"; do mount -n -o remount,bind,nodev,nosuid,noexec,nosymfollow none "$point"; done
 shift 2
 exec "$@"`;
 

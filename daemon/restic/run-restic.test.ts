@@ -112,3 +112,9 @@ t.test('the cache is emptied when it is too large', async (t) => {
   await trimCache(directory, 3);
   t.notOk(existsSync(directory));
 });
+
+t.test('a line without an end is not collected', async (t) => {
+  installRestic(t, 'head -c 100000000 /dev/zero >&$command');
+  for (const descriptor of ['1', '2'])
+    await t.rejects(runRestic(repository, [descriptor]), { message: /too long a line/ });
+});

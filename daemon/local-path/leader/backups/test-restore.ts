@@ -26,15 +26,17 @@ export interface RestoreTestResult {
   readonly skipped?: string | undefined;
 }
 
-/** The kubelet evicts pods below 15%. */
+/** The kubelet evicts pods below 15% of the space, and 5% of the inodes. */
 const reservedShare = 0.16;
+const reservedInodeShare = 0.06;
 const spacePollMs = 250;
 const removalTimeoutMs = 3_600_000;
 const noSpace = "no volume's backup fits into the free space of the leader's data directory";
 
+/** Negative also when inodes run short. */
 async function spareBytesIn(directory: string): Promise<number> {
-  const { bavail, blocks, bsize } = await statfs(directory);
-  return (bavail - reservedShare * blocks) * bsize;
+  const { bavail, blocks, bsize, ffree, files } = await statfs(directory);
+  return ffree < reservedInodeShare * files ? -1 : (bavail - reservedShare * blocks) * bsize;
 }
 
 /** Returns false if the space runs out: a backup's size is its node's word, and files that shared blocks no longer do. */
