@@ -5,6 +5,7 @@ import { watchWithExactProgress } from '../../store/external/exact-progress.ts';
 import { ExternalStore } from '../../store/external/external.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import { type Store, StoreError, type StoreStatus } from '../../store/store.ts';
+import { hasServed } from '../has-served.ts';
 import { readMembership } from '../join/membership-file.ts';
 import { endRemoved } from '../left-cluster.ts';
 import type { Startup } from '../startup.ts';
@@ -12,7 +13,7 @@ import { etcdClientOptions } from './client-options.ts';
 import { claimEtcd, claimKey, clusterIdsOf, isClaimedBy } from './cluster-claim.ts';
 import { LeaseElection } from './lease-election.ts';
 import { ServerRegistry, serverId } from './server-registry.ts';
-import { hasServed, readMarker, writeMarker } from './store-choice.ts';
+import { readMarker, writeMarker } from './store-choice.ts';
 
 const retryMs = 500;
 const warnEveryMs = 10_000;

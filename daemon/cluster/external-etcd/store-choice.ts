@@ -41,9 +41,6 @@ export function writeMarker(dataDir: string): void {
   claimDataFormat(dataDir);
 }
 
-/** Whether a server has served a cluster from this directory. */
-export const hasServed = (dataDir: string): boolean => existsSync(join(dataDir, 'admin.kubeconfig'));
-
 /** Throws when the options name another kind of store than the one that has this server's cluster. */
 export function requireSameStore({ dataDir, storeEndpoints }: Pick<Config, 'dataDir' | 'storeEndpoints'>): void {
   if (storeEndpoints.length === 0) {

@@ -11,6 +11,7 @@ import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
+import { isWholePair } from '../pki/damaged-keys.ts';
 import { type AgentLeafName, agentLeafRows } from '../pki/layout.ts';
 import { checkIntervalMs, livePair, RenewalNews } from '../pki/live-pki.ts';
 import { isDue, lifetimeOf, readCa, readPair } from '../pki/pki.ts';
@@ -54,6 +55,8 @@ function read(directory: string): Held {
     const pair = readPair(directory, name);
     if (pair === undefined)
       throw new Error(`${join(directory, name)}.crt or .key is missing: put it back from a backup, or ${rejoinAdvice}`);
+    if (!isWholePair(pair))
+      throw new Error(`${join(directory, name)}.crt or .key is damaged: put it back from a backup, or ${rejoinAdvice}`);
     return [name, pair];
   });
   return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readCa(directory, 'ca') };

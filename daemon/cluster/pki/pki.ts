@@ -1,4 +1,4 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPublicKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -10,6 +10,13 @@ import { isValidAt } from '../../transport/tls/bundle.ts';
 import { backdateMs, createCa, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
 import { chainFrom, crossSignedFile } from './cross-signed.ts';
+import {
+  isWholePair,
+  refuseDamagedCa,
+  refuseDamagedPrivateKey,
+  refuseDamagedSigningKey,
+  refuseLostKeys,
+} from './damaged-keys.ts';
 import { type CaName, caRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
 
 /** Days that a certificate for people lives, who keep copies of it; the others' lifetime is configured. */
@@ -66,22 +73,13 @@ export function writePair(directory: string, name: string, pair: KeyPair): void 
   renameDurably(draftOf(cert), cert);
 }
 
-function belong(cert: string, key: string): boolean {
-  try {
-    return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key));
-  } catch {
-    // Damaged: whoever uses it says so.
-    return false;
-  }
-}
-
 /** Undefined when either file is missing. */
 export function readPair(directory: string, name: string): KeyPair | undefined {
   const files = filesOf(directory, name);
   if (!existsSync(files.key)) return undefined;
   const key = readFileSync(files.key, 'utf8');
   const draft = draftOf(files.cert);
-  if (existsSync(draft) && belong(readFileSync(draft, 'utf8'), key)) renameDurably(draft, files.cert);
+  if (existsSync(draft) && isWholePair({ cert: readFileSync(draft, 'utf8'), key })) renameDurably(draft, files.cert);
   return existsSync(files.cert) ? { cert: readFileSync(files.cert, 'utf8'), key } : undefined;
 }
 
@@ -89,11 +87,12 @@ export function readPair(directory: string, name: string): KeyPair | undefined {
 export function readCa(directory: string, name: string): string {
   const file = join(directory, `${name}.crt`);
   const text = readFileSync(file, 'utf8');
-  parse(file, text);
+  parseCertificate(file, text);
   return text;
 }
 
-function parse(file: string, pem: string): X509Certificate {
+/** The error names `file`. */
+export function parseCertificate(file: string, pem: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
@@ -145,22 +144,19 @@ export async function loadOrCreatePki(
   };
   const directory = join(config.dataDir, 'pki');
   requirePlausibleTime(now);
-  const kept = readSigningKey(directory);
+  const kept = readSigningKey(config.dataDir);
   // A new one takes longer than all certificates together, on another thread.
   const signingKey = kept ?? createSigningKey();
   const cas = {} as Record<CaName, KeyPair>;
   for (const { name, commonName } of caRows) {
     let pair = readPair(directory, name);
     if (pair === undefined) {
-      if (existsSync(join(directory, `${name}.crt`)))
-        throw new Error(
-          `${join(directory, `${name}.key`)} is missing: every certificate of this cluster depends on it`,
-        );
+      refuseLostKeys(config.dataDir, Object.values(filesOf(directory, name)));
       pair = await createCa(commonName, now);
       writePair(directory, name, pair);
     }
     const file = filesOf(directory, name).cert;
-    parse(file, pair.cert);
+    refuseDamagedCa(pair, filesOf(directory, name), commonName);
     const renewed = await renewedCa(pair, commonName, file, now);
     const isUsable = (ca: KeyPair | undefined): boolean =>
       ca?.key === renewed.key && isValidAt(new X509Certificate(ca.cert), now);
@@ -174,8 +170,9 @@ export async function loadOrCreatePki(
     const signingCa = cas[row.ca];
     const kept = readPair(directory, row.name);
     const isUsable = (leaf: KeyPair | undefined): boolean => {
-      const certificate = leaf && parse(filesOf(directory, row.name).cert, leaf.cert);
-      return certificate !== undefined && isValidAt(certificate, now) && stillFits(certificate, signingCa, row, config);
+      if (leaf === undefined) return false;
+      const certificate = parseCertificate(filesOf(directory, row.name).cert, leaf.cert);
+      return isWholePair(leaf) && isValidAt(certificate, now) && stillFits(certificate, signingCa, row, config);
     };
     if (kept !== undefined && isUsable(kept) && !isDue(new X509Certificate(kept.cert), now)) {
       leaves[row.name] = kept;
@@ -209,8 +206,16 @@ const signingKeyFiles = (directory: string) => ({
   publicKey: join(directory, 'sa.pub'),
 });
 
-function readSigningKey(directory: string): Pki['serviceAccount'] | undefined {
-  const { privateKey, publicKey } = signingKeyFiles(directory);
-  if (!existsSync(privateKey) || !existsSync(publicKey)) return undefined;
-  return { privateKey: readFileSync(privateKey, 'utf8'), publicKey: readFileSync(publicKey, 'utf8') };
+/** Undefined at a first start. A missing public key is derived again. */
+function readSigningKey(dataDir: string): Pki['serviceAccount'] | undefined {
+  const files = signingKeyFiles(join(dataDir, 'pki'));
+  if (!existsSync(files.privateKey)) return void refuseLostKeys(dataDir, Object.values(files));
+  const privateKey = readFileSync(files.privateKey, 'utf8');
+  if (!existsSync(files.publicKey)) {
+    refuseDamagedPrivateKey(privateKey, files.privateKey);
+    writeSecretFile(files.publicKey, String(createPublicKey(privateKey).export({ type: 'spki', format: 'pem' })));
+  }
+  const key = { privateKey, publicKey: readFileSync(files.publicKey, 'utf8') };
+  refuseDamagedSigningKey(key, files);
+  return key;
 }

@@ -1,0 +1,57 @@
+// Finds damage in the keys that only a snapshot or another server can bring back.
+import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { publicKeysOf } from '../../transport/tls/bundle.ts';
+import type { KeyPair } from '../../transport/tls/certificate.ts';
+import { hasServed } from '../has-served.ts';
+
+const advice = 'copy it from another server, or run balsactl snapshot restore --replace <file>';
+
+/** Signs, because a key file holds its public half too, which stays intact when the private half is damaged. */
+function signsFor(key: string, certificateOrPublicKey: string): boolean {
+  try {
+    const [privateKey, data] = [createPrivateKey(key), Buffer.from('balsa')];
+    const digest = privateKey.asymmetricKeyType?.startsWith('ed') ? null : 'sha256';
+    return verify(digest, data, certificateOrPublicKey, sign(digest, data, privateKey));
+  } catch {
+    return false; // One of them does not parse.
+  }
+}
+
+export const isWholePair = ({ cert, key }: KeyPair): boolean => signsFor(key, cert);
+
+/** Call it before a pair of the cluster's key files is created. Throws unless this is a first start, and neither file exists. */
+export function refuseLostKeys(dataDir: string, files: readonly string[]): void {
+  const missing = files.filter((file) => !existsSync(file));
+  if (missing.length < files.length)
+    throw new Error(`${missing[0]} is missing, and the cluster's credentials depend on it: ${advice}`);
+  if (hasServed(dataDir))
+    throw new Error(
+      `${missing.join(' and ')} are missing, and the cluster's credentials depend on each: ${advice}. ` +
+        `To get new keys instead, and lock out whatever uses the old ones, remove ${join(dataDir, 'admin.kubeconfig')}`,
+    );
+}
+
+/** `files`: the paths of the pair. `commonName`: that of the CA which Balsa would make. */
+export function refuseDamagedCa(pair: KeyPair, files: KeyPair, commonName: string): void {
+  if (!isWholePair(pair)) throw new Error(`${files.cert} or ${files.key} is damaged, or of another CA: ${advice}`);
+  const ca = new X509Certificate(pair.cert);
+  if (ca.issuer === `CN=${commonName}` && ca.subject === ca.issuer && !ca.verify(ca.publicKey))
+    throw new Error(`${files.cert} is damaged: ${advice}`);
+}
+
+type SigningKey = { readonly privateKey: string; readonly publicKey: string };
+
+/** `files`: the paths of the keys. */
+export function refuseDamagedSigningKey({ privateKey, publicKey }: SigningKey, files: SigningKey): void {
+  if (!publicKeysOf(publicKey).some((key) => signsFor(privateKey, key)))
+    throw new Error(
+      `${files.privateKey} or ${files.publicKey} is damaged: ${advice}. If the first is intact, it is enough to remove the second`,
+    );
+}
+
+/** For a private key whose public key is to be derived from it. */
+export function refuseDamagedPrivateKey(privateKey: string, file: string): void {
+  if (!signsFor(privateKey, privateKey)) throw new Error(`${file} is damaged: ${advice}`);
+}
