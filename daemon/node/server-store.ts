@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { keepAddressRanges } from '../cluster/address-ranges.ts';
 import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
+import { hasServed } from '../cluster/has-served.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-call.ts';
 import { ownClusterError } from '../cluster/join/join-client.ts';
@@ -18,9 +19,11 @@ import { ServerRotation } from '../cluster/pki/rotation.ts';
 import { waitForQuorum } from '../cluster/quorum.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
+import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
+import { every } from '../lib/periodic.ts';
 import { ClonedMemberError } from '../store/embedded/cloned-member.ts';
 import { DivergedMemberError } from '../store/embedded/diverged-member.ts';
-import { type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
+import { type RunningStore, type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { eitherOf } from '../transport/tls/renewals.ts';
@@ -28,6 +31,7 @@ import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 /** How long a start waits to hear from the other servers that this one was removed. */
 const membershipCheckTimeoutMs = 1500;
+const quorumPollMs = 200;
 
 export interface Certificates {
   readonly pki: LivePki;
@@ -79,9 +83,20 @@ async function connectToEtcd(
   return { running, isOnlyServer: false };
 }
 
+/** Without a quorum, each stopping component would wait for its last write to time out. Returns the function that ends this. */
+function failFastWhileStopping(running: RunningStore, stopping: AbortSignal, logger: Logger): () => void {
+  let poll: ReturnType<typeof every> | undefined;
+  stopping.addEventListener('abort', () => {
+    poll = every(quorumPollMs, { logger }, () => {
+      if (running.problem() !== undefined) running.refuseRequests();
+    });
+  });
+  return () => void poll?.stop();
+}
+
 async function startEmbedded(
   { certificates: { pki, removedNodes, lastAddress } }: NodeNeeds<'certificates'>,
-  { config, membership, node, logger, onStop }: NodeContext,
+  { config, membership, node, logger, signal, onStop }: NodeContext,
 ): Promise<ServerStore> {
   const { renewals } = pki;
   // Where to look for other servers: where the user says, and at this one's old address, in case they have swapped.
@@ -96,6 +111,7 @@ async function startEmbedded(
     });
   const running = await startEmbeddedStore({
     dataDir: join(config.dataDir, 'store'),
+    mustExist: hasServed(config.dataDir) || membership?.store?.hasVoted === true,
     nodeName: config.nodeName,
     clientListen: {
       host: config.bindAddress,
@@ -119,6 +135,9 @@ async function startEmbedded(
     throw isFinal ? new LeftClusterError(error.message) : error;
   });
   onStop(() => running.stop());
+  // The store's own port takes only a certificate that can write every key, which Prometheus should not have.
+  if (running.alertMetrics) onStop(includeInApiMetrics(running.alertMetrics));
+  onStop(failFastWhileStopping(running, signal, logger));
   node.isOnlyServer = async () => (await running.store.members()).length === 1;
   const isOnlyServer = await node.isOnlyServer();
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);

@@ -2,12 +2,14 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <limits>
 #include <thread>
@@ -92,6 +94,61 @@ rocksdb::Status FlushIfDue(rocksdb::DB* db, const std::vector<rocksdb::ColumnFam
   return rocksdb::Status::OK();
 }
 
+rocksdb::Status MarkManifest(rocksdb::DB* db) {
+  constexpr std::string_view kPrefix = "/MANIFEST-";
+  std::vector<std::string> names;
+  uint64_t size = 0;
+  rocksdb::Status status = db->GetLiveFiles(names, &size, false);
+  for (const std::string& name : names) {
+    if (name.starts_with(kPrefix)) return WriteManifestMark(db->GetName(), std::strtoull(name.c_str() + kPrefix.size(), nullptr, 10), size);
+  }
+  return status;
+}
+
+/// Compactions need no mark: without its record, the MANIFEST names tables that are gone, which RocksDB refuses.
+class ManifestMarker : public rocksdb::EventListener {
+ public:
+  void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
+    rocksdb::Status status = MarkManifest(db);
+    if (!status.ok()) rocksdb::Warn(db->GetDBOptions().info_log, "%s", status.ToString().c_str());
+  }
+};
+
+rocksdb::Status CheckReadOnly(const std::string& directory, const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
+  rocksdb::DBOptions options;
+  options.max_open_files = 512;
+  options.info_log = NewInfoLog(directory);
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+#if ROCKSDB_MAJOR >= 10
+  std::unique_ptr<rocksdb::DB> db;
+  rocksdb::Status status = rocksdb::DB::OpenForReadOnly(options, directory, families, &handles, &db);
+#else
+  rocksdb::DB* opened = nullptr;
+  rocksdb::Status status = rocksdb::DB::OpenForReadOnly(options, directory, families, &handles, &opened);
+  std::unique_ptr<rocksdb::DB> db(opened);
+#endif
+  if (status.IsPathNotFound() || status.IsInvalidArgument()) return rocksdb::Status::Corruption(status.ToString());
+  if (!status.ok()) return status;
+  status = CheckSyncMark(directory, db->GetLatestSequenceNumber());
+  // Loading skips blocks, such as those of compacted log entries. Damage there would end the store later, when RocksDB compacts them.
+  if (status.ok()) status = db->VerifyChecksum();
+  for (rocksdb::ColumnFamilyHandle* handle : handles) db->DestroyColumnFamilyHandle(handle);
+  return status;
+}
+
+/// Looks for damage, and changes no data. A normal open would delete the write-ahead logs and tables that it cannot account for.
+rocksdb::Status CheckUndamaged(const std::string& directory, const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
+  // Files that another process is writing would look damaged.
+  rocksdb::FileLock* lock = nullptr;
+  rocksdb::Status status = rocksdb::Env::Default()->LockFile(directory + "/LOCK", &lock);
+  if (!status.ok()) return status;
+  status = CheckManifestMark(directory);
+  if (status.ok()) status = CheckReadOnly(directory, families);
+  rocksdb::Status unlocked = rocksdb::Env::Default()->UnlockFile(lock);
+  return status.ok() ? unlocked : status;
+}
+
 }  // namespace
 
 rocksdb::Status Database::Open(const std::string& directory, const StoreOptions& options,
@@ -114,6 +171,7 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   db.bytes_per_sync = 1 << 20;
   db.sst_file_manager = GentleDeletion(db.env);
   db.info_log = NewInfoLog(directory);
+  db.listeners.push_back(std::make_shared<ManifestMarker>());
   db.keep_log_file_num = 2;
   db.info_log_level = rocksdb::WARN_LEVEL;
   db.stats_dump_period_sec = 0;
@@ -130,8 +188,9 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
       {"revisions", FamilyOptions(database->cache_, options.write_buffer_bytes)},
       {"meta", FamilyOptions(database->cache_, 1 << 20)},
   };
-  // Which there are before RocksDB has read and removed them.
-  std::string logs = WriteAheadLogs(directory);
+  if (!options.create) {
+    if (rocksdb::Status checked = CheckUndamaged(directory, families); !checked.ok()) return checked;
+  }
   auto open = [&] {
 #if ROCKSDB_MAJOR >= 10
     std::unique_ptr<rocksdb::DB> owned;
@@ -157,7 +216,8 @@ rocksdb::Status Database::Open(const std::string& directory, const StoreOptions&
   if (db.avoid_flush_during_recovery) files->AddUnflushed(wal_bytes);
   files->MakeRoom(0);
   files->StartWaiting();
-  status = CheckSyncMark(directory, logs, database->db_->GetLatestSequenceNumber());
+  status = CheckSyncMark(directory, database->db_->GetLatestSequenceNumber());
+  if (status.ok()) status = MarkManifest(database->db_);
   if (status.ok()) *opened = std::move(database);
   return status;
 }

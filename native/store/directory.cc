@@ -4,15 +4,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <system_error>
+#include <vector>
 
 #include "store/options.h"
 #include "store/spare_files.h"
+#include "store/sync_mark.h"
 
 namespace balsa {
 
@@ -31,6 +34,15 @@ rocksdb::Status SyncDirectory(const std::string& path) {
 }
 
 constexpr const char* kActive = "/active";
+
+rocksdb::Status ListStates(const std::string& path, std::vector<std::string>* names) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
+    std::string name = entry->path().filename().string();
+    if (name.starts_with("state-")) names->push_back(name);
+  }
+  return error && error.value() != ENOENT ? SystemError(path, error.value()) : rocksdb::Status::OK();
+}
 
 }  // namespace
 
@@ -59,7 +71,7 @@ rocksdb::Status ReadActive(const std::string& path, std::string* name) {
   unsigned long format = std::strtoul(bytes, &end, 10);
   if (end == bytes || format == 0) return rocksdb::Status::Corruption("the file `active` is malformed");
   if (format > kFormatVersion) {
-    return rocksdb::Status::NotSupported("it was written in format " + std::to_string(format) +
+    return rocksdb::Status::NotSupported("the file `active` says that it was written in format " + std::to_string(format) +
                                          " by a newer version; this one knows formats up to " +
                                          std::to_string(kFormatVersion));
   }
@@ -72,6 +84,26 @@ rocksdb::Status ReadActive(const std::string& path, std::string* name) {
     return rocksdb::Status::Corruption("the file `active` is malformed");
   }
   return rocksdb::Status::OK();
+}
+
+rocksdb::Status FindActive(const std::string& path, std::string* name, bool* rewrite) {
+  rocksdb::Status status = ReadActive(path, name);
+  *rewrite = status.IsNotFound() || status.IsCorruption();
+  if (!status.ok() && !*rewrite) return status;
+  std::vector<std::string> states;
+  if (rocksdb::Status listed = ListStates(path, &states); !listed.ok()) return listed;
+  bool only_one = states.size() == 1 && HasSyncMark(path + "/" + states[0]);
+  if (status.ok()) {
+    if (std::find(states.begin(), states.end(), *name) != states.end()) return status;
+    return rocksdb::Status::Corruption("the file `active` names " + *name + ", which is missing" +
+                                       (only_one ? "; if " + states[0] + " is up to date, remove that file" : ""));
+  }
+  if (only_one) {
+    *name = states[0];
+    return rocksdb::Status::OK();
+  }
+  bool unused = states.empty() || (states.size() == 1 && states[0] == NextStateName(""));
+  return status.IsCorruption() || unused ? status : rocksdb::Status::Corruption("the file `active` is missing");
 }
 
 rocksdb::Status WriteActive(const std::string& path, const std::string& name) {
@@ -97,11 +129,11 @@ std::string NextStateName(const std::string& name) {
 }
 
 void RemoveStale(const std::string& path, const std::string& active) {
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(path, error)) {
-    std::string name = entry.path().filename().string();
-    std::error_code ignored;  // What cannot be removed now is tried again at the next start.
-    if (name.compare(0, 6, "state-") == 0 && name != active) std::filesystem::remove_all(entry.path(), ignored);
+  // What cannot be listed or removed now is tried again at the next start.
+  std::vector<std::string> states;
+  ListStates(path, &states).PermitUncheckedError();
+  for (const std::string& name : states) {
+    if (name != active) RemoveDirectory(path + "/" + name).PermitUncheckedError();
   }
 }
 

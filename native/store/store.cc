@@ -30,6 +30,8 @@ Registry& GetRegistry() {
 /// One line for the operator, from what RocksDB or the system said.
 rocksdb::Status Explain(const std::string& path, const rocksdb::Status& status) {
   std::string reason = status.ToString();
+  // For a missing table RocksDB names the file that it has tried last, which has LevelDB's extension.
+  if (size_t at = reason.rfind(".ldb:"); at != std::string::npos) reason.replace(at, 4, ".sst");
   std::string what = "cannot open the store in " + path + ": ";
   if (reason.find("Read-only file system") != std::string::npos || reason.find("Permission denied") != std::string::npos) {
     return rocksdb::Status::IOError(what + "it cannot be written to (" + reason + ")");
@@ -103,16 +105,16 @@ Store::~Store() {
 
 rocksdb::Status Store::OpenDirectory() {
   std::string active;
-  rocksdb::Status status = ReadActive(path_, &active);
+  bool rewrite = false;
+  rocksdb::Status status = FindActive(path_, &active, &rewrite);
   bool fresh = status.IsNotFound();
   if (fresh) {
-    if (!options_.create) return rocksdb::Status::NotFound("there is no store");
+    if (!options_.create) return rocksdb::Status::Corruption("there is no store");
     active = NextStateName("");
-    // What is there without `active` was never opened successfully.
+    // What an interrupted creation has left.
     status = RemoveDirectory(path_ + "/" + active);
   }
   if (!status.ok()) return status;
-  RemoveStale(path_, active);
   active_directory_ = path_ + "/" + active;
   std::unique_ptr<Database> database;
   StoreOptions options = options_;
@@ -126,13 +128,10 @@ rocksdb::Status Store::OpenDirectory() {
     batch.Put(database->meta(), rocksdb::Slice(meta_key::kFormat), format);
     status = database->Write(&batch);
     if (status.ok()) status = database->Sync();
-    if (status.ok()) status = WriteActive(path_, active);
     if (!status.ok()) return status;
   }
-  // Loading skips blocks, such as those of compacted log entries. Damage there would end the store later, when RocksDB compacts them.
-  status = database->db()->VerifyChecksum();
   Loaded loaded;
-  if (status.ok()) status = Load(database.get(), options_, &loaded);
+  status = Load(database.get(), options_, &loaded);
   if (status.ok()) status = log_.Open(database.get());
   if (!status.ok()) return status;
   LogState log = log_.state();
@@ -141,6 +140,9 @@ rocksdb::Status Store::OpenDirectory() {
                                        " is applied, but the raft log goes from " +
                                        std::to_string(log.compacted_index + 1) + " to " + std::to_string(log.last_index));
   }
+  if (rewrite) status = WriteActive(path_, active);
+  if (!status.ok()) return status;
+  RemoveStale(path_, active);
   Adopt(std::move(database), &loaded);
   watch_ = std::make_unique<WatchEngine>(this, revision_.load());
   if (compact_revision_.load() > compaction_done_) ScheduleCompaction();

@@ -14,10 +14,18 @@ namespace balsa {
 /// it may be behind, and is never ahead.
 rocksdb::Status WriteSyncMark(const std::string& directory, uint64_t sequence);
 
-/// Corruption when the database, as it was found, does not reach the mark. `logs` are the files that it was found in.
-rocksdb::Status CheckSyncMark(const std::string& directory, const std::string& logs, uint64_t sequence);
+/// False only if the directory is known to have no mark.
+bool HasSyncMark(const std::string& directory);
 
-/// Names of the write-ahead logs in a directory, for people.
-std::string WriteAheadLogs(const std::string& directory);
+/// Corruption when the database, as it was found, does not reach the mark.
+rocksdb::Status CheckSyncMark(const std::string& directory, uint64_t sequence);
+
+/// Records in the file `synced-manifest` that the first `size` bytes of the MANIFEST with that number are on disk.
+///
+/// RocksDB takes a MANIFEST that is cut short for one that a power cut has torn, and deletes the tables that its lost records name.
+rocksdb::Status WriteManifestMark(const std::string& directory, uint64_t number, uint64_t size);
+
+/// Corruption when the current MANIFEST is older than the mark, or has other bytes.
+rocksdb::Status CheckManifestMark(const std::string& directory);
 
 }  // namespace balsa

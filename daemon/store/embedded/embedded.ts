@@ -7,6 +7,7 @@ import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
 import { migrateAuth } from '../etcd/auth-migration.ts';
+import { storeMetrics } from '../etcd/metrics.ts';
 import { plainHandler } from '../etcd/plain.ts';
 import { etcdMethods } from '../etcd/services.ts';
 import type { SnapshotStream } from '../snapshot/snapshot-file.ts';
@@ -16,10 +17,10 @@ import type { Retention } from './auto-compaction.ts';
 import { refuseClonedMember } from './cloned-member.ts';
 import { markDiverged, refuseDivergedMember } from './diverged-member.ts';
 import { EmbeddedStore, maxRequestBytes } from './embedded-store.ts';
-import { recoveryAdvice, StoreDamagedError } from './failure.ts';
-import { deriveClusterId, deriveMemberId, type Identity, loadIdentity, randomToken, saveIdentity } from './identity.ts';
+import { deriveClusterId, deriveMemberId, type Identity, randomToken } from './identity.ts';
 import type { MembershipChanges } from './membership.ts';
-import { type NativeStore, openStore } from './native.ts';
+import type { NativeStore } from './native.ts';
+import { openMember } from './open-member.ts';
 import { RaftThread } from './raft-thread.ts';
 import { type MemberRecord, memberKeyPrefix, type PeerSetup, type RaftThreadSetup } from './raft-thread-protocol.ts';
 
@@ -45,6 +46,8 @@ export interface Listen {
 export interface EmbeddedStoreOptions {
   /** Where everything is kept; made if absent. */
   readonly dataDir: string;
+  /** This member has run before, so a store that is absent was lost. */
+  readonly mustExist?: boolean;
   readonly nodeName: string;
   /** What distinguishes a new cluster from others made of the same names; random if absent. All members must say the same. */
   readonly clusterToken?: string;
@@ -100,6 +103,8 @@ export interface RunningStore {
   handOver(): Promise<void>;
   /** Says so when this member has had no leader for longer than an election takes. */
   problem(): string | undefined;
+  /** The metrics that show a lost quorum and a slow disk, as text. */
+  alertMetrics?(): Promise<string>;
   /** Fails every request from now on with `unavailable`, instead of letting it time out. Only `stop` is left to do. */
   refuseRequests(): void;
   stop(): Promise<void>;
@@ -117,10 +122,9 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   makeDurableDirectory(dataDir, 0o700);
   // A reset opens the store without peers.
   if (options.peerListen !== undefined) refuseDivergedMember(dataDir);
-  const identity = establish(options);
-  const directory = join(dataDir, 'db');
-  const native = openOrAdvise(directory, options);
-  native.setIdentity(identity.clusterId, BigInt(identity.memberId));
+  const { native, identity } = openMember(options, () =>
+    options.join === undefined ? foundCluster(options) : joinCluster(options.join),
+  );
   await closeIfCloned(native, identity, options);
 
   let store: EmbeddedStore | undefined;
@@ -129,7 +133,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   const { peerListen } = options;
   const thread = new RaftThread(
     native,
-    threadSetup(directory, identity, options),
+    threadSetup(join(dataDir, 'db'), identity, options),
     {
       onState: (state) => {
         logger.debug({ role: state.role, leader: state.leader, term: state.term }, 'Raft state changed');
@@ -196,6 +200,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       leaderlessSince !== undefined && performance.now() - leaderlessSince > electionGraceMs
         ? 'the store has no leader: this server does not reach a quorum'
         : undefined,
+    alertMetrics: () => storeMetrics(running, ['etcd_server_has_leader']),
     refuseRequests: () => running.close(),
     stop: async () => {
       background.abort();
@@ -218,15 +223,6 @@ async function waitUntilLeading(thread: RaftThread, logger: Logger): Promise<voi
       if (!(err instanceof StoreError) || err.code !== 'timeout') throw err;
       logger.warn({ err }, 'the store is slow to start');
     }
-}
-
-/** Opens the store. The error for a damaged one says how to recover. */
-function openOrAdvise(directory: string, { quotaBytes }: EmbeddedStoreOptions): NativeStore {
-  try {
-    return openStore(directory, quotaBytes === undefined ? {} : { quotaBytes });
-  } catch (error) {
-    throw error instanceof StoreDamagedError ? new StoreDamagedError(`${error.message}: ${recoveryAdvice}`) : error;
-  }
 }
 
 async function closeIfCloned(native: NativeStore, identity: Identity, options: EmbeddedStoreOptions): Promise<void> {
@@ -277,16 +273,6 @@ function peerSetup(listen: Listen, options: EmbeddedStoreOptions): PeerSetup & P
 /** As it is now, and fit to be sent to the store's thread. */
 function peerTls({ tls }: Listen): PeerSetup['tls'] {
   return tls && { cert: tls.cert, key: tls.key, ca: tls.ca, revocations: tls.revocations };
-}
-
-/** Who this member is: as it was the last time, or chosen now. */
-function establish(options: EmbeddedStoreOptions): Identity {
-  const file = join(options.dataDir, 'member.json');
-  const known = loadIdentity(file);
-  if (known !== undefined) return known;
-  const identity = options.join === undefined ? foundCluster(options) : joinCluster(options.join);
-  saveIdentity(file, identity);
-  return identity;
 }
 
 function joinCluster({ memberId, clusterId, members }: NonNullable<EmbeddedStoreOptions['join']>): Identity {

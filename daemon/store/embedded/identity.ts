@@ -1,6 +1,10 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { replaceFile } from '../../lib/replace-file.ts';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { errorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { isDiskFull, replaceFile } from '../../lib/replace-file.ts';
+import { StoreDamagedError } from './failure.ts';
 import type { MemberRecord } from './raft-thread-protocol.ts';
 
 /** Who this member is: chosen once, kept beside the data, never part of what is replicated. */
@@ -33,23 +37,55 @@ export function randomToken(): string {
   return randomBytes(16).toString('hex');
 }
 
-export function loadIdentity(file: string): Identity | undefined {
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
-    throw error;
-  }
+export const identityFileOf = (storeDir: string): string => join(storeDir, 'member.json');
+
+/** Holds a line with the SHA-256 of `member.json`, and then its text. Nothing else has the cluster's id. */
+const copyOf = (storeDir: string): string => join(storeDir, 'db/member-copy');
+
+const withChecksum = (text: string): string => `${createHash('sha256').update(text).digest('hex')}\n${text}`;
+
+const textOf = (identity: Identity): string =>
+  `${JSON.stringify({ ...identity, clusterId: String(identity.clusterId) }, undefined, 2)}\n`;
+
+function parseIdentity(text: string): Identity {
   const stored = JSON.parse(text) as Partial<Omit<Identity, 'clusterId'>> & { clusterId?: string };
-  if (!Number.isSafeInteger(stored.memberId) || stored.clusterId === undefined) {
-    throw new Error(`${file} does not name a member: it is damaged`);
-  }
+  if (!Number.isSafeInteger(stored.memberId) || stored.clusterId === undefined) throw new Error('it names no member');
   return { ...stored, memberId: stored.memberId!, clusterId: BigInt(stored.clusterId) };
 }
 
-/** On disk, whole or not at all, when this returns. */
-export function saveIdentity(file: string, identity: Identity): void {
-  const text = `${JSON.stringify({ ...identity, clusterId: String(identity.clusterId) }, undefined, 2)}\n`;
-  replaceFile(file, text, 0o600);
+function readCopy(storeDir: string, logger: Logger): Identity | undefined {
+  const file = copyOf(storeDir);
+  if (!existsSync(file)) return undefined;
+  try {
+    const content = readFileSync(file, 'utf8');
+    const text = content.slice(content.indexOf('\n') + 1);
+    if (withChecksum(text) !== content) throw new Error('its checksum is wrong');
+    return parseIdentity(text);
+  } catch (err) {
+    logger.warn({ err }, `${file} is damaged, and is written again: check the disk`);
+    return undefined;
+  }
+}
+
+/** Undefined if the store has no identity yet. Throws StoreDamagedError if neither the file nor its copy can be read. */
+export function loadIdentity(storeDir: string, logger: Logger): Identity | undefined {
+  const [file, copy] = [identityFileOf(storeDir), readCopy(storeDir, logger)];
+  if (copy !== undefined || !existsSync(file)) return copy;
+  try {
+    return parseIdentity(readFileSync(file, 'utf8'));
+  } catch (error) {
+    throw new StoreDamagedError(`${file} is damaged (${errorMessage(error)})`);
+  }
+}
+
+/** On disk, whole or not at all, when this returns. Returns whether `member.json` has changed. The database must exist. */
+export function saveIdentity(storeDir: string, identity: Identity): boolean {
+  const hasChanged = replaceFile(identityFileOf(storeDir), textOf(identity), 0o600);
+  try {
+    replaceFile(copyOf(storeDir), withChecksum(textOf(identity)), 0o600);
+  } catch (error) {
+    // The store of an earlier release must start on a full disk too. The next start writes the copy.
+    if (!isDiskFull(error)) throw error;
+  }
+  return hasChanged;
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import type { ConfigState } from '../../raft/message.ts';
 import { configKey } from '../../raft/replica-disk.ts';
-import { deriveClusterId, deriveMemberId, randomToken, saveIdentity } from '../embedded/identity.ts';
+import { deriveClusterId, deriveMemberId, identityFileOf, randomToken, saveIdentity } from '../embedded/identity.ts';
 import { encodeCommand, openStore } from '../embedded/native.ts';
 import { type MemberRecord, memberKeyPrefix } from '../embedded/raft-thread-protocol.ts';
 import { encodeDeleteRange, encodeInteger, encodePut } from '../etcd-messages.ts';
@@ -35,7 +35,7 @@ export interface RestoreOptions {
  * client does, so its last entries may be acknowledged writes. Only for a copy that never speaks to its cluster again.
  */
 export async function commitWholeLog(dataDir: string): Promise<number> {
-  const store = openStore(join(dataDir, 'db'));
+  const store = openStore(join(dataDir, 'db'), { create: false });
   try {
     const { lastIndex, hardState } = store.logState();
     await store.appendLog([], { ...hardState, commit: lastIndex });
@@ -52,8 +52,7 @@ export async function commitWholeLog(dataDir: string): Promise<number> {
  */
 export async function restoreStore(options: RestoreOptions): Promise<{ readonly revision: number }> {
   const { dataDir, nodeName } = options;
-  const identityFile = join(dataDir, 'member.json');
-  if (existsSync(identityFile) || existsSync(join(dataDir, 'db'))) {
+  if (existsSync(identityFileOf(dataDir)) || existsSync(join(dataDir, 'db'))) {
     throw new Error(`${dataDir} holds a store already: restore into an empty directory`);
   }
   if (options.members.length > 1 && options.clusterToken === undefined) {
@@ -112,7 +111,7 @@ export async function restoreStore(options: RestoreOptions): Promise<{ readonly 
     const entries = commands.map((data, i) => ({ index: appliedIndex + 1 + i, term: appliedTerm, type: 0, data }));
     await store.appendLog(entries, { term: appliedTerm, vote: 0n, commit: appliedIndex + entries.length });
     await store.flush();
-    saveIdentity(identityFile, { memberId: self.id, clusterId: deriveClusterId(ids, token) });
+    saveIdentity(dataDir, { memberId: self.id, clusterId: deriveClusterId(ids, token) });
     return { revision };
   } finally {
     store.close();

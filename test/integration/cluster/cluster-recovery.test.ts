@@ -109,7 +109,10 @@ await t.test('status, snapshots and logs need no quorum, also after a restart', 
   const health = (path: string) => survivor.namespace.exec(['curl', '-sk', `https://127.0.0.1:6443/${path}`]);
   await eventually('it is not ready', async () => (await health('readyz')).includes('[-]etcd-readiness failed'));
   t.equal(await health('livez'), 'ok');
-  await survivor.kill();
+  const metrics = await survivor.kubectl(['get', '--raw', '/metrics']);
+  t.match(metrics, /^etcd_server_has_leader 0$/m);
+  t.match(metrics, /^etcd_disk_wal_fsync_duration_seconds_bucket/m);
+  t.equal(await survivor.stop(), 0, 'its shutdown does not time out');
   const waiting = t.rejects(survivor.start(startTimeoutMs), /before it was Ready/);
   await worksWithoutQuorum(t, 'restarted.snapshot');
   t.equal(await survivor.stop(), 0, 'a server that is not Ready stops in order');
