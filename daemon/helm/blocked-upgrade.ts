@@ -9,7 +9,7 @@ import { annotateCommand } from './chart-status.ts';
 import type { Release } from './release-history.ts';
 import { claimsRemovedByUpgrade } from './removed-claims.ts';
 
-const deleteOrderOf = ({ metadata }: HelmChart): string => metadata.annotations?.[deleteClaimsAnnotation] ?? '';
+export const deleteOrderOf = ({ metadata }: HelmChart): string => metadata.annotations?.[deleteClaimsAnnotation] ?? '';
 
 /** An upgrade would delete claims that the user has not named. */
 export class UpgradeBlockedError extends Error {

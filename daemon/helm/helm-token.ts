@@ -1,5 +1,5 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { helmAccount as account } from '../apimachinery/balsa/helm-chart.ts';
+import { helmAccount as account, deleteClaimsAnnotation } from '../apimachinery/balsa/helm-chart.ts';
 import type { TokenRequest } from '../apimachinery/types/authentication-v1.ts';
 import { clusterrolebindings, secrets, serviceaccounts } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -31,15 +31,22 @@ export async function revokeToken(client: ApiClient, chartUid: string): Promise<
   if (await unlessNotFound(client.get(secrets, key))) await unlessNotFound(client.delete(secrets, key));
 }
 
-/** Gives `use` an administrator's token. It is bound to an empty Secret, whose deletion revokes it. */
+/**
+ * Gives `use` an administrator's token. It is bound to an empty Secret, whose deletion revokes it. With `deletableClaims`, a list of
+ * uids, the API refuses each deletion that would take another claim.
+ */
 export async function withToken(
   client: ApiClient,
   chartUid: string,
   lifetimeMs: number,
   use: (token: string) => Promise<void>,
+  deletableClaims?: string,
 ): Promise<void> {
   await applyAccount(client);
-  const { metadata } = await client.create(secrets, { metadata: { namespace, name: `${name}-${chartUid}` } });
+  const annotations = deletableClaims === undefined ? undefined : { [deleteClaimsAnnotation]: deletableClaims };
+  const { metadata } = await client.create(secrets, {
+    metadata: { namespace, name: `${name}-${chartUid}`, annotations },
+  });
   try {
     const spec = {
       expirationSeconds: minTokenSeconds + Math.ceil(lifetimeMs / 1000),

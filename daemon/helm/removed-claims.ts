@@ -1,4 +1,5 @@
 // Finds the PersistentVolumeClaims that an upgrade would delete, by comparing the release with helm's dry run.
+// That stops an upgrade before it has changed anything. The admission plugin HelmClaimProtection refuses the deletions that it misses.
 import { readManifests } from '../apimachinery/manifests.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { StatefulSet } from '../apimachinery/types/apps-v1.ts';
@@ -35,7 +36,9 @@ const ownsClaim = ({ kind, metadata }: Rendered, { claim, owners }: OwnedClaim):
 const isKept = ({ metadata }: KubernetesObject): boolean =>
   metadata?.annotations?.['helm.sh/resource-policy'] === 'keep';
 
-const idOf = ({ kind, metadata }: Rendered): string => `${kind}/${metadata.namespace}/${metadata.name}`;
+/** To helm, an object in another API group is another object. */
+const idOf = ({ apiVersion = '', kind, metadata }: Rendered): string =>
+  [apiVersion.replace(/\/?[^/]*$/, ''), kind, metadata.namespace, metadata.name].join('/');
 
 async function listClaims(client: ApiClient): Promise<OwnedClaim[]> {
   const claims = (await client.list(persistentvolumeclaims)).items.filter(

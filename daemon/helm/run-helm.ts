@@ -4,7 +4,7 @@ import type { HelmChart, HelmChartSpec } from '../apimachinery/balsa/helm-chart.
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { refuseClaimRemoval } from './blocked-upgrade.ts';
+import { deleteOrderOf, refuseClaimRemoval } from './blocked-upgrade.ts';
 import { chartSource } from './chart-source.ts';
 import { withoutForeignGatewayCrds } from './gateway-crds.ts';
 import { applyArguments, needsInstall, runLimitMsOf, timeoutMsOf } from './helm-commands.ts';
@@ -48,9 +48,10 @@ function withChartToken(
   files: HelmFiles,
   use: (helm: Helm) => Promise<void>,
 ): Promise<void> {
-  return withToken(client, chart.metadata.uid!, 3 * runLimitMsOf(spec), (token) =>
-    withHelm({ driver, files, namespace, token, signal }, use),
-  );
+  // The deletion of a HelmChart is the order for all that its uninstall deletes.
+  const deletableClaims = chart.metadata.deletionTimestamp ? undefined : deleteOrderOf(chart);
+  const run = (token: string): Promise<void> => withHelm({ driver, files, namespace, token, signal }, use);
+  return withToken(client, chart.metadata.uid!, 3 * runLimitMsOf(spec), run, deletableClaims);
 }
 
 async function recoverPending(

@@ -18,6 +18,7 @@ import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
 import { helmChartAccess } from './helm-chart-access.ts';
 import { helmChartAdoption } from './helm-chart-adoption.ts';
+import { helmClaimProtection } from './helm-claim-protection.ts';
 import { helmInputs } from './helm-inputs.ts';
 import { k3sNames } from './k3s-names.ts';
 import { limitRanger } from './limit-ranger.ts';
@@ -118,6 +119,7 @@ export function defaultPlugins({
     ...(hasHelmController ? [helmChartAdoption(registry)] : []),
     helmChartAccess(registry, authorizer),
     helmInputs(registry, authorizer),
+    helmClaimProtection(registry),
     k3sNames(registry, hasK3sNames),
     traefikAnnotationWarnings(registry),
     ...(traefik ? [traefikObjects(registry, traefik)] : []),

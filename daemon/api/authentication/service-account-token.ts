@@ -9,6 +9,7 @@ import {
   jwtVerify,
   SignJWT,
 } from 'jose';
+import { helmAccount, helmRunKey } from '../../apimachinery/balsa/helm-chart.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
 import { BoundedCache, cacheBytes, textBytes } from '../../lib/bounded-cache.ts';
@@ -220,6 +221,8 @@ export class ServiceAccountTokens {
       extra['authentication.kubernetes.io/node-name'] = [claims.node.name ?? ''];
       if (claims.node.uid) extra['authentication.kubernetes.io/node-uid'] = [claims.node.uid];
     }
+    if (namespace === helmAccount.namespace && name === helmAccount.name && claims?.secret?.name !== undefined)
+      extra[helmRunKey] = [claims.secret.name];
     const bound = (['pod', 'secret', 'node'] as const).flatMap((kind) => {
       const reference = claims?.[kind];
       // The node of a pod's token is information only.

@@ -6,7 +6,7 @@ export const helmGroup = 'helm.cattle.io';
 /** Names the controller that has claimed a HelmChart; every other one leaves it alone. Balsa's CRDs have it too. */
 export const managedByAnnotation = 'helmcharts.cattle.io/managed-by';
 export const helmControllerName = 'balsa';
-/** Set by the user: the uids of the claims that an upgrade may delete, separated by commas. */
+/** Set by the user: the uids of the claims that an upgrade may delete, separated by commas. The Secret of helm's token has a copy. */
 export const deleteClaimsAnnotation = 'helm.balsa.io/delete-claims';
 /** Set by an import: `<revision>/<generation>`, if that revision of the release has the spec of that generation. */
 export const adoptRevisionAnnotation = 'helm.balsa.io/adopt-revision';
@@ -16,6 +16,8 @@ export const redeployAnnotation = 'helm.balsa.io/redeploy';
 export const untrustedLabel = 'helm.balsa.io/untrusted';
 /** The service account of Balsa's helm, which is a cluster-admin. */
 export const helmAccount = { namespace: 'kube-system', name: 'balsa-helm' } as const;
+/** In the `extra` of helm's user: the Secret that its token is bound to, of which each run has its own. */
+export const helmRunKey = 'helm.balsa.io/token-secret';
 
 /** Comes with an object that was exported from k3s. Once the object is Balsa's, nothing else would remove it. */
 export const k3sFinalizer = 'wrangler.cattle.io/on-helm-chart-remove';

@@ -150,6 +150,36 @@ await t.test('so does one that would delete a claim through another object', asy
   await deploy('outer', { objects: before }, /^Deployed/);
 });
 
+await t.test(
+  'the API refuses a deletion that the dry run has not foreseen, until the user names the claim',
+  async (t) => {
+    await deploy('late', { objects: [{ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'top' } }] });
+    let owner = await client.get(r.configmaps, key('top'));
+    const below = (name) => {
+      const { name: ownerName, uid } = owner.metadata;
+      return { ...key(name), ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name: ownerName, uid }] };
+    };
+    for (const name of ['middle', 'bottom']) owner = await client.create(r.configmaps, { metadata: below(name) });
+    const { metadata } = await client.create(r.persistentvolumeclaims, claim('deep', below('deep')));
+    await eventually(
+      'the claim is older than any run',
+      () => Date.now() >= Date.parse(metadata.creationTimestamp) + 1000,
+    );
+    const message = await deploy('late', {});
+    t.match(message, /would delete the PersistentVolumeClaim default\/deep\. /);
+    t.ok(await lab.rendered('top'));
+    const [, annotation, uids] = /annotate the HelmChart with (\S+)=([\w,-]+)/.exec(message);
+    await client.patch(
+      helmcharts,
+      key('late'),
+      { metadata: { annotations: { [annotation]: uids } } },
+      { type: 'merge' },
+    );
+    await settle('late', /^Deployed/);
+    t.notOk(await lab.rendered('top'));
+  },
+);
+
 await t.test('a rollback is reported, and lasts until the user orders otherwise', async (t) => {
   for (const build of ['good', 'broken']) await deploy('app', { build });
   await lab.helm('rollback', 'app', '1');
