@@ -1,3 +1,4 @@
+import { isRolledBack } from '../apimachinery/balsa/component-report.ts';
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
@@ -89,6 +90,7 @@ function nodeHandler({ cache, nominated, queue }: ClusterWatcherOptions) {
         if (node.metadata.annotations?.[roomAnnotation] !== old.metadata.annotations?.[roomAnnotation])
           queue.handle({ kind: 'VolumeChange' });
       }
+      if (isRolledBack(old) && !isRolledBack(node)) queue.handle({ kind: 'VolumeChange' });
     },
     onDelete(node: Node): void {
       cache.removeNode(node.metadata.name ?? '');

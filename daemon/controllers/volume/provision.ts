@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -134,9 +135,10 @@ async function provisionLocalPath(
   const { operation, problem } = await firstFillOf(context.client, claim, localPathOf(volume)!, node);
   if (problem !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', problem);
-  const order = node?.metadata.annotations?.[identitiesAnnotation] && {
-    [makeOrderAnnotation]: String(firstGeneration),
-  };
+  const order = node &&
+    reportedAnnotation(node, identitiesAnnotation) && {
+      [makeOrderAnnotation]: String(firstGeneration),
+    };
   const size = storageClass.parameters?.[enforceSizeParameter] === 'true' && { [enforceSizeAnnotation]: 'true' };
   const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };
   try {

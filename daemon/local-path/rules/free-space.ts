@@ -1,5 +1,6 @@
 // How much room nodes have for new local-path volumes. docs/internals/storage.md says how they report it.
 import { isAbsolute, resolve } from 'node:path';
+import { isRolledBack } from '../../apimachinery/balsa/component-report.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 
 /** Annotation of a Node: a JSON list of its `DiskRoom`s. */
@@ -31,7 +32,8 @@ const isDisk = ({ directories, freeBytes }: DiskRoom): boolean => Array.isArray(
 
 /** Undefined for a node of an earlier release. */
 export function disksOf(node: Node): readonly DiskRoom[] | undefined {
-  if (!parsedDisks.has(node)) parsedDisks.set(node, listIn(node, roomAnnotation, isDisk));
+  if (!parsedDisks.has(node))
+    parsedDisks.set(node, isRolledBack(node) ? undefined : listIn(node, roomAnnotation, isDisk));
   return parsedDisks.get(node);
 }
 

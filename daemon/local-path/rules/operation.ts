@@ -1,5 +1,6 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
 import { basename, dirname, isAbsolute, join } from 'node:path';
+import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { nextStepOf, type OperationType, ruleOf, type Step, stepsOf, type VolumeCase } from './step-table.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './volume.ts';
@@ -133,8 +134,7 @@ export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string
   return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
 }
 
-export const runsVolumeJobs = ({ metadata }: Node): boolean =>
-  metadata.annotations?.[volumeJobsAnnotation] !== undefined;
+export const runsVolumeJobs = (node: Node): boolean => reportedAnnotation(node, volumeJobsAnnotation) !== undefined;
 
 /** The operation gives a new volume its first files. */
 export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;

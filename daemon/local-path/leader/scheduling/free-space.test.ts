@@ -31,13 +31,22 @@ function annotationsFor(free) {
   return { [localPathRootAnnotation]: '/v', [volumeJobsAnnotation]: 'true', [roomAnnotation]: JSON.stringify(disks) };
 }
 
+/** The kubelet of 0.2.0 renews the heartbeat of Ready, but not that of the newer condition. */
+const conditionsOf = (name) => [
+  { type: 'ComponentsDegraded', status: 'False', lastHeartbeatTime: '2026-01-01T00:00:00Z' },
+  { type: 'Ready', status: 'True', lastHeartbeatTime: `2026-01-0${name === 'rolled-back' ? 2 : 1}T00:00:00Z` },
+];
+
 /** Every pod prefers the node `liked` as much as it can. */
 async function start(t, room, volumes = []) {
   const clock = new ManualClock();
   const client = new FakeClient({ clock });
   const status = { allocatable: { cpu: '1', memory: '1Gi', pods: '250' } };
   for (const [name, free] of Object.entries(room))
-    client.seed(nodes, { metadata: { name, annotations: annotationsFor(free) }, status });
+    client.seed(nodes, {
+      metadata: { name, annotations: annotationsFor(free) },
+      status: { ...status, conditions: conditionsOf(name) },
+    });
   const fields = { provisioner: 'balsa.io/local-path', volumeBindingMode: 'WaitForFirstConsumer' };
   for (const [name, parameters] of Object.entries(classes))
     client.seed(storageclasses, {
@@ -101,6 +110,12 @@ const cases = [
 ] as const;
 for (const [title, room, claims, node] of cases)
   t.test(title, async (t) => t.equal(await (await start(t, room)).place(...claims), node));
+
+t.test('a node that is rolled back enforces no size, whatever its annotations still say', async (t) => {
+  const { place } = await start(t, { 'rolled-back': 90 });
+  t.match(await place('firm:5'), /^0\/1 nodes are available/);
+  t.equal(await place('plain:5'), 'rolled-back');
+});
 
 t.test('the one node with room is found among hundreds', async (t) => {
   const full = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`n${i}`, 1]));
