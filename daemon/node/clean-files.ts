@@ -12,7 +12,7 @@ import { ownEntries } from './data-directory.ts';
 const ownEntriesIn: Readonly<Record<string, RegExp>> = {
   containerd: /^(root|crun|config\.toml|containerd\.log(\.\d)?|last-good-drop-ins\.json)(\.new)?$/,
   kubelet:
-    /^(pods|plugins|plugins_registry|device-plugins|pod-resources|image-(pulls|imports)|local-(path-\w+|volumes)|(image-layers|(imported|pulled)-images|prepared-claims)\.json)(\.new)?$/,
+    /^(pods|plugins|plugins_registry|device-plugins|pod-resources|write-check|image-(pulls|imports)|local-(path-\w+|volumes)|(image-layers|(imported|pulled)-images|prepared-claims)\.json)(\.new)?$/,
   cni: /^(networks|net\.d|wireguard\.(key|conf))(\.new)?$/,
   logs: /^(pods|containers)$/,
 };
@@ -107,17 +107,21 @@ function describe(path: string): string {
   return `  ${path.replace(/\p{Cc}/gu, '?')}${note === undefined ? '' : ` (${note})`}\n`;
 }
 
-/** Names the files. On a terminal it asks before any is deleted, and throws if the answer is no. */
-export async function confirmFiles(plan: FilePlan, isConfirmed: boolean): Promise<void> {
+/** Names the files. On a terminal it asks before any is deleted, or if there is a `warning`, and throws if the answer is no. */
+export async function confirmFiles(plan: FilePlan, isConfirmed: boolean, warning?: string): Promise<void> {
   const { stdin: input, stderr: output } = process;
   for (const [kind, heading] of Object.entries(headings)) {
     const paths = plan[kind as keyof FilePlan];
     if (paths.length > 0) output.write(`${heading}:\n${paths.map(describe).join('')}`);
   }
-  if (plan.deleted.length === 0 || isConfirmed || !input.isTTY || !output.isTTY || isInBackground()) return;
+  if (warning !== undefined) output.write(`Warning: ${warning}\n`);
+  if (plan.deleted.length === 0 && warning === undefined) return;
+  if (isConfirmed || !input.isTTY || !output.isTTY || isInBackground()) return;
   const prompt = createInterface({ input, output, terminal: false });
   const timer = setTimeout(() => prompt.close(), answerTimeoutMs);
-  output.write(`Delete them? Without an answer they go in ${answerTimeoutMs / 1000} s. [Y/n] `);
+  const question =
+    warning === undefined ? 'Delete them? Without an answer they go' : 'Continue? Without an answer it does';
+  output.write(`${question} in ${answerTimeoutMs / 1000} s. [Y/n] `);
   const { value: answer = '' } = await prompt[Symbol.asyncIterator]().next();
   clearTimeout(timer);
   prompt.close();

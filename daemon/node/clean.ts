@@ -28,6 +28,7 @@ import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
 import { confirmFiles, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
+import { quorumWarning } from './clean-quorum.ts';
 import { ownEntries, sharedDirectories } from './data-directory.ts';
 import { hasOwnContainerd, podUidsOf, resumeContainerd, withRuntime } from './resume-runtime.ts';
 import { findRunRecord } from './run-record.ts';
@@ -166,7 +167,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   const volumes = await planVolumes(root, keepsAll);
   const files = await planFiles(config, keepsAll);
   // The question about volumes covers the files too.
-  await confirmFiles(files, isConfirmed || volumes.deleted.length > 0);
+  await confirmFiles(files, isConfirmed || volumes.deleted.length > 0, await quorumWarning(dataDir));
   await confirmVolumes(volumes, isConfirmed);
   // First: without its daemon, Multus would not take the pods' host ports away.
   await withdrawFromCniAddOns(config);

@@ -1,0 +1,33 @@
+// What `--clean` costs the other servers, if this one is still a member of their store.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { wasRemoved } from '../cluster/left-cluster.ts';
+import { errorMessage } from '../lib/errors.ts';
+
+async function countVoters(directory: string): Promise<number> {
+  // An agent does not load RocksDB.
+  const { openStore } = await import('../store/embedded/native.ts');
+  const { storedConfig } = await import('../raft/replica-disk.ts');
+  const store = openStore(directory, { create: false });
+  try {
+    return storedConfig(store).voters.length;
+  } finally {
+    store.close();
+  }
+}
+
+/** Returns a warning, unless the node has no store, has left its cluster, or is its only server. */
+export async function quorumWarning(dataDir: string): Promise<string | undefined> {
+  const directory = join(dataDir, 'store/db');
+  if (wasRemoved(dataDir) || !existsSync(directory)) return undefined;
+  let voters: number;
+  try {
+    voters = await countVoters(directory);
+  } catch (error) {
+    return `If the cluster has other servers, this one counts for their quorum until you run balsactl node remove there. Its store cannot tell: ${errorMessage(error)}`;
+  }
+  if (voters < 2) return undefined;
+  return voters === 2
+    ? 'This is one of two servers, and has not left the cluster. Without it the other has no quorum, and accepts no write until you run balsad --cluster-reset there. To avoid that, start balsad here, and run balsad leave before --clean.'
+    : `This is one of ${voters} servers, and has not left the cluster. It counts for their quorum until you run balsactl node remove on another.`;
+}
