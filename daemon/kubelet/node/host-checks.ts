@@ -13,6 +13,7 @@ import { isInstalled } from '../../lib/program-path.ts';
 import { usesSystemdCgroups } from '../containerd-config.ts';
 import { dockerProblem } from '../docker/docker-api.ts';
 import { messagePatterns } from '../message-patterns.ts';
+import { diskFault } from './disk-writable.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
@@ -83,7 +84,13 @@ const programCheck = (name: string, packageName: string): HostCheck => ({
     isInstalled(name) ? undefined : { found: 'not found', advice: `install ${packageName} with your package manager` },
 });
 
+function diskProblem({ dataDir }: Config): HostProblem | undefined {
+  const found = diskFault(join(dataDir, 'kubelet')) ?? diskFault(join(dataDir, 'containerd/root'));
+  return found ? { found, advice: 'find the cause with dmesg, then repair or replace the disk' } : undefined;
+}
+
 const hostChecks: readonly HostCheck[] = [
+  { name: 'disk', run: diskProblem },
   { name: 'cgroups', once: true, run: () => cgroupProblem(cgroupFacts()) },
   { name: 'user namespace', once: true, applies: () => isInUserNamespace(), run: userNamespaceProblem },
   {
