@@ -17,7 +17,7 @@ export function retiredKeyHints(draft: string, dataDir: string): string[] {
     hints.push(
       ownCa === undefined
         ? 'if the CAs or the key of Secrets were rotated after this snapshot, the retired ones are valid again: repeat the rotation, and run balsad rejoin on the agents'
-        : `the snapshot has other CAs than this server had, so run sudo balsactl kubeconfig again. Only if you rotated the CAs after the snapshot: retired kubeconfigs and tokens are valid again, so for each agent, ${rejoinAdvice}, and then run balsactl ca rotate`,
+        : `the snapshot has other CAs than this server had, so rejoin the agents that have joined under the replaced CAs, and run sudo balsactl kubeconfig again. Only if you rotated the CAs after the snapshot: retired kubeconfigs and tokens are valid again, so for each agent, ${rejoinAdvice}, and then run balsactl ca rotate`,
     );
   if (ownKeys !== undefined && restoredKeys !== ownKeys)
     hints.push(

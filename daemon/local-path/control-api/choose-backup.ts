@@ -2,7 +2,7 @@
 import type { OtherBackup } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { hasId } from '../../restic/backups.ts';
+import { hasId, shortId } from '../../restic/backups.ts';
 import { consistentBackups, takenWith } from '../../restic/descent.ts';
 import { type BackupServer, backupReply, type VisibleBackup, visibleBackups } from './backups.ts';
 import { type ClaimName, isAllowed } from './claims.ts';
@@ -32,6 +32,15 @@ export function othersBeside(
   );
 }
 
+export function whyNoBackup(backups: readonly VisibleBackup[], { namespace, claim }: ClaimName, id: string): string {
+  const foreign = id === '' ? backups.find((one) => one.claim === claim) : undefined;
+  if (foreign !== undefined)
+    return `the claim ${namespace}/${claim} has only backups of another cluster: to take the last of them, add --backup ${shortId(foreign)}`;
+  const problem =
+    id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
+  return `${problem}: see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
+}
+
 /** The namespace's backup with that ID, or without one the claim's latest. */
 export async function chooseBackup(
   server: BackupServer,
@@ -46,8 +55,5 @@ export async function chooseBackup(
   const backup =
     id === '' ? latestOf(backups.filter((one) => one.claim === claim)) : backups.find((one) => hasId(one, id));
   if (backup !== undefined) return { backup, others: othersBeside(backups, backup, id !== '') };
-  const problem =
-    id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
-  const advice = `see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
-  throw apiError('NotFound', `${problem}: ${advice}`);
+  throw apiError('NotFound', whyNoBackup(backups, { namespace, claim }, id));
 }

@@ -6,7 +6,7 @@ import { roomAnnotation } from '../rules/free-space.ts';
 import { operationOf, volumeJobsAnnotation } from '../rules/operation.ts';
 import { changeVolume, withOperation } from '../rules/operation-writes.ts';
 import { localPathObject } from '../rules/volume.ts';
-import { latestOf, othersBeside } from './choose-backup.ts';
+import { latestOf, othersBeside, whyNoBackup } from './choose-backup.ts';
 import { cancelOperation } from './operations.ts';
 import { orderRestore } from './restore.ts';
 
@@ -81,6 +81,9 @@ t.test("another cluster's backup is not a claim's latest", async (t) => {
   t.equal(latestOf([foreign]), undefined);
   t.equal(latestOf([foreign, earlier]), earlier);
   t.equal(latestOf([foreign, earlier, backup]), backup);
+  const why = (claim) => whyNoBackup([{ ...foreign, claim: 'db', id: '0123456789' }], { namespace, claim }, '');
+  t.match(why('db'), /only backups of another cluster.* --backup 01234567$/, 'but the refusal names it');
+  t.match(why('other'), 'has no backup');
 });
 
 t.test('a restore names the other backups that may be meant, or needed', async (t) => {

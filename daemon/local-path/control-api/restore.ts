@@ -88,13 +88,16 @@ async function nodeFor(client: ApiClient, backup: Backup, directory: string | un
   return Number(backup.usedBytes) > free ? undefined : backup.node;
 }
 
-async function newClaim(client: ApiClient, backup: Backup, name: string): Promise<PersistentVolumeClaim> {
+async function newClaim(client: ApiClient, backup: VisibleBackup, name: string): Promise<PersistentVolumeClaim> {
   const { namespace = '', storageClass: storageClassName = '', size = '1Gi', accessModes = 'ReadWriteOnce' } = backup;
   const storageClass = storageClassName
     ? await unlessNotFound(client.get(storageclasses, { name: storageClassName }))
     : undefined;
   if (storageClass === undefined || !isLocalPathClass(storageClass)) {
-    const remedy = `create it, or a claim of another with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
+    // A manifest cannot name a foreign backup.
+    const remedy = isForeign(backup)
+      ? 'create it, with provisioner: balsa.io/local-path and volumeBindingMode: WaitForFirstConsumer'
+      : `create it, or a claim of another with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
   const node = await nodeFor(client, backup, classDirectoryOf(storageClass));

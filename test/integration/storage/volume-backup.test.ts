@@ -191,7 +191,9 @@ await t.test("a namespace's user reaches only its backups", async (t) => {
   }
   const refusals = async () => {
     const events = await failuresIn('shop');
-    return Object.values(guesses).every((id) => events.includes(`shop has no backup ${id}`));
+    return Object.values(guesses).every((id) =>
+      new RegExp(`shop has no backup ${id}.*--into \\S+ --backup`).test(events),
+    );
   };
   await eventually('both guesses are refused', refusals, 120_000, 500);
   await node.kubectl(['delete', 'pvc', '--all', '-n', 'shop', '--wait=false']);

@@ -82,14 +82,17 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
 /** Any user can name any ID in a new claim, so the answer does not tell another's backup from none. */
 async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
   const { client, volume, operation, signal } = context;
-  const { namespace = '' } = volume.spec.claimRef ?? {};
+  const { namespace = '', name } = volume.spec.claimRef ?? {};
   const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
   const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list());
   const uid = await namespaceUidOf(client, namespace);
   for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))
     if (!fillsNewVolume(operation) || backup.namespaceUid === uid || (await isGranted(client, uid, backup.id)))
       return backup;
-  throw new StepFailed(`the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups`);
+  const ifForeign = `. If it lists that backup as of another cluster or an earlier namespace, delete this claim and run balsactl volume restore ${name} -n ${namespace} --into ${name} --backup <id>`;
+  throw new StepFailed(
+    `the namespace ${namespace} has no backup ${operation.backup}: see balsactl volume backups${fillsNewVolume(operation) ? ifForeign : ''}`,
+  );
 }
 
 async function restoreOnServer({ repository, dataDir }: BackupStepOptions, context: StepContext, backup: Backup) {
