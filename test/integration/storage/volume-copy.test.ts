@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Interrupted } from '../../../daemon/local-path/node/copy/copy-program.ts';
-import { receivePass } from '../../../daemon/local-path/node/copy/receiver.ts';
+import { commonOptions, receivePass } from '../../../daemon/local-path/node/copy/receiver.ts';
 import { sendPass, serverOptionsOf } from '../../../daemon/local-path/node/copy/sender.ts';
 import { holeBytesIn } from '../../../daemon/local-path/node/copy/source-facts.ts';
 import { wrapperFor } from '../../../daemon/local-path/node/view/view-mount.ts';
@@ -183,6 +183,20 @@ await t.test('links lead neither end out of its directory', async (t) => {
     '--server --sender --remove-source-files',
   ])
     t.throws(() => serverOptionsOf(`source rsync ${options} . ./`), /not allowed/);
+});
+
+await t.test("the sender's rsync sees none of its host's files", async (t) => {
+  const { root, source, target, pass } = copier(t);
+  sh(root, 'echo hidden > names; touch source/hidden source/shown; cp names source/names');
+  // Has the sending side leave out the names that a file lists.
+  const copyWithout = async (file: string) => {
+    sh(source, `echo '.- ${file}' > rules`);
+    commonOptions.push('--filter=:s rules');
+    await pass('Bulk').finally(() => commonOptions.pop());
+    return readdirSync(target).sort();
+  };
+  t.strictSame(await copyWithout('names'), ['names', 'rules', 'shown']);
+  await t.rejects(copyWithout(join(root, 'names')), { message: /failed to open/ });
 });
 
 await t.test('the holes of a sparse file are counted, and not sent', async (t) => {

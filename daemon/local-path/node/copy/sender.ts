@@ -2,7 +2,7 @@
 import { type Duplex, finished } from 'node:stream';
 import { relay } from '../../../lib/bulk-chunks.ts';
 import type { CopyPass } from '../../rules/copy-pass.ts';
-import type { CommandLine, Wrap } from '../view/view-mount.ts';
+import { type CommandLine, viewsDirectory, type Wrap } from '../view/view-mount.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from './copy-program.ts';
 import { listLive, listStopped } from './listing.ts';
 
@@ -18,6 +18,25 @@ const maxLineLength = 1000;
 /** The receiver chooses how rsync compares, but not what it reads. After `e` come the client's capabilities. */
 const allowedOption =
   /^(-[lHogDtpAXrcSIRdz]+e\d*\.\d*[A-Za-z]*|--(server|sender|numeric-ids|inplace|from0|files-from=-|ignore-missing-args))$/;
+
+/**
+ * Runs rsync with a root that has only the directory `$1`, rsync and libraries. The receiver sends filter rules within rsync's
+ * protocol, and a merge rule makes the sender read any file. glibc's loader names the libraries; musl has them in the usual places.
+ */
+const inOwnRoot = `root=${viewsDirectory}/.root rsync=$(command -v rsync) shown=
+show() {
+  for above in $shown; do case $1/ in "$above"/*) return;; esac; done
+  if [ -d "$1" ]; then mkdir -p "$root$1"; mount -n -o rbind "$1" "$root$1"; shown="$shown $1"; fi
+}
+for file in /lib/. /usr/lib/. $(LD_TRACE_LOADED_OBJECTS=1 "$rsync" --version); do
+  case $file in /*/*) show "\${file%/*}";; esac
+done
+show "$1"
+mkdir -p "$root/etc"
+cp "$rsync" "$root/rsync"
+[ ! -f /etc/ld.so.cache ] || cp /etc/ld.so.cache "$root/etc"
+shift
+exec chroot "$root" /rsync "$@" <&3 >&3 3>&-`;
 
 export const wrapped = (wrap: Wrap, [program, ...args]: CommandLine): CommandLine => wrap(program, args);
 
@@ -55,7 +74,7 @@ export async function sendPass(sender: Sender, { kind }: CopyPass): Promise<void
   }
   const line = await readLine(stream);
   if (line === '') return;
-  const server = shell('exec rsync "$@" <&3 >&3 3>&-', ...serverOptionsOf(line), '.', `${path}/`);
+  const server = shell(inOwnRoot, path, ...serverOptionsOf(line), '.', `${path}/`);
   const exit = await runCopyProgram(wrapped(wrap, server), signal, (socket) => send(stream.pipe(socket)));
   checkRsync(exit, { Bulk: [rsyncExits.vanished, rsyncExits.partial], Live: [rsyncExits.vanished], Last: [] }[kind]);
 }

@@ -70,7 +70,8 @@ mv next last`;
 
 /** Prints the record of an entry that this pass has copied and that differs from the source's, from the field `$3` on. `$4`: `printRecord`. */
 export const findDifference = `${prelude}from "$3" now/source now/wanted &
-grep -zaE '^\\.($|/)' now/dirty > now/paths || [ $? = 1 ]
+grep -zaE '^\\.($|/)' now/dirty > now/changed || [ $? = 1 ]
+grep -zavE '/\\.\\.($|/)' now/changed > now/paths || [ $? = 1 ]
 (cd "$1"; xargs -0r sh -c "find \\"\\$@\\" -maxdepth 0 $4" find) < now/paths > now/changed
 from "$3" now/changed now/present
 wait $!
