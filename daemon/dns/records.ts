@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
+import { groupBy } from '../lib/group-by.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import { type Answer, isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
 
@@ -58,19 +59,13 @@ export function endpointsOf(slice: EndpointSlice, domain: string): Target[] {
     .filter(({ name, ips }) => isValidName(name) && isIP(ips[0]!) !== 0);
 }
 
-/** The addresses of `hosts`, and SRV records with equal weights for the ports of `targets` that match. */
-function recordsOf(
-  name: string,
-  hosts: readonly Target[],
-  targets: readonly Target[],
-  matches: (port: Port) => boolean = () => true,
-): NameRecords {
+/** The addresses of `hosts`, and SRV records with equal weights for the ports of `targets`. */
+function recordsOf(name: string, hosts: readonly Target[], targets: readonly Target[]): NameRecords {
   const pairs = new Map<string, { target: string; port: number }>();
   const additionals: Answer[] = [];
   for (const { name: target, ips, ports } of targets) {
-    const matching = ports.filter(matches);
-    for (const { port = 0 } of matching) pairs.set(`${target} ${port}`, { target, port });
-    if (matching.length > 0) additionals.push(...addressRecords(target, ips));
+    for (const { port = 0 } of ports) pairs.set(`${target} ${port}`, { target, port });
+    if (ports.length > 0) additionals.push(...addressRecords(target, ips));
   }
   const weight = Math.max(1, Math.floor(100 / pairs.size));
   const srv = [...pairs.values()].map(
@@ -86,10 +81,18 @@ function portRecords(base: string, targets: readonly Target[]): NameRecords[] {
     const parent = `_${protocol.toLowerCase()}.${base}`;
     return name ? [parent, `_${name}.${parent}`] : [parent];
   };
-  const ports = new Set(targets.flatMap((target) => target.ports));
-  return [...new Set([...ports].flatMap(namesOf))].map((name) => {
-    const matching = new Set([...ports].filter((port) => namesOf(port).includes(name)));
-    return recordsOf(name, [], targets, (port) => matching.has(port));
+  const portsByName = new Map<string, Map<Target, Port[]>>();
+  for (const target of targets)
+    for (const port of target.ports)
+      for (const name of namesOf(port)) {
+        const byTarget = portsByName.get(name) ?? new Map<Target, Port[]>();
+        const ports = byTarget.get(target) ?? [];
+        ports.push(port);
+        portsByName.set(name, byTarget.set(target, ports));
+      }
+  return [...portsByName].map(([name, byTarget]) => {
+    const matching = [...byTarget].map(([target, ports]) => ({ ...target, ports }));
+    return recordsOf(name, [], matching);
   });
 }
 
@@ -101,8 +104,7 @@ export function serviceRecords(service: Service, slices: readonly EndpointSlice[
     return [name, target].every(isValidName) ? [{ name, answers: [{ name, type: 'CNAME', ttl, data: target }] }] : [];
   }
   const endpoints = slices.flatMap((slice) => endpointsOf(slice, domain));
-  const byName = new Map<string, Target[]>();
-  for (const endpoint of endpoints) byName.set(endpoint.name, [...(byName.get(endpoint.name) ?? []), endpoint]);
+  const byName = groupBy(endpoints, (endpoint) => endpoint.name);
   const isHeadless = service.spec?.clusterIP === 'None';
   const targets = isHeadless ? endpoints : [{ name, ips: clusterIpsOf(service), ports: service.spec?.ports ?? [] }];
   if (targets.length === 0) return [];

@@ -137,9 +137,11 @@ function allowedSources(rule: ServicePortRule, ip: string, nodeIps: readonly str
     ranges.push([address(ip), address(ip)]);
   }
   // Prefixes nest or are apart: keep those that no other holds.
-  return [...new Map(ranges.map((range) => [range.join(), range])).values()].filter(
-    ([first, last], _, all) => !all.some(([f, l]) => (f !== first || l !== last) && f <= first && l >= last),
-  );
+  const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
+  const widest: [string, string][] = [];
+  for (const range of ranges.sort((a, b) => compare(a[0], b[0]) || compare(b[1], a[1])))
+    if (range[1] > (widest.at(-1)?.[1] ?? '')) widest.push(range);
+  return widest;
 }
 
 const slotFields: string[] = [];
