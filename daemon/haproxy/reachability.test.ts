@@ -55,3 +55,10 @@ t.test('peers, ports and egress count', async (t) => {
     t.equal(mayReach('b', service, network('a', { ingress: [rule] })), wanted, JSON.stringify(rule));
   t.notOk(mayReach('b', service, network('b', { policyTypes: ['Egress'] })));
 });
+
+t.test("a load balancer at a node's external address is also at its internal one", async (t) => {
+  const internal = { address: '192.0.2.1', port: 80 };
+  const isNodeAddress = (address: string) => ['192.0.2.1', '192.0.2.6'].includes(address);
+  t.notOk(mayReach('b', internal, { ...network('a', {}), isNodeAddress }));
+  t.ok(mayReach('b', internal, network('a', {})), "but one at a pool's address is not");
+});

@@ -43,11 +43,12 @@ function unmapped(address: string): string {
 /** The pods in which a connection may end: directly, through a Service, a node port or a host port. */
 function targetsOf({ address, port }: Endpoint, network: ClusterNetwork): Target[] {
   const isNode = network.isNodeAddress(address);
+  // A node serves a LoadBalancer Service at all its addresses, of which the status may list only the external one.
+  const isServedAt = (listed: string): boolean => listed === address || (isNode && network.isNodeAddress(listed));
   const ports = new Map([[address, [port]]]);
   for (const service of network.services)
     for (const { name = '', ...own } of service.spec.ports?.filter(isTcp) ?? []) {
-      if (!(isNode && own.nodePort === port) && !(own.port === port && addressesOf(service).includes(address)))
-        continue;
+      if (!(isNode && own.nodePort === port) && !(own.port === port && addressesOf(service).some(isServedAt))) continue;
       for (const slice of network.slicesOf(keyOf(service))) {
         const numbers = (slice.ports ?? []).flatMap((one) => ((one.name ?? '') === name ? (one.port ?? []) : []));
         for (const ip of (slice.endpoints ?? []).flatMap(({ addresses }) => addresses))

@@ -165,8 +165,8 @@ class LoadBalancerController {
 
   #chosen(service: Service, key: string): string[] {
     const taken = this.#ownersOtherThan(key);
-    const current = addressesOf(service);
-    const wish = service.spec.loadBalancerIP;
+    const current = addressesOf(service).map(canonicalIp);
+    const wish = canonicalIp(service.spec.loadBalancerIP ?? '');
     const ofNodes = addressesInUse(this.#nodeInformer.lister.list());
     // A node's address goes only to a Service that has it already, or if the pool lists it on purpose.
     const isOfNode = (address: string): boolean =>
@@ -174,7 +174,7 @@ class LoadBalancerController {
     return (service.spec.ipFamilies ?? ['IPv4']).flatMap((name) => {
       const family = name === 'IPv6' ? 6 : 4;
       const isFamily = (address: string): boolean => isIpv6(address) === (family === 6);
-      if (wish !== undefined && wish !== '' && isFamily(wish)) {
+      if (wish !== '' && isFamily(wish)) {
         if (!this.#pool.includes(wish)) throw new AllocationError(`requested address ${wish} is not in the pool`);
         if (taken.has(wish)) throw new AllocationError(`requested address ${wish} is in use`);
         if (isOfNode(wish)) throw new AllocationError(`requested address ${wish} is a node's`);
@@ -189,7 +189,7 @@ class LoadBalancerController {
   #ownersOtherThan(key: string): Set<string> {
     const taken = new Set<string>();
     for (const service of this.#informer.lister.list())
-      if (keyOf(service) !== key) for (const address of addressesOf(service)) taken.add(address);
+      if (keyOf(service) !== key) for (const address of addressesOf(service)) taken.add(canonicalIp(address));
     for (const [address, owner] of this.#given) if (owner !== key) taken.add(address);
     return taken;
   }

@@ -123,6 +123,14 @@ t.test('an address that is taken, or not ours, is refused with an event', async 
   t.equal(await said('SyncLoadBalancerFailed'), 'Error syncing load balancer: requested address 10.9.0.1 is in use');
 });
 
+t.test('an address is taken in every spelling', async (t) => {
+  const wishing = (name, loadBalancerIP) => service(name, { loadBalancerIP, ipFamilies: ['IPv6'] });
+  const { client, has, said } = await startedWith(['2001:db8::/126'], wishing('first', '2001:db8::1'));
+  await has('first', '2001:db8::1');
+  await client.create(services, wishing('second', '2001:DB8:0::1'));
+  t.match(await said('SyncLoadBalancerFailed'), 'requested address 2001:db8::1 is in use');
+});
+
 t.test("a node's address is given out only if the pool lists it alone", async (t) => {
   const wide = await startedWith(['10.8.0.0/29'], service('wish', { loadBalancerIP: '10.8.0.1' }), service('any'));
   await wide.has('any', '10.8.0.2');
