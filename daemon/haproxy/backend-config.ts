@@ -254,7 +254,11 @@ export class Backends {
     // Hashes are slow on purpose. A table remembers the credentials that were right.
     this.sections.set('passwords', 'backend passwords\n  stick-table type binary len 32 size 10k expire 10m');
     const credentials = `req.fhdr(authorization),concat(${id}),sha2`;
-    const lines = [`http-request set-var(txn.user_ok) ${credentials},in_table(passwords)`];
+    const lines = [
+      // The table would go by the last of several headers, and the user's name by the first.
+      `${answer(400)} if { req.fhdr_cnt(authorization) gt 1 }`,
+      `http-request set-var(txn.user_ok) ${credentials},in_table(passwords)`,
+    ];
     if (crypted.length > 0) {
       const entries = crypted.map(([name, hash]) => `\n  user ${word(name)} password ${word(hashOf(hash))}`);
       this.sections.set(id, `userlist ${id}${entries.join('')}`);

@@ -186,6 +186,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.same([asked.cookie, seen.headers['x-country']], [undefined, undefined]);
     t.equal((await ask('basic', { auth: 'ann:x' })).seen.headers.authorization, undefined);
     t.match((await ask('basic/kept', { auth: 'ann:x' })).seen.headers, { authorization: /^Basic/, 'x-user': /^ann$/ });
+    const authorization = ['admin:guess', 'ann:x'].map((credentials) => `Basic ${base64(credentials)}`);
+    t.equal(await outcome('basic/kept', { headers: { authorization } }), '400', 'ann cannot pose as another user');
   });
 
   await t.test('passthrough, client certificates and verified backends', async (t) => {
