@@ -101,6 +101,12 @@ rocksdb::Status CheckManifestMark(const std::string& directory) {
   if (mark.empty()) return rocksdb::Status::OK();
   uint64_t number = ReadLittle64(mark.data());
   std::string name = ManifestName(number);
+  // A file that cannot be opened now may well be intact.
+  for (const std::string& path : {directory + "/CURRENT", directory + "/" + name}) {
+    int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno != ENOENT) return rocksdb::Status::IOError(path, std::strerror(errno));
+    if (fd >= 0) ::close(fd);
+  }
   std::string current = ReadFileStart(directory + "/CURRENT", 64);
   if (current != name + "\n") {
     uint64_t named = current.starts_with(kManifestPrefix) ? std::strtoull(current.c_str() + kManifestPrefix.size(), nullptr, 10) : 0;

@@ -191,6 +191,8 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const names = [
     ...clusterState,
     'removed',
+    // With it, the next start would not create the keys that neither the snapshot nor this server has.
+    ...(label?.keys.length || existsSync(join(dataDir, 'pki/ca.key')) ? [] : ['admin.kubeconfig']),
     rememberedSettingsName,
     ...(label === undefined ? [] : [restoredOptionsName]),
   ];
