@@ -34,7 +34,7 @@ export async function loadSimulation(variant?: Variant): Promise<typeof import('
   const edits: Plugin = {
     name: 'variant',
     setup: (esbuild) =>
-      esbuild.onLoad({ filter: /\/daemon\/(acme|cluster|controllers|helm|kubelet|scheduler)\// }, ({ path }) => {
+      esbuild.onLoad({ filter: new RegExp(`/(${[...sources.keys()].join('|')})$`) }, ({ path }) => {
         const contents = sources.get(relative(root, path));
         return contents === undefined ? undefined : { contents, loader: 'ts' };
       }),
