@@ -8,6 +8,7 @@ import type {
 } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { undoManager } from '../../apimachinery/balsa/history.ts';
 import { podsUsing, whyPodStays } from '../../apimachinery/claim-users.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
@@ -88,6 +89,20 @@ async function nodeFor(client: ApiClient, backup: Backup, directory: string | un
   return Number(backup.usedBytes) > free ? undefined : backup.node;
 }
 
+/**
+ * The other fields are the application's. If the restore owned them, each server-side apply that changes one would conflict, as in a
+ * Helm upgrade. The API stores these entries as they are only for `undoManager`.
+ */
+const onlyDataSource = [
+  {
+    manager: 'balsa-restore',
+    operation: 'Update',
+    apiVersion: 'v1',
+    fieldsType: 'FieldsV1',
+    fieldsV1: { 'f:spec': { 'f:dataSourceRef': {} } },
+  },
+];
+
 async function newClaim(client: ApiClient, backup: VisibleBackup, name: string): Promise<PersistentVolumeClaim> {
   const { namespace = '', storageClass: storageClassName = '', size = '1Gi', accessModes = 'ReadWriteOnce' } = backup;
   const storageClass = storageClassName
@@ -108,7 +123,13 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { namespace, name, labels, annotations: { ...annotations, ...(node && { [selectedNode]: node }) } },
+    metadata: {
+      namespace,
+      name,
+      managedFields: onlyDataSource,
+      labels,
+      annotations: { ...annotations, ...(node && { [selectedNode]: node }) },
+    },
     spec: {
       storageClassName,
       accessModes: accessModes.split('+'),
@@ -140,7 +161,7 @@ async function restoreInto(
   const claim = await newClaim(client, backup, into);
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
   const create = (query = {}): Promise<unknown> =>
-    caller.json({ method: 'POST', path, query, body: JSON.stringify(claim) });
+    caller.json({ method: 'POST', path, query: { ...query, fieldManager: undoManager }, body: JSON.stringify(claim) });
   await create({ dryRun: 'All' }).catch((error: unknown) => {
     throw isApiError(error, 'AlreadyExists')
       ? apiError('BadRequest', `the claim ${namespace}/${into} exists: give --into a new name`)

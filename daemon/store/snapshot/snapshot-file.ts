@@ -99,7 +99,9 @@ export async function withSnapshotFile<T>(
   try {
     const { size } = await file.stat();
     if (!hasSnapshotSize(size)) {
-      throw new SnapshotFileError(`${size} bytes are no whole snapshot: its checksum is missing`);
+      throw new SnapshotFileError(
+        `${size} bytes are no whole snapshot: its checksum is missing. If the file is compressed or encrypted, unpack or decrypt it first`,
+      );
     }
     const end = size - checksumBytes;
     const checksum = createHash('sha256');

@@ -161,6 +161,10 @@ await t.test('a deleted claim comes back from a read-only repository, with its l
     labels: { 'app.kubernetes.io/managed-by': 'Helm' },
     annotations: { 'meta.helm.sh/release-name': 'a, "b"' },
   });
+  const metadata = { name: 'copy', labels: { 'app.kubernetes.io/managed-by': 'next' } };
+  const input = JSON.stringify({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata });
+  const applied = await node.tryKubectl(['apply', '--server-side', '--field-manager=helm', '-f', '-'], { input });
+  t.equal(applied.stderr, '', 'the next upgrade has no conflict with the restore');
   t.strictSame(manifestOf((await volumeOf(node, 'copy')).path), original);
 });
 
