@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
 import { projectRoot } from '../lib/project-files.ts';
-import { bundleTap, precompile } from './precompile.ts';
+import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
+import { withSourcePositions } from './source-positions.ts';
 import { runTestProcess } from './test-process.ts';
 
 t.test('compiled modules still know where their sources are', async (t) => {
@@ -42,4 +43,21 @@ t.test('with the bundled tap, failures count and name their place', async (t) =>
   t.strictSame([passed, failed], [1, 2]);
   t.match(details.join('\n'), /fileName: a\.test\.mjs\n +lineNumber: 2\n.*oops/s);
   t.notMatch(details.join('\n'), 'bundle.mjs');
+});
+
+t.test("a failure's positions are those of the source", async (t) => {
+  const root = t.testdir({
+    'package.json': '{ "type": "module" }',
+    'main.ts': "type A = 1;\n\n\n\n\n\n\nconsole.log(new Error().stack, 'other.js:1:2');",
+  });
+  const compiled = await precompile(root, ['main.ts'], join(root, 'out'));
+  const output = execFileSync(process.execPath, [compiled('main.ts')], { encoding: 'utf8' });
+  t.match(withSourcePositions(output, root), /at main\.ts:8:13.*other\.js:1:2/s);
+});
+
+t.test('property tests get the seed of the run', async (t) => {
+  const cwd = t.testdir({ 'a.mjs': "import fc from 'fast-check'; console.log(fc.readConfigureGlobal().seed);" });
+  await bundleFastCheck(projectRoot, cwd);
+  const env = { BALSA_TEST_SEED: '-7' };
+  t.equal(execFileSync(process.execPath, ['a.mjs'], { cwd, env, encoding: 'utf8' }), '-7\n');
 });

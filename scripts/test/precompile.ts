@@ -65,9 +65,10 @@ export async function precompile(
   return (file) => join(outdir, compiledName(relative(root, resolve(root, file))));
 }
 
+const exportsOf = (module: string): string => `export * from '${module}'; export { default } from '${module}';`;
+
 /** Lets the files in `outdir` find tap as one module. Its hundreds take a short test longer to load than to run. */
 export async function bundleTap(root: string, outdir: string): Promise<void> {
-  const exportsOf = (module: string): string => `export * from '${module}'; export { default } from '${module}';`;
   await build({
     stdin: { contents: exportsOf('tap'), resolveDir: root },
     // tap leaves the frames in that folder out when it says where a test failed.
@@ -85,4 +86,18 @@ export async function bundleTap(root: string, outdir: string): Promise<void> {
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
   writeFileSync(join(directory, 'index.mjs'), exportsOf('../@tapjs/bundle.mjs'));
+}
+
+/** Lets the files in `outdir` find a fast-check that has the run's seed, so that only property tests load it. */
+export async function bundleFastCheck(root: string, outdir: string): Promise<void> {
+  const directory = join(outdir, 'node_modules/fast-check');
+  await build({
+    stdin: { contents: `import './scripts/property-seed.mjs'; ${exportsOf('fast-check')}`, resolveDir: root },
+    outfile: join(directory, 'index.mjs'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    logLevel: 'silent',
+  });
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
 }

@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { nodeOptions } from '../node-options.mjs';
-import { bundleTap, precompile } from './precompile.ts';
+import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
 import { schedule } from './schedule.ts';
 import { shippedStack } from './shipped-stack.ts';
+import { withSourcePositions } from './source-positions.ts';
 import { type NodeArguments, type Run, type Stack, stackOf } from './suites.ts';
 import { type Outcome, runTestProcess } from './test-process.ts';
 
@@ -78,7 +79,8 @@ const typeScriptFlags: Record<Stack, readonly string[]> = {
 export async function precompiledArguments(files: readonly string[], outdir: string): Promise<NodeArguments> {
   const compiled = await precompile(projectRoot, files, outdir);
   await bundleTap(projectRoot, outdir);
-  return (file) => ['--enable-source-maps', seedModule, compiled(file)];
+  await bundleFastCheck(projectRoot, outdir);
+  return (file) => [compiled(file)];
 }
 
 async function nodeArguments(run: Run): Promise<NodeArguments> {
@@ -121,8 +123,9 @@ async function execute(run: Run): Promise<RunResult> {
       const scripts = [...new Set([file, ...args.slice(-1)])];
       const outcome = await runTestProcess({ ...common, args, scripts, lowPriority: run.background });
       const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)}${stack === 'shipped' ? ', shipped stack' : ''})`;
-      console.log([line, ...outcome.details].join('\n'));
-      files.push({ file, ...outcome });
+      const details = outcome.details.map((text) => withSourcePositions(text, projectRoot));
+      console.log([line, ...details].join('\n'));
+      files.push({ file, ...outcome, details });
     }
   };
   await Promise.all(Array.from({ length: run.jobs ?? 1 }, work));
