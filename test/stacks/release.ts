@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
@@ -46,6 +46,14 @@ function shareCompiledObjects(tree: string): void {
   writeFileSync(join(tree, 'binding.gyp'), JSON.stringify({ includes: ['targets.gypi'] }));
 }
 
+/** npm then installs only the few packages in which the release's lock file differs. */
+function copyNpmPackages(tree: string): void {
+  const [from, to] = [join(root, 'node_modules'), join(tree, 'node_modules')];
+  mkdirSync(to);
+  const names = readdirSync(from).filter((name) => !['.cache', '.package-lock.json'].includes(name));
+  execFileSync('cp', ['-a', ...names, to], { cwd: from });
+}
+
 const node20 = (): string => (process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node'));
 
 /** Returns the programs of a release, built from this repository's history and cached. */
@@ -57,10 +65,12 @@ export function programsOf({ commit }: Release, node = node20()): Programs {
       input: execFileSync('git', ['archive', commit], { cwd: root, maxBuffer: 1 << 30 }),
     });
     shareCompiledObjects(tree);
+    copyNpmPackages(tree);
     const env = {
       ...process.env,
       PATH: `${join(node, '..')}:${process.env['PATH']}`.replace('/usr/lib/ccache:', ''),
       CCACHE_BASEDIR: tree,
+      npm_config_prefer_offline: 'true',
       // conda-forge's Node.js has libuv's headers there, instead of among its own.
       CPATH: join(node, '../../include'),
     };
