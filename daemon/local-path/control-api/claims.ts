@@ -50,6 +50,7 @@ export async function localClaim(
   caller: Identity,
   verb: 'get' | 'update' | 'delete',
   request: ClaimName,
+  adviceIfUnbound = 'it gets one with its first pod',
 ): Promise<LocalClaim> {
   const key = { namespace: request.namespace || 'default', name: request.claim };
   await requireAllowed(client, caller, { verb, resource: 'persistentvolumeclaims', ...key });
@@ -59,7 +60,7 @@ export async function localClaim(
   const volume = volumeName ? await client.get(persistentvolumes, { name: volumeName }) : undefined;
   // A claim may name any volume.
   if (volume === undefined || volume.spec.claimRef?.uid !== claim.metadata.uid)
-    throw apiError('BadRequest', `${subject} has no volume yet: it gets one with its first pod`);
+    throw apiError('BadRequest', `${subject} has no volume yet: ${adviceIfUnbound}`);
   const local = localPathOf(volume);
   if (local === undefined) throw apiError('BadRequest', `${subject} has no local-path volume: use its driver's tools`);
   return { claim, volume, local };

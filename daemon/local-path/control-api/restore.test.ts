@@ -39,7 +39,11 @@ function setUp() {
 
 t.test('a restore that is refused, or only tried, orders nothing', async (t) => {
   const { client, local, restore, operation } = setUp();
-  await t.rejects(restore({ claim: 'other' }), /default\/other has no volume yet/, "it names another claim's volume");
+  await t.rejects(
+    restore({ claim: 'other' }),
+    /default\/other has no volume yet.*delete the claim.*--into other/,
+    "it names another claim's volume",
+  );
   await t.rejects(restore({ target: { ...local, node: 'b' } }), /node b is gone/);
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   client.seed(pods, pod('bare', { nodeName: 'a', volumes }));

@@ -54,7 +54,8 @@ export async function orderRestore(
   request: RestoreOrder,
 ): Promise<Omit<RestoreBackupResponse, 'others'>> {
   const { namespace, claim, backup, dryRun, ...rest } = request;
-  const { volume, local } = await localClaim(client, caller, 'delete', request);
+  const ifUnbound = `to have its first pod start on the backup, delete the claim, and repeat this command with --into ${claim}`;
+  const { volume, local } = await localClaim(client, caller, 'delete', request, ifUnbound);
   const { target = local, force } = request;
   await requireAllowed(client, caller, { verb: 'delete', resource: 'pods', namespace });
   if (target.node !== local.node || target.path !== local.path)
@@ -164,7 +165,10 @@ async function restoreInto(
     caller.json({ method: 'POST', path, query: { ...query, fieldManager: undoManager }, body: JSON.stringify(claim) });
   await create({ dryRun: 'All' }).catch((error: unknown) => {
     throw isApiError(error, 'AlreadyExists')
-      ? apiError('BadRequest', `the claim ${namespace}/${into} exists: give --into a new name`)
+      ? apiError(
+          'BadRequest',
+          `the claim ${namespace}/${into} exists: give --into a new name or, if it is still Pending, delete it first`,
+        )
       : error;
   });
   if (dryRun) return undefined;
