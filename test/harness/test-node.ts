@@ -305,6 +305,12 @@ export interface Teardown {
 
 let clusters = 0;
 
+/** Another test's process id may end in the same digits, and a test that was killed leaves its namespaces behind. */
+function freeClusterId(): string {
+  const id = `${process.pid % 10_000}-${clusters++}`;
+  return existsSync(`/run/netns/balsa-sw-${id}`) ? freeClusterId() : id;
+}
+
 export interface TestCluster {
   readonly nodes: readonly TestNode[];
   /** What Services of type LoadBalancer get. */
@@ -321,7 +327,7 @@ function plugNodes(
   flagsOn: (prefix: string) => readonly string[],
   programs = builtPrograms,
 ): TestCluster {
-  const id = `${process.pid % 10_000}-${clusters++}`;
+  const id = freeClusterId();
   const wires = new Switch(`balsa-sw-${id}`, `10.77.${(process.pid + clusters) % 250}`);
   // On the switch, so that it stays in reach whatever happens to the nodes.
   const etcd = onEtcd ? new TestEtcd({ name: wires.name, address: `${wires.prefix}.1` }) : undefined;

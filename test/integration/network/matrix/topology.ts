@@ -18,7 +18,7 @@ export class Topology {
 
   /** A switch, whose namespace is also the gateway `.1`. `prefix`: the first three octets. */
   subnet(prefix: string): Switch {
-    const subnet = new Switch(`balsa-sw-${process.pid}-${namespaces++}`, prefix);
+    const subnet = new Switch(`balsa-sw-mx-${process.pid}-${namespaces++}`, prefix);
     this.subnets.push(subnet);
     sh(
       subnet,
