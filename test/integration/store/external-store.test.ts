@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
@@ -51,20 +53,25 @@ t.test('watches do not stay with a member that has lost its leader', async (t) =
   await Promise.all([cutOff!.stop(), healthy.stop()]);
 });
 
-t.test('a busy server receives much from etcd in each turn of its event loop', async (t) => {
+t.test('etcd sends a busy server megabytes without waiting to hear from it', async (t) => {
   const etcd = await startDebianEtcd();
-  const store = new ExternalStore({ endpoints: [etcd.endpoint], logger: createLogger('test', 'error') });
+  const value = Buffer.alloc(1 << 20);
+  // Once the values begin to arrive, etcd gets no update of the HTTP/2 window, whose default is 64 KiB.
+  const relay = createServer((server) => {
+    const member = connect(Number(etcd.endpoint.split(':')[1]), '127.0.0.1');
+    member.on('data', () => member.bytesRead > 16_384 && server.unpipe(member));
+    server.pipe(member).pipe(server);
+    for (const socket of [server, member]) socket.unref().on('error', () => server.destroy());
+  }).unref();
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  const endpoints = [`127.0.0.1:${relay.address().port}`];
+  const store = new ExternalStore({ endpoints, timeout: 60_000, logger: createLogger('test', 'error') });
   t.teardown(() => store.stop().finally(() => etcd.stop()));
   await store.connect();
-  for (const key of 'abcdefgh') await store.put({ key: Buffer.from(key), value: Buffer.alloc(1 << 20) });
-  let turns = 0;
-  const busy = setInterval(() => {
-    turns++;
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
-  });
-  const { kvs } = await store
-    .range({ key: Buffer.from('a'), rangeEnd: Buffer.from('z') })
-    .finally(() => clearInterval(busy));
-  t.equal(kvs.length, 8);
-  t.ok(turns < 100, `${turns} turns; with the default window of HTTP/2 it takes at least 128`);
+  for (const key of 'abc') await store.put({ key: Buffer.from(key), value });
+  const { kvs } = await store.range({ key: Buffer.from('a'), rangeEnd: Buffer.from('z') });
+  t.same(
+    kvs.map((kv) => kv.value.length),
+    Array(3).fill(value.length),
+  );
 });
