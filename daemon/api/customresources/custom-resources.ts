@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
 import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
@@ -12,6 +12,7 @@ import { TimeSlices } from '../../lib/time-slices.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
+import type { DeleteRequest } from '../registry/deletion.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
@@ -49,6 +50,10 @@ const asServer: WriteRequest = {
   fieldValidation: 'Ignore',
   warn: () => undefined,
 };
+
+const onlyThisObject = (item: StoredObject): DeleteRequest => ({
+  preconditions: { uid: item.borrow().metadata!.uid! },
+});
 
 /** The first reason why a schema of the CRD is not structural. */
 function firstViolation({ spec }: CustomResourceDefinition): FieldError | undefined {
@@ -347,8 +352,13 @@ export class CustomResources {
       return;
     }
     await this.#terminating(crd, 'True', 'InstanceDeletionInProgress', 'CustomResource deletion is in progress');
-    await this.#registry.deleteCollection({ selection: selectionOf(storage, {}) }, {}, asServer);
-    const left = await this.#registry.reads.list({ selection: selectionOf(storage, {}) });
+    const query = { selection: selectionOf(storage, {}) };
+    const page = await this.#registry.reads.list(query);
+    // Every server cleans up. Another may have finished, and a user may have created the CRD and its objects again.
+    const fresh = await unlessNotFound(this.#registry.reads.get(this.#row(), '', name));
+    if (fresh?.borrow().metadata?.uid !== crd.metadata.uid) return;
+    await this.#registry.deleteListed(query, page, onlyThisObject, asServer);
+    const left = await this.#registry.reads.list(query);
     if (left.items.length > 0) this.#again(name);
     else await this.#terminating(crd, 'False', 'InstanceDeletionCompleted', 'removed all instances');
   }
@@ -361,6 +371,7 @@ export class CustomResources {
     message: string,
   ): Promise<void> {
     await this.#updateStatus(crd.metadata.name!, (next) => {
+      if (next.metadata.uid !== crd.metadata.uid) return;
       const conditions = withCondition(next.status?.conditions ?? [], { type: 'Terminating', status, reason, message });
       next.status = { ...next.status, conditions };
       if (status === 'True') return;

@@ -1,5 +1,9 @@
 import t from 'tap';
+import { until } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
+import { Deletion } from '../registry/deletion.ts';
+import { Reads } from '../registry/reads.ts';
+import { Writes } from '../registry/writes.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
@@ -61,3 +65,47 @@ t.test('a definition made at one server is served by all, and by those that come
   await late.close();
   await third.stop();
 });
+
+for (const [owner, method, isCleanUp] of [
+  [Writes, 'update', ({ name }): boolean => name === definition.metadata.name],
+  [Reads, 'list', ({ selection }): boolean => selection.row.handle.resource === 'gears'],
+  [Deletion, 'delete', ({ handle }): boolean => handle.resource === 'gears'],
+] as const)
+  t.test(`a server that stalls before its ${method} for a deleted CRD spares a recreated one`, async (t) => {
+    const store = new MemoryStore();
+    const servers = [await startTestingServer({ store }), await startTestingServer({ store })];
+    const clients = servers.map((server) => new TestingHttp(server));
+    t.teardown(async () => {
+      for (const client of clients) await client.close();
+      for (const server of servers) await server.stop();
+    });
+    const http = clients[0]!;
+    const created = (path: string, object: object): Promise<unknown> =>
+      until(async () => (await http.post(path, object)).code === 201);
+    /** A server reconciles one CRD after the other. */
+    const settle = async (group: string): Promise<void> => {
+      await created(crds, { metadata: { name: `gears.${group}` }, spec: { ...definition.spec, group } });
+      for (const client of clients) await until(async () => (await client.get(`/apis/${group}/v1/gears`)).code === 200);
+    };
+    const gear = (name: string): object => ({ apiVersion: 'example.com/v1', kind: 'Gear', metadata: { name } });
+    await created(crds, definition);
+    await created(gears, gear('one'));
+    await settle('before.example.com');
+
+    let resume: (() => void) | undefined;
+    const original = owner.prototype[method];
+    t.capture(owner.prototype, method, async function (this: unknown, ...args: never[]) {
+      if (resume === undefined && isCleanUp(args[0]!))
+        await new Promise<void>((resolve) => {
+          resume = resolve;
+        });
+      return original.apply(this, args);
+    });
+    await http.delete(`${crds}/${definition.metadata.name}`);
+    await created(crds, definition);
+    await created(gears, gear('one'));
+    resume!();
+    await settle('after.example.com');
+    t.equal((await http.get(`${gears}/one`)).code, 200);
+    t.equal((await http.post(gears, gear('two'))).code, 201);
+  });

@@ -124,7 +124,18 @@ export class Registry {
     turn: () => Promise<void> = joinRequestBatch,
   ): Promise<ListPage> {
     const page = await this.reads.list(query);
-    const { items } = page;
+    await this.deleteListed(query, page, () => options, write, turn);
+    return page;
+  }
+
+  /** The second half of `deleteCollection`: deletes the items that `query` has returned. */
+  async deleteListed(
+    query: ListQuery,
+    { items }: ListPage,
+    optionsFor: (item: ListPage['items'][number]) => DeleteRequest,
+    write: WriteRequest,
+    turn: () => Promise<void> = joinRequestBatch,
+  ): Promise<void> {
     const isCacheFresh = !query.resourceVersion && !query.continue;
     let next = 0;
     const worker = async (): Promise<void> => {
@@ -132,14 +143,13 @@ export class Registry {
         const item = items[next++]!;
         await turn();
         await this.deletion
-          .delete(query.selection.row, item.namespace, item.name, options, write, isCacheFresh)
+          .delete(query.selection.row, item.namespace, item.name, optionsFor(item), write, isCacheFresh)
           .catch((error: unknown) => {
             if (!isApiError(error, 'NotFound')) throw error;
           });
       }
     };
     await Promise.all(Array.from({ length: Math.min(deleteWorkers, items.length) }, worker));
-    return page;
   }
 }
 
