@@ -340,3 +340,16 @@ t.test('a copy that is gone does not become the volume', async (t) => {
   await t.rejects(b.run(adoptCopy), /is not a directory/);
   t.notOk(existsSync(identityFile(b.local.path)));
 });
+
+t.test('a restore whose new files have vanished does not take the old ones for them', async (t) => {
+  for (const triesInstall of [false, true]) {
+    const { a, goTo, end } = await staged(t, 'Restore');
+    rmSync(await a.run(({ operation }) => stagingOf(operation).incoming), { recursive: true });
+    if (triesInstall) await t.rejects(a.run(install), /the new files have vanished/);
+    await goTo('Undo');
+    await a.run(undo);
+    await end();
+    t.strictSame([a.text(), a.leftovers()], ['old', []]);
+    await a.admit();
+  }
+});

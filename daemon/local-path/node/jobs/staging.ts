@@ -99,6 +99,14 @@ export async function closeStaging(context: JobContext): Promise<void> {
   await filesOf(context).sync(directory);
 }
 
+/** Whether the volume's path still has the old files of a restore. A missing `incoming` alone does not prove an installation. */
+async function hasOldFiles(context: JobContext): Promise<boolean> {
+  const { operation, signal } = context;
+  if (!isInPlace(operation) || (await exists(context, stagingOf(operation).replaced))) return false;
+  const generation = await generationOnDisk(operation.target.path, signal);
+  return generation > 0 && generation < operation.generation;
+}
+
 /** Puts the new files at the volume's path, and gives them the next identity. */
 export function install(context: JobContext): Promise<void> {
   const { kubelet, operation, volume, dataDir, signal } = context;
@@ -114,7 +122,8 @@ export function install(context: JobContext): Promise<void> {
       }
       await renameIfThere(context, identityFile(target.path), replacedIdentity);
       await renameDirectory(incoming, target.path, signal);
-    }
+    } else if (await hasOldFiles(context))
+      throw new Error(`the new files have vanished from ${incoming}: restore again`);
     await openDirectory(target.path, volume, signal);
     await recordDisk(dataDir, target);
     await writeIdentity(target, generation);
@@ -159,7 +168,7 @@ export async function undo(context: JobContext): Promise<void> {
   if (operation.keepsInstalled && (await generationOnDisk(target.path, signal)) >= operation.generation) return;
   await kubelet.localPaths.exclusive(target.volume, async () => {
     if (!(await exists(context, filled))) return;
-    if (!(await exists(context, incoming))) {
+    if (!(await exists(context, incoming)) && !(await hasOldFiles(context))) {
       await removeIdentity(target);
       await renameDirectory(target.path, incoming, signal);
     }
