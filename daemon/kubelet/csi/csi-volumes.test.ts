@@ -210,3 +210,15 @@ t.test('a damaged record holds up only its own volume, and is repaired from what
     );
   }
 });
+
+t.test('files that lie in the staging path without a mount outlive the release of the volume', async (t) => {
+  const { setUp, volumes, driver, directory } = await started(t, {});
+  Object.assign(driver, { unpublish: async () => {}, unstage: async () => {} });
+  await setUp(bound());
+  const staged = stagingPath({ root: dirname(directory), podLogs: '' }, 'disk', 'h');
+  writeFileSync(join(staged, 'table'), 'kept');
+  await volumes.tearDown(directory);
+  await volumes.releaseUnused();
+  t.ok(existsSync(join(staged, 'table')));
+  t.notOk(existsSync(join(staged, '../vol_data.json')));
+});

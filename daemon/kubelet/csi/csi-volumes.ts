@@ -344,7 +344,17 @@ export class CsiVolumes implements VolumePlugin {
       data.volumeHandle,
       path,
     );
-    await removeTree(directory);
+    await refuseMountsBelow(directory);
+    const hasFiles = await rmdir(path).then(
+      () => false,
+      (error: NodeJS.ErrnoException) => error.code === 'ENOTEMPTY',
+    );
+    if (!hasFiles) return removeTree(directory);
+    this.#options.logger.warn(
+      { path, volume: keyOf(data) },
+      "files in the staging path of a released CSI volume are kept: pods may have written them to the node's disk",
+    );
+    await removeVolumeData(directory);
   }
 
   /** Volumes that must not be detached from this node now, as its status lists them. */
