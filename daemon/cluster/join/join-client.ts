@@ -34,6 +34,7 @@ import { type Caller, callJoinServer, JoinError, parseJoinAddress } from './join
 import { explainJoinFailure, sourcesNote } from './join-failure.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
 import { reachableServers, requireReachableServer } from './reachable-servers.ts';
+import { keepReplacedKeys } from './replaced-keys.ts';
 import { tokenForSecret } from './secret-proof.ts';
 import { bearerOf, type JoinToken, parseToken } from './token.ts';
 import { credentialFromFiles, isJoinSecret, type JoinSecret } from './token-file.ts';
@@ -83,7 +84,7 @@ function askAsServer(config: Config, call: Caller, admission: Admission): Promis
   return call(JoinService.joinServer, request);
 }
 
-async function joinAsAgent(config: Config, call: Caller, admission: Admission): Promise<Membership> {
+async function joinAsAgent(config: Config, call: Caller, admission: Admission, logger: Logger): Promise<Membership> {
   const made = await requestCertificates(config.nodeName);
   const requests = made.map(({ name, csr }) => ({ name, csr }));
   const reply = await askAsAgent(config, call, admission, requests);
@@ -91,6 +92,7 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission): 
   const apiServers = await reachableServers(reply.settings, [], reply.ca);
   await requireReachableServer(apiServers, parseJoinAddress(config.join).host, reply.ca);
   rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
+  keepReplacedKeys(config.dataDir, [{ path: 'ca.crt', text: reply.ca }], logger);
   writeCertificates(pkiDir(config), made, reply);
   return {
     role: config.role,
@@ -103,14 +105,15 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission): 
   };
 }
 
-async function joinAsServer(config: Config, call: Caller, admission: Admission): Promise<Membership> {
+async function joinAsServer(config: Config, call: Caller, admission: Admission, logger: Logger): Promise<Membership> {
   const reply = await askAsServer(config, call, admission);
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
-  for (const { path, text } of reply.files) {
+  for (const { path } of reply.files) {
     if (!/^([a-z-]+\/)?[a-z-]+\.(crt|key|pub)$/.test(path))
       throw new Error(`the server names a file ${JSON.stringify(path)} that is none of ours`);
-    writeSecretFile(join(pkiDir(config), path), text);
   }
+  keepReplacedKeys(config.dataDir, reply.files, logger);
+  for (const { path, text } of reply.files) writeSecretFile(join(pkiDir(config), path), text);
   if (reply.secretsKeys !== '') addToKeyFile(config.dataDir, parseKeySet(reply.secretsKeys, "the server's keys"));
   if (reply.removedAt !== '')
     writeRemovedNodes(removedNodesFile(config.dataDir), { [config.nodeName]: reply.removedAt });
@@ -152,7 +155,7 @@ export function enrol(config: Config, token: JoinToken, logger: Logger, rejoin?:
   return withJoinServer(config, token, (call) => {
     logger.info({ server: config.join, role: config.role }, 'joining');
     const admission = { token: bearerOf(token), rejoin };
-    return (config.role.includes('server') ? joinAsServer : joinAsAgent)(config, call, admission);
+    return (config.role.includes('server') ? joinAsServer : joinAsAgent)(config, call, admission, logger);
   });
 }
 
@@ -243,6 +246,12 @@ export async function joinedCluster(
     existsSync(join(config.dataDir, 'store')) || (hasMarker(config.dataDir) && hasServed(config.dataDir));
   // Also on the first server, so that a weak secret is refused before there is a cluster.
   const fromFile = hasCluster ? undefined : credentialFromFiles(config);
+  const hasRunAsAgent =
+    !hasCluster && !hasServed(config.dataDir) && existsSync(join(config.dataDir, 'pki/kube-proxy.crt'));
+  if (hasRunAsAgent && (config.join === '' || (config.token === '' && fromFile === undefined)))
+    throw new Error(
+      `${join(config.dataDir, 'cluster.json')} is missing, though this node has joined a cluster: ${rejoinAdvice}`,
+    );
   if (config.join === '') {
     if (config.role.includes('server')) return undefined;
     throw new Error('an agent needs a cluster: balsad join <server> --token <token>');

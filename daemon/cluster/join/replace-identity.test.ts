@@ -205,3 +205,19 @@ t.test("a server's member gives way only if the new one can be added", async (t)
   );
   t.same(readMembership(join(root, 'n6')).role, ['server']);
 });
+
+t.test("a first join keeps a copy of another cluster's keys that it replaces", async (t) => {
+  for (const [n, role, names] of [
+    [41, 'server', ['ca.crt', 'ca.key', 'sa.key', 'etcd/ca.key']],
+    [42, 'agent', ['ca.crt', 'ca.key']],
+  ] as const) {
+    const [flags, dataDir] = [flagsOf(`n${n}`, n), join(root, `n${n}`)];
+    await loadOrCreatePki(configFromArguments(flags));
+    const keysIn = (directory: string): string[] =>
+      names.map((name) => readFileSync(join(dataDir, directory, 'pki', name), 'utf8'));
+    const before = keysIn('');
+    await joinedCluster(configOf([...flags, `--role=${role}`, tokens[role]]), logger);
+    const kept = readdirSync(dataDir).filter((name) => name.startsWith('replaced-'));
+    t.strictSame(kept.map(keysIn), [before]);
+  }
+});

@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import type { Logger } from '../../lib/logger.ts';
+import { timeInName } from '../backup/snapshot-directory.ts';
+import { readOptional, writeSecretFile } from '../pki/pki.ts';
+
+/**
+ * Copies to `replaced-<time>` the keys and certificates that `files` are about to overwrite in `pki/`. A data directory without a store
+ * counts as new, but it may hold the administrator's CA, or the keys of a cluster whose store is on a disk that is not mounted.
+ */
+export function keepReplacedKeys(
+  dataDir: string,
+  files: readonly { readonly path: string; readonly text: string }[],
+  logger: Logger,
+): void {
+  const read = (path: string): string => readOptional(join(dataDir, 'pki'), path);
+  const paths = files
+    .filter(({ path, text }) => ![text, ''].includes(read(path)))
+    .flatMap(({ path }) => [path, path.replace(/\.crt$/, '.key')])
+    .filter((path) => read(path) !== '');
+  if (!paths.some((path) => path.endsWith('.key'))) return;
+  const keptIn = join(dataDir, `replaced-${timeInName(new Date())}`);
+  for (const path of paths) writeSecretFile(join(keptIn, 'pki', path), read(path));
+  logger.warn({ keptIn }, "the data directory had keys that are not this cluster's: a copy is kept");
+}
