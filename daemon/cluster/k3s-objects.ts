@@ -1,5 +1,5 @@
 // The keys of k3s's configuration that Balsa keeps in objects. Each is applied when it is added or edited, as a flag is.
-import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import { configmaps, storageclasses } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { K3sConfig } from '../config/k3s/load.ts';
@@ -23,13 +23,18 @@ async function applyLocalPath(client: ApiClient, path: string): Promise<void> {
   const present = await unlessNotFound(client.get(storageclasses, { name }));
   if (present === undefined || present.metadata.annotations?.[annotation] === path) return;
   if (present.provisioner !== 'balsa.io/local-path') return;
-  const { labels = {}, annotations } = present.metadata;
-  await unlessNotFound(client.delete(storageclasses, { name }));
-  await client.create(storageclasses, {
+  const { labels = {}, annotations, resourceVersion } = present.metadata;
+  const successor = {
     ...present,
     metadata: { name, labels, annotations: { ...annotations, [annotation]: path } },
     parameters: { ...present.parameters, path },
+  };
+  // A webhook that is down would leave no class, and the one of the next start lacks the user's reclaimPolicy.
+  await client.create(storageclasses, successor, { dryRun: true }).catch((error: unknown) => {
+    if (!isApiError(error, 'AlreadyExists')) throw error;
   });
+  await unlessNotFound(client.delete(storageclasses, { name }, { preconditions: { resourceVersion } }));
+  await client.create(storageclasses, successor);
 }
 
 export async function applyK3sObjects(client: ApiClient, { schedule, localPath }: K3sConfig): Promise<void> {
