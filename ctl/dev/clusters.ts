@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { refuseMountsBelow } from '../../daemon/kubelet/mount-table.ts';
+import { hasVolumes } from './real/node.ts';
 import { realCluster } from './real/real-cluster.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 import { ClusterState, clusterNames, type Shape } from './state.ts';
@@ -63,7 +64,8 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
           `the cluster ${name} is up with ${describeShape(shape)}: use another --name, or end it with ${down}`,
         );
     } else {
-      if (shape?.real)
+      // Some hosts sweep old files out of /var/tmp, and the shape is written only once.
+      if (shape?.real || hasVolumes(state))
         throw new Error(
           `the cluster ${name} has stopped, and its volumes are in ${state.directory}: remove it with ${down}`,
         );

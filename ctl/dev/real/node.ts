@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -22,6 +22,12 @@ export const nodeName = (number: number): string => `node-${number}`;
 export const nodeAddress = ({ prefix }: Network, number: number): string => `${prefix}.${number + 1}`;
 export const adminKubeconfigOf = (state: ClusterState): string =>
   join(state.directory, nodeName(1), dataDir, 'admin.kubeconfig');
+
+export const hasVolumes = (state: ClusterState): boolean =>
+  state.exists &&
+  readdirSync(state.directory)
+    .map((name) => join(state.directory, name, dataDir, 'local-path'))
+    .some((parent) => existsSync(parent) && readdirSync(parent).some((name) => name.startsWith('pvc-')));
 
 /** The top folders below /var/lib and /run that hold programs which the node needs. */
 function keptFolders(): string[] {
