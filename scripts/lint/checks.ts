@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { condaEnvironment } from '../lib/conda.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { installDebianPackages } from '../setup.mjs';
+import { deletionProblems } from './deletions.ts';
 import { layerProblems } from './layers.ts';
 import { mechanismProblems } from './mechanisms.ts';
 
@@ -81,6 +82,7 @@ export const checks: Readonly<Record<string, Check>> = {
   cycles: (root) => run(root, biome, ['lint', '--only=suspicious/noImportCycles', '--error-on-warnings']),
   layers: (root) => layerProblems(root, projectFiles(root)),
   mechanisms: (root) => mechanismProblems(root, projectFiles(root)),
+  deletions: (root) => deletionProblems(root, projectFiles(root)),
   scripts: (root) =>
     newFiles(root)
       .filter((file) => /^scripts\/.*\.[cm]?js$/.test(file))

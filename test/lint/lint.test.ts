@@ -82,6 +82,30 @@ t.test("the kubelet reads a pod's files and builds command lines in one way", as
   t.equal(found("import { mkdir } from 'node:fs/promises';\nrunProgram('sync', argv`-f /`);"), '');
 });
 
+t.test('each call that deletes is listed, and each entry has its calls', async (t) => {
+  const found = (entries: string, files: Record<string, string>): string =>
+    problems('deletions', { 'docs/internals/deletions.md': `| a volume | \`--clean\` | ${entries} |\n`, ...files });
+  for (const [file, call] of [
+    ['daemon/a.ts', 'await rm(path);'],
+    ['daemon/a.ts', 'await removeDirectory(path);'],
+    ['daemon/a.ts', "runProgram('rm', args);"],
+    ['daemon/a.ts', "runRestic(repository, ['forget', id]);"],
+    ['daemon/a.ts', 'writeSecretFile(path, key);'],
+    ['ctl/a.ts', 'await api.delete(\n  pods,\n  key,\n);'],
+    ['sdk/a.ts', 'store.deleteRange({ key });'],
+    ['native/a.cc', 'std::filesystem::remove_all(path);'],
+    ['deploy/a', 'rm -rf "$home"'],
+  ] as const) {
+    t.match(found('', { [file]: call }), /1 in the file, 0 in .*list the new call/, call);
+    t.equal(found(`\`${file}\``, { [file]: call }), '');
+  }
+  const twice = { 'daemon/a.ts': 'rm(a); rm(b);' };
+  t.match(found('`daemon/a.ts`', twice), /2 in the file, 1 in/);
+  t.equal(found('`daemon/a.ts`×2', twice), '');
+  t.match(found('`daemon/gone.ts`', {}), /gone\.ts.*remove the entry/);
+  t.equal(found('', { 'daemon/a.ts': '// rm(a)\nmap.delete(key);', 'daemon/a.test.ts': 'rm(a);' }), '');
+});
+
 t.test('new C++ is formatted and tidy; old C++ is left alone', async (t) => {
   const bad = 'int  Read() {\n  int* p = 0;\n  return *p;\n}\n';
   const found = problems('cpp', { 'native/store/new.cc': bad });
