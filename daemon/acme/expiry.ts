@@ -12,19 +12,36 @@ const maxNamed = 3;
 
 const running = new Set<Expiries>();
 
-new Gauge({
-  name: 'balsa_acme_certificate_expiration_timestamp_seconds',
-  help: 'When the certificate ends in each TLS Secret that an Ingress or a Gateway asks to have issued. Only on the leader.',
-  labelNames: ['namespace', 'secret'] as const,
-  registers: [metrics],
-  collect() {
-    this.reset();
-    for (const [key, { notAfter }] of [...running].flatMap((expiries) => expiries.certificates())) {
-      const { namespace = '', name } = splitKey(key);
-      this.set({ namespace, secret: name }, notAfter / 1000);
-    }
+const warningAt = ({ notAfter, lifetimeMs }: IssuedCertificate): number =>
+  notAfter - Math.min(lifetimeMs / 4, maxWarningMs);
+
+const gauges: readonly { name: string; help: string; timeOf(certificate: IssuedCertificate): number }[] = [
+  {
+    name: 'balsa_acme_certificate_expiration_timestamp_seconds',
+    help: 'When the certificate ends in each TLS Secret that an Ingress or a Gateway asks to have issued.',
+    timeOf: ({ notAfter }) => notAfter,
   },
-});
+  {
+    name: 'balsa_acme_certificate_overdue_timestamp_seconds',
+    help: "When the certificate's renewal is overdue: with a quarter of its life left, and at most 21 days.",
+    timeOf: warningAt,
+  },
+];
+
+for (const { name, help, timeOf } of gauges)
+  new Gauge({
+    name,
+    help: `${help} Only on the leader.`,
+    labelNames: ['namespace', 'secret'] as const,
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const [key, certificate] of [...running].flatMap((expiries) => expiries.certificates())) {
+        const { namespace = '', name: secret } = splitKey(key);
+        this.set({ namespace, secret }, timeOf(certificate) / 1000);
+      }
+    },
+  });
 
 /** Includes the certificates that Balsa did not issue, since perhaps nothing renews those. */
 export class Expiries {
@@ -47,7 +64,7 @@ export class Expiries {
 
   problem(now: number): string | undefined {
     const ending = this.certificates()
-      .filter(([, { notAfter, lifetimeMs }]) => notAfter - now < Math.min(lifetimeMs / 4, maxWarningMs))
+      .filter(([, certificate]) => now > warningAt(certificate))
       .sort(([, a], [, b]) => a.notAfter - b.notAfter)
       .map(([key, { notAfter }]) => `${key} ${notAfter < now ? 'expired' : 'expires'} ${timeText(notAfter)}`);
     if (ending.length === 0) return undefined;

@@ -304,6 +304,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal((await certificate('shared')).serialNumber, old.serialNumber);
     t.equal(acme.problem(), undefined);
     t.match(await metrics.metrics(), `expiration_timestamp_seconds{namespace="default",secret="shared"} ${to / 1000}`);
+    const overdueAt = to / 1000 - 21 * 86_400;
+    t.match(await metrics.metrics(), `overdue_timestamp_seconds{namespace="default",secret="shared"} ${overdueAt}`);
     age(0.91);
     t.same(hostsOf(await certificate('shared', old)), ['one.example']);
     await ingress('shared', ['one.example']);
