@@ -13,6 +13,8 @@ interface PebbleOptions {
   readonly address: string;
   /** Puts a command into the network namespace of that address. */
   readonly enter?: (command: string[]) => [string, string[]];
+  /** Of the certificates that it issues. Default: five years. */
+  readonly lifetimeSeconds?: number;
 }
 
 /** Let's Encrypt's test CA with a DNS server of its own. It validates every order on port 80, and refuses one nonce in twenty. */
@@ -37,6 +39,7 @@ export async function startPebble(t: { teardown(handler: () => Promise<unknown>)
     certificate: write('tls.crt', pair.cert),
     privateKey: write('tls.key', pair.key),
     httpPort: 80,
+    certificateValidityPeriod: options.lifetimeSeconds,
   };
   const onlyDns = ['-http01=', '-https01=', '-tlsalpn01=', '-dns01=127.0.0.1:8053', '-management=127.0.0.1:8055'];
   start('pebble-challtestsrv', `-defaultIPv4=${address}`, '-defaultIPv6=', ...onlyDns);
