@@ -141,6 +141,9 @@ function build(target, variant, configured) {
   const wanted = digest(target, variant);
   if (existsSync(output) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
   process.stderr.write(`build-native: building ${target} into ${variant.directory}\n`);
+  // ccache names the objects by relative paths in their dependency files, so make would miss a changed header.
+  if (process.env.CCACHE_BASEDIR && existsSync(stamp))
+    rmSync(join(dirname(stamp), 'obj.target', target), { recursive: true, force: true });
   const flags = variant.flags.join(' ');
   const env = {
     ...process.env,
