@@ -60,7 +60,11 @@ export class Disk {
     const script =
       'at=0; for size in 268435456 8388608 262144 4096; do while fallocate -o $at -l $size "$0"; do at=$((at + size)); done; done';
     execFileSync('sh', ['-c', script, filler], { stdio: 'ignore' });
-    return () => rmSync(filler, { force: true });
+    return () => {
+      rmSync(filler, { force: true });
+      // btrfs counts the blocks as used until its next commit.
+      this.sync();
+    };
   }
 
   /** The count of completed writes; undefined while a request is in flight. */
