@@ -64,7 +64,10 @@ async function startWebhook(host: Namespace): Promise<Cluster['webhook']> {
 }
 
 /** A server that also runs pods, and an agent. Each has cgroups and mounts of its own, so that all that is in them is its own. */
-export async function startCluster(t: Teardown, dist: string = here('../../dist')): Promise<Cluster> {
+export async function startCluster(
+  t: Teardown,
+  { dist = here('../../dist'), smallCaches = false } = {},
+): Promise<Cluster> {
   const cgroups = [1, 2].map((i) => makeCgroups(`balsa-ageing-${process.pid}-${i}`));
   // The last to run.
   t.teardown(async () => {
@@ -72,8 +75,8 @@ export async function startCluster(t: Teardown, dist: string = here('../../dist'
   });
   const { nodes, outside } = createTestCluster(t, 2);
   // Caches are shares of the heap, and hide a leak until they are full.
-  const smallHeap = '--max-old-space-size=256';
-  const balsad = [process.execPath, ...nodeOptions, smallHeap, ...heapProbeOptions, `${dist}/balsad.js`];
+  const smallHeap = ['--max-old-space-size=256', ...(smallCaches ? [`--import=${here('small-caches.mjs')}`] : [])];
+  const balsad = [process.execPath, ...nodeOptions, ...smallHeap, ...heapProbeOptions, `${dist}/balsad.js`];
   const hosts = (['server', 'agent'] as const).map((role, i) => {
     nodes[i].programs = {
       balsad: inCgroups(cgroups[i], ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...balsad]),
@@ -84,7 +87,7 @@ export async function startCluster(t: Teardown, dist: string = here('../../dist'
   const [server, agent] = nodes;
   const [webhook] = await Promise.all([
     startWebhook(outside()),
-    server.start(undefined, [`--history-max-bytes=${historyMaxBytes}`]),
+    server.start(undefined, [`--history-max-bytes=${historyMaxBytes}`, '--max-stored-bytes=32Mi']),
   ]);
   await server.apply(...gatewayCrds);
   await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);

@@ -11,13 +11,27 @@ export const heapProbeOptions = [
   `--import=${fileURLToPath(new URL('heap-probe.mjs', import.meta.url))}`,
 ];
 
-function askProbe(node: TestNode, order: string): Promise<string> {
-  const socket = connect(join(node.directory, 'heap.sock'));
+export type Thread = 'main' | 'raft';
+
+function askProbe(node: TestNode, thread: Thread, order: string): Promise<string> {
+  const socket = connect(join(node.directory, `${thread}.sock`));
   socket.write(order);
   return text(socket);
 }
 
-export const heapBytes = async (node: TestNode): Promise<number> => Number(await askProbe(node, 'bytes'));
+const heapSizes = async (node: TestNode, thread: Thread): Promise<{ live: number; resident: number }> =>
+  JSON.parse(await askProbe(node, thread, 'bytes'));
+
+export const heapBytes = async (node: TestNode): Promise<number> => (await heapSizes(node, 'main')).live;
+
+/** What is alive in each thread's heap, and as `native` the process's anonymous memory outside the heaps. */
+export async function memoryBytes(node: TestNode, threads: readonly Thread[]): Promise<Map<string, number>> {
+  const heaps = [];
+  for (const thread of threads) heaps.push({ thread, ...(await heapSizes(node, thread)) });
+  const anonymous = 1024 * Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${node.pid}/status`, 'utf8'))[1]);
+  const native = heaps.reduce((rest, { resident }) => rest - resident, anonymous);
+  return new Map([...heaps.map(({ thread, live }) => [`${thread} heap`, live] as const), ['native', native]]);
+}
 
 /** How many fields name an owner. */
 const ownerDepth = 4;
@@ -28,8 +42,8 @@ const engineTypes = ['code', 'object shape'];
 export type HeapCensus = ReadonlyMap<string, number>;
 
 /** V8's IDs cannot tell which objects are new: balsad's idle collection resets them. */
-export async function heapCensus(node: TestNode): Promise<HeapCensus> {
-  const file = await askProbe(node, join(node.directory, 'heap.json'));
+export async function heapCensus(node: TestNode, thread: Thread): Promise<HeapCensus> {
+  const file = await askProbe(node, thread, join(node.directory, 'heap.json'));
   const { snapshot, nodes, edges, strings } = JSON.parse(readFileSync(file, 'utf8'));
   rmSync(file);
   const { node_fields: fields, node_types: nodeTypes, edge_types: edgeTypes } = snapshot.meta;

@@ -6,7 +6,7 @@ import { requireRoot } from '../harness/test-node.ts';
 import { Random } from '../simulation/random.ts';
 import { Baseline } from './baseline.ts';
 import { type Cluster, startCluster } from './cluster.ts';
-import { describeGains, heapCensus } from './heap.ts';
+import { describeGains, heapCensus, memoryBytes } from './heap.ts';
 import { activities, runRound } from './round.ts';
 import { pullClientsCable } from './vanished-client.ts';
 
@@ -38,17 +38,29 @@ const rest = (cluster: Cluster): Promise<void> =>
     (error) => report([error.message]),
   );
 
+const threadsOf = { server: ['raft', 'main'], agent: ['main'] } as const;
+
 /** Returns a function that logs what the heaps have gained. A cache that is still filling looks like a leak, so a reader must judge. */
 async function followHeaps({ hosts }: Cluster): Promise<(rounds: number) => Promise<void>> {
-  const last = await Promise.all(hosts.map(({ node }) => heapCensus(node)));
+  const heaps = hosts.flatMap((host) => threadsOf[host.role].map((thread) => ({ ...host, thread })));
+  const last = [];
+  for (const { node, thread } of heaps) last.push(await heapCensus(node, thread));
   return async (rounds) => {
-    for (const [i, { role, node }] of hosts.entries()) {
-      const census = await heapCensus(node);
+    for (const [i, { role, node, thread }] of heaps.entries()) {
+      const census = await heapCensus(node, thread);
       for (const gain of describeGains(last[i], census, rounds).slice(0, 40))
-        log(`in ${rounds} rounds, objects of the ${role}'s ${gain}`);
+        log(`in ${rounds} rounds, objects in the ${role}'s ${thread} thread of ${gain}`);
       last[i] = census;
     }
   };
+}
+
+async function describeMemory({ hosts }: Cluster): Promise<string> {
+  const sizes: string[] = [];
+  for (const { role, node } of hosts)
+    for (const [name, bytes] of await memoryBytes(node, threadsOf[role]))
+      sizes.push(`${role}'s ${name} ${(bytes / 2 ** 20).toFixed(1)}`);
+  return `MiB: ${sizes.join(', ')}`;
 }
 
 async function age(cluster: Cluster): Promise<void> {
@@ -64,6 +76,7 @@ async function age(cluster: Cluster): Promise<void> {
       report(await runRound(cluster, ++round, names, random));
       report(await baseline.compare());
       log(`round ${round}: ${baseline.summary()}`);
+      log(`round ${round}: ${await describeMemory(cluster)}`);
     }
     await rest(cluster);
     return round - from;
@@ -84,7 +97,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void cleanU
 try {
   const cluster = await startCluster(
     { teardown: (handler) => handlers.push(handler) },
-    values.dist && resolve(values.dist),
+    { dist: values.dist && resolve(values.dist), smallCaches: true },
   );
   handlers.push(async () => {
     for (const { role, node } of cluster.hosts) cpSync(node.log, `build/ageing/${role}.log`);
