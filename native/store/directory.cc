@@ -34,6 +34,7 @@ rocksdb::Status SyncDirectory(const std::string& path) {
 }
 
 constexpr const char* kActive = "/active";
+constexpr const char* kReplaced = "/replaced";
 
 rocksdb::Status ListStates(const std::string& path, std::vector<std::string>* names) {
   std::error_code error;
@@ -42,6 +43,17 @@ rocksdb::Status ListStates(const std::string& path, std::vector<std::string>* na
     if (name.starts_with("state-")) names->push_back(name);
   }
   return error && error.value() != ENOENT ? SystemError(path, error.value()) : rocksdb::Status::OK();
+}
+
+/// Whether a RocksDB directory may hold more than an interrupted creation leaves: one short record in its write-ahead log.
+bool MayHaveData(const std::string& directory) {
+  if (HasSyncMark(directory)) return true;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
+    std::filesystem::path extension = entry->path().extension();
+    if (extension == ".sst" || (extension == ".log" && entry->file_size(error) > 4096)) return true;
+  }
+  return static_cast<bool>(error);
 }
 
 }  // namespace
@@ -92,8 +104,12 @@ rocksdb::Status FindActive(const std::string& path, std::string* name, bool* rew
   if (!status.ok() && !*rewrite) return status;
   std::vector<std::string> states;
   if (rocksdb::Status listed = ListStates(path, &states); !listed.ok()) return listed;
-  bool only_one = states.size() == 1 && HasSyncMark(path + "/" + states[0]);
+  bool only_one = states.size() == 1 && MayHaveData(path + "/" + states[0]);
   if (status.ok()) {
+    while (::access((path + "/" + *name + kReplaced).c_str(), F_OK) == 0) {
+      *name = NextStateName(*name);
+      *rewrite = true;
+    }
     if (std::find(states.begin(), states.end(), *name) != states.end()) return status;
     return rocksdb::Status::Corruption("the file `active` names " + *name + ", which is missing" +
                                        (only_one ? "; if " + states[0] + " is up to date, remove that file" : ""));
@@ -104,6 +120,12 @@ rocksdb::Status FindActive(const std::string& path, std::string* name, bool* rew
   }
   bool unused = states.empty() || (states.size() == 1 && states[0] == NextStateName(""));
   return status.IsCorruption() || unused ? status : rocksdb::Status::Corruption("the file `active` is missing");
+}
+
+bool MayBeActive(const std::string& directory) {
+  std::filesystem::path state(directory);
+  std::string name;
+  return !ReadActive(state.parent_path().string(), &name).ok() || name == state.filename().string();
 }
 
 rocksdb::Status WriteActive(const std::string& path, const std::string& name) {
@@ -119,6 +141,12 @@ rocksdb::Status WriteActive(const std::string& path, const std::string& name) {
   if (failed != 0) return SystemError(temporary, failed);
   if (::rename(temporary.c_str(), (path + kActive).c_str()) != 0) return SystemError(path + kActive, errno);
   return SyncDirectory(path);
+}
+
+void MarkReplaced(const std::string& directory) {
+  // `active` alone is enough unless it is damaged too, so a failure stops nothing.
+  int fd = ::open((directory + kReplaced).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd >= 0) ::close(fd);
 }
 
 std::string NextStateName(const std::string& name) {

@@ -194,7 +194,7 @@ rocksdb::Status SnapshotWriter::Finish(const HardState& hard_state, int64_t skip
 void SnapshotWriter::Abort() {
   database_.reset();
   // A leftover is removed by the next installation or start.
-  if (!directory_.empty()) RemoveDirectory(directory_).PermitUncheckedError();
+  if (!directory_.empty() && !MayBeActive(directory_)) RemoveDirectory(directory_).PermitUncheckedError();
   directory_.clear();
 }
 
@@ -226,6 +226,7 @@ rocksdb::Status Store::SwitchTo(const std::string& directory) {
   }
   std::shared_ptr<Database> old = this->database();
   std::string old_directory = active_directory_;
+  MarkReplaced(old_directory);
   active_directory_ = directory;
   int64_t revision = loaded.state.revision;
   Adopt(std::move(database), &loaded);
