@@ -11,7 +11,7 @@ import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
-import { isWholePair } from '../pki/damaged-keys.ts';
+import { isSignedByOneOf, isWholePair } from '../pki/damaged-keys.ts';
 import { type AgentLeafName, agentLeafRows } from '../pki/layout.ts';
 import { checkIntervalMs, livePair, RenewalNews } from '../pki/live-pki.ts';
 import { isDue, lifetimeOf, readCa, readPair } from '../pki/pki.ts';
@@ -59,7 +59,23 @@ function read(directory: string): Held {
       throw new Error(`${join(directory, name)}.crt or .key is damaged: put it back from a backup, or ${rejoinAdvice}`);
     return [name, pair];
   });
-  return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readCa(directory, 'ca') };
+  try {
+    return { pairs: Object.fromEntries(pairs) as Held['pairs'], ca: readCa(directory, 'ca') };
+  } catch (cause) {
+    throw new Error(
+      `${join(directory, 'ca.crt')} is missing or damaged: put it back from a backup, or ${rejoinAdvice}`,
+      { cause },
+    );
+  }
+}
+
+/** Only a server can tell whether such certificates still work, so the node goes on. */
+function logMismatches(directory: string, { pairs, ca }: Held, logger: Logger): void {
+  for (const [name, { cert }] of Object.entries(pairs))
+    if (!isSignedByOneOf(ca, cert))
+      logger.error(
+        `${join(directory, name)}.crt does not match ${join(directory, 'ca.crt')}, so one is damaged or an older copy: put it back from a backup, or ${rejoinAdvice}`,
+      );
 }
 
 async function renewAt(
@@ -99,6 +115,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
   const { logger } = options;
   const directory = join(options.dataDir, 'pki');
   let current = read(directory);
+  logMismatches(directory, current, logger);
   const own = (): X509Certificate => new X509Certificate(current.pairs.kubelet.cert);
   const news = new RenewalNews(logger);
   let stepDone = '';

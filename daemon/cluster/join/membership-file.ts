@@ -4,6 +4,7 @@ import type { Config } from '../../config/options.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { writeSecretFile } from '../pki/pki.ts';
+import { checksumOf } from '../state-file.ts';
 
 /** Settings that are the cluster's, not the node's: a node that joins takes them over. */
 export type ClusterConfig = Pick<
@@ -37,14 +38,33 @@ export interface Membership {
 
 const fileOf = (dataDir: string): string => join(dataDir, 'cluster.json');
 
+/** Covers only what no release changes after the join: earlier ones keep the checksum when they rewrite the file. */
+function checksumOfFixed({ role, nodeName, settings, joinPort, apiAddress, disable }: Membership): string {
+  const withoutSecondFamily = Object.entries(settings).map(([name, value]) => [name, String(value).split(',')[0]]);
+  return checksumOf([role, nodeName, withoutSecondFamily, joinPort, apiAddress, disable]);
+}
+
+function parseMembership(text: string): Membership {
+  const { checksum, ...membership } = JSON.parse(text) as Membership & { checksum?: string };
+  if (checksum === undefined) return membership;
+  if (checksum !== checksumOfFixed(membership))
+    throw new Error('its checksum is wrong; remove that field after an edit');
+  if (!membership.apiServers?.every((url) => url.startsWith('https://') && URL.canParse(url)))
+    throw new Error('apiServers is no list of URLs');
+  if (membership.store !== undefined && !/^\d+$/.test(membership.store.clusterId)) throw new Error('it names no store');
+  return membership;
+}
+
 /** Undefined on a node that has joined none: it has, or will make, a cluster of its own. */
 export function readMembership(dataDir: string): Membership | undefined {
   const file = fileOf(dataDir);
   if (!existsSync(file)) return undefined;
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as Membership;
+    return parseMembership(readFileSync(file, 'utf8'));
   } catch (error) {
-    throw new Error(`${file} is damaged (${errorMessage(error)}): repair it, or ${rejoinAdvice}`);
+    throw new Error(
+      `${file} is damaged (${errorMessage(error)}): repair it, or ${rejoinAdvice}. On the only server, restore a snapshot`,
+    );
   }
 }
 
@@ -71,5 +91,7 @@ export function changeMembership(
 }
 
 export function writeMembership(dataDir: string, membership: Membership): void {
-  writeSecretFile(fileOf(dataDir), `${JSON.stringify(membership, undefined, 2)}\n`);
+  // As it will be read: JSON drops what is undefined.
+  const checksum = checksumOfFixed(JSON.parse(JSON.stringify(membership)));
+  writeSecretFile(fileOf(dataDir), `${JSON.stringify({ checksum, ...membership }, undefined, 2)}\n`);
 }

@@ -2,7 +2,7 @@
 import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { publicKeysOf } from '../../transport/tls/bundle.ts';
+import { certificatesOf, publicKeysOf } from '../../transport/tls/bundle.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import { hasServed } from '../has-served.ts';
 
@@ -20,6 +20,19 @@ function signsFor(key: string, certificateOrPublicKey: string): boolean {
 }
 
 export const isWholePair = ({ cert, key }: KeyPair): boolean => signsFor(key, cert);
+
+/** Whether an intact CA of the bundle has signed the certificate. */
+export function isSignedByOneOf(bundle: string, pem: string): boolean {
+  try {
+    const certificate = new X509Certificate(pem);
+    const isIntact = (ca: X509Certificate): boolean => ca.subject !== ca.issuer || ca.verify(ca.publicKey);
+    return certificatesOf(bundle).some(
+      (ca) => isIntact(ca) && certificate.checkIssued(ca) && certificate.verify(ca.publicKey),
+    );
+  } catch {
+    return false; // One of them does not parse.
+  }
+}
 
 /** Call it before a pair of the cluster's key files is created. Throws unless this is a first start, and neither file exists. */
 export function refuseLostKeys(dataDir: string, files: readonly string[]): void {
