@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import t from 'tap';
+import { until } from '../lib/testing/eventually.ts';
 import { bootstrapEntries } from './bootstrap.ts';
 import type { DiskEntry } from './disk-log.ts';
 import { RaftDriver } from './driver.ts';
@@ -56,7 +57,10 @@ class FakeDisk implements ReplicaDisk {
   }
 }
 
-async function single(disk: FakeDisk): Promise<{ driver: RaftDriver; events: EventEmitter; applied: () => number }> {
+async function single(
+  disk: FakeDisk,
+  options = {},
+): Promise<{ driver: RaftDriver; events: EventEmitter; applied: () => number }> {
   if (disk.entries.length === 0)
     await disk.appendLog(bootstrapEntries([{ id: 1, context: undefined }]), { term: 1, vote: 0n, commit: 1 });
   const events = new EventEmitter();
@@ -79,6 +83,7 @@ async function single(disk: FakeDisk): Promise<{ driver: RaftDriver; events: Eve
     onConfig: () => {},
     describeChange: () => [],
     onFatal: (error) => events.emit('fatal', error),
+    ...options,
   });
   return { driver, events, applied: () => applied };
 }
@@ -287,4 +292,27 @@ t.test('a single member has no timer, until its disk is full or another member i
 
   await driver.changeMembers('a', { transition: 'auto', steps: [{ type: 'addLearner', id: 2 }] }, undefined);
   t.equal(timers(), others + 1);
+});
+
+t.test('a leader whose disk hangs hands over, though its heartbeats go on', async (t) => {
+  const ids = [1, 2, 3];
+  const disks = ids.map(() => new FakeDisk());
+  const members = bootstrapEntries(ids.map((id) => ({ id, context: undefined })));
+  for (const disk of disks) await disk.appendLog(members, { term: 1, vote: 0n, commit: ids.length });
+  const send = (messages) => {
+    for (const one of messages) setImmediate(() => drivers[one.to - 1].receive([one]));
+  };
+  const start = (id) => single(disks[id - 1], { id, transport: { send }, heartbeatInterval: 20, electionTimeout: 200 });
+  const drivers = (await Promise.all(ids.map(start))).map(({ driver }) => driver);
+  for (const driver of drivers) driver.start();
+  const leaderBut = (old) => until(() => drivers.find((one) => one !== old && one.node.raft.role === 'leader'));
+  const first = await leaderBut(undefined);
+  const disk = disks[drivers.indexOf(first)];
+  const recovery = new EventEmitter();
+  const recovered = once(recovery, 'done');
+  disk.appendLog = (...args) => recovered.then(() => FakeDisk.prototype.appendLog.apply(disk, args));
+  first.propose([Buffer.from('1')]);
+  t.not(await leaderBut(first), first);
+  recovery.emit('done');
+  await Promise.all(drivers.map((driver) => driver.stop()));
 });

@@ -13,6 +13,7 @@ import { ReadRounds } from './read-rounds.ts';
 import type { ReplicaDisk } from './replica-disk.ts';
 import { Slowness } from './slowness.ts';
 import type { PeerHandler, PeerTransport, ReceivedSnapshot } from './transport.ts';
+import { WriteTimes } from './write-times.ts';
 
 /** How a member stands; given to the outside on every change. */
 export interface MemberState {
@@ -38,8 +39,8 @@ export interface DriverOptions extends ApplierEvents {
   /** Linearizable reads asked for with these numbers may be answered from the local state now. */
   onReadable(reads: readonly number[]): void;
   onState(state: MemberState): void;
-  /** A write to the log has taken so long until it was on disk. */
-  onSynced?(milliseconds: number): void;
+  /** A write to the log has taken so long until it was on disk, with this hard state. */
+  onSynced?(milliseconds: number, hardState: Pick<HardState, 'term' | 'commit'>): void;
   /** Nothing can be done any more: the disk failed, or an invariant is broken. */
   onFatal(error: unknown): void;
 }
@@ -50,7 +51,7 @@ const compactionSlack = 4;
 /** Heartbeats in a row that a leader may miss before it counts as silent. */
 const silentHeartbeats = 3;
 
-/** Election timeouts between two attempts of a leader with a full disk to hand over. Each holds up writes for at most one. */
+/** Election timeouts between two attempts of a leader with a failing disk to hand over. Each holds up writes for at most one. */
 const handOverBackOff = 10;
 
 /**
@@ -65,6 +66,7 @@ export class RaftDriver implements PeerHandler {
   readonly #proposals: ProposalQueue;
   readonly #reads: ReadRounds;
   readonly #budget: DiskBudget;
+  readonly #writeTimes: WriteTimes;
   /** A Ready whose entries do not fit on the disk. Like a slow write, it holds up acknowledgements but not heartbeats. */
   #stalled: Ready | undefined;
   #nextHandOver = 0;
@@ -117,6 +119,7 @@ export class RaftDriver implements PeerHandler {
     });
     this.#proposals = new ProposalQueue(this.node, options.proposalNumber);
     this.#budget = new DiskBudget(disk);
+    this.#writeTimes = new WriteTimes(options.electionTimeout);
     this.#slowness = new Slowness(options.electionTimeout);
     this.#reads = new ReadRounds(randomUUID(), this.node, (reads) => options.onReadable(reads));
     this.#lastTick = performance.now();
@@ -163,10 +166,10 @@ export class RaftDriver implements PeerHandler {
       .map(([id]) => id);
   }
 
-  /** A leader with a full disk would stop the whole cluster. It asks the others in turn, since theirs may be full too. */
-  #handOverIfFull(now: number): void {
+  /** A leader with a full, slow or hung disk holds up the whole cluster. It asks the others in turn, since theirs may fail too. */
+  #handOverIfDiskFails(now: number): void {
     if (this.node.raft.role !== 'leader' || now < this.#nextHandOver) return;
-    if (this.#stalled === undefined && !this.#budget.full) return;
+    if (this.#stalled === undefined && !this.#budget.full && !this.#writeTimes.isFailing(now)) return;
     const successors = this.#successors();
     if (successors.length === 0) return;
     this.#nextHandOver = now + handOverBackOff * this.#options.electionTimeout;
@@ -174,8 +177,9 @@ export class RaftDriver implements PeerHandler {
   }
 
   /** Raft tolerates lost messages. Without room, entries would pile up in memory, and the lead is better left where it is. */
-  #dropsForLackOfRoom({ type }: Message): boolean {
-    if (type === 'timeoutNow') return this.#stalled !== undefined || this.#budget.full;
+  #dropsForDisk({ type }: Message, now: number): boolean {
+    if (type === 'timeoutNow')
+      return this.#stalled !== undefined || this.#budget.full || this.#writeTimes.isSuspect(now);
     return this.#stalled !== undefined && (type === 'append' || type === 'propose');
   }
 
@@ -248,7 +252,7 @@ export class RaftDriver implements PeerHandler {
         this.#heard.set(message.from, now);
         if (this.#lastLeader === this.#options.id || this.#lastLeader === message.from)
           this.#slowness.heard(message.from, now);
-        if (!this.#dropsForLackOfRoom(message)) this.node.step(message);
+        if (!this.#dropsForDisk(message, now)) this.node.step(message);
       }
       if (this.node.raft.role !== 'leader') this.#proposeWaiting(now);
       this.#pump();
@@ -348,7 +352,7 @@ export class RaftDriver implements PeerHandler {
     for (let tick = 0; tick < ticks; tick++) this.node.tick();
     this.#proposeWaiting(now);
     this.#reads.retry(now);
-    this.#handOverIfFull(now);
+    this.#handOverIfDiskFails(now);
     if (this.#stalled !== undefined) this.#write(this.#stalled);
     this.#pump();
   }
@@ -381,12 +385,15 @@ export class RaftDriver implements PeerHandler {
     this.#stalled = this.#budget.claim(ready.entries, this.#applier.index) ? undefined : ready;
     if (this.#stalled !== undefined) return;
     const began = performance.now();
+    if (ready.snapshot === undefined) this.#writeTimes.began(began);
+    const { term, commit } = ready.hardState ?? this.node.raft.hardState();
     const written = ready.snapshot === undefined ? this.#append(ready) : this.#install(ready);
     this.#writing = written.then(
       () => {
         this.#busy = false;
+        this.#writeTimes.ended(performance.now());
         this.#guarded(() => {
-          if (ready.snapshot === undefined) this.#options.onSynced?.(performance.now() - began);
+          if (ready.snapshot === undefined) this.#options.onSynced?.(performance.now() - began, { term, commit });
           this.#finish(ready);
           this.#proposeWaiting(performance.now());
           this.#pump();

@@ -10,6 +10,9 @@ namespace balsa {
 
 namespace {
 
+/// Held during a write. A log's state changes only under this and its own lock, so that state() does not wait for a hung disk.
+std::mutex write_lock;
+
 constexpr size_t kStoredHeader = 4 + 8 + 4;
 constexpr size_t kPackedHeader = 24;
 
@@ -89,6 +92,7 @@ void PackEntry(const LogEntryView& entry, std::string* out) {
 }
 
 rocksdb::Status RaftLog::Open(Database* database) {
+  std::lock_guard<std::mutex> writer(write_lock);
   std::lock_guard<std::mutex> lock(lock_);
   database_ = database;
   state_ = LogState();
@@ -128,7 +132,7 @@ rocksdb::Status RaftLog::Open(Database* database) {
 }
 
 rocksdb::Status RaftLog::Append(const std::vector<LogEntryView>& entries, const HardState* hard_state) {
-  std::lock_guard<std::mutex> lock(lock_);
+  std::lock_guard<std::mutex> writer(write_lock);
   rocksdb::WriteBatch batch;
   LogState next = state_;
   if (!entries.empty()) {
@@ -153,6 +157,7 @@ rocksdb::Status RaftLog::Append(const std::vector<LogEntryView>& entries, const 
     batch.Put(database_->meta(), rocksdb::Slice(meta_key::kHardState), EncodeHardState(*hard_state));
   }
   rocksdb::Status status = database_->Write(&batch);
+  std::lock_guard<std::mutex> lock(lock_);
   if (status.ok()) state_ = next;
   return status;
 }
@@ -222,7 +227,7 @@ rocksdb::Status RaftLog::Compact(uint64_t index) {
                : rocksdb::Status::InvalidArgument("raft log compaction beyond its end, at " + std::to_string(index));
   }
   if (!status.ok()) return status;
-  std::lock_guard<std::mutex> lock(lock_);
+  std::lock_guard<std::mutex> writer(write_lock);
   if (index <= state_.compacted_index) return rocksdb::Status::OK();
   rocksdb::WriteBatch batch;
   std::string start;
@@ -232,6 +237,7 @@ rocksdb::Status RaftLog::Compact(uint64_t index) {
   batch.DeleteRange(database_->log(), LogKey(state_.compacted_index), LogKey(index + 1));
   status = database_->Write(&batch);
   if (status.ok()) {
+    std::lock_guard<std::mutex> lock(lock_);
     state_.compacted_index = index;
     state_.compacted_term = term;
   }

@@ -6,6 +6,7 @@ import { optionRowOf, type RestoredOptions, restoredOptionsName } from '../../co
 import { errorMessage } from '../../lib/errors.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { withoutRememberedOrder } from '../../local-path/rules/remembered-operations.ts';
+import { positionFileName } from '../../store/embedded/position-file.ts';
 import { fenceKey } from '../../store/fence-key.ts';
 import { restoreStore } from '../../store/snapshot/restore.ts';
 import type { DeleteRangeRequest, PutRequest } from '../../store/store.ts';
@@ -191,6 +192,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
   const names = [
     ...clusterState,
     'removed',
+    positionFileName,
     // With it, the next start would not create the keys that neither the snapshot nor this server has.
     ...(label?.keys.length || existsSync(join(dataDir, 'pki/ca.key')) ? [] : ['admin.kubeconfig']),
     rememberedSettingsName,

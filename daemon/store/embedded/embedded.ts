@@ -48,6 +48,8 @@ export interface EmbeddedStoreOptions {
   readonly dataDir: string;
   /** This member has run before, so a store that is absent was lost. */
   readonly mustExist?: boolean;
+  /** Outside `dataDir`: see position-file.ts. */
+  readonly positionFile?: string;
   readonly nodeName: string;
   /** What distinguishes a new cluster from others made of the same names; random if absent. All members must say the same. */
   readonly clusterToken?: string;
@@ -245,6 +247,7 @@ function threadSetup(
   const { logger, nodeName, peerListen } = options;
   return {
     dataDir: directory,
+    positionFile: options.positionFile,
     memberId: identity.memberId,
     clusterId: String(identity.clusterId),
     name: nodeName,

@@ -1,14 +1,17 @@
 // Opens a member's database and identity. Only a first start creates them: later, a missing file means damage.
 import { join } from 'node:path';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { recoveryAdvice, StoreDamagedError } from './failure.ts';
 import { type Identity, identityFileOf, loadIdentity, saveIdentity } from './identity.ts';
 import { type NativeStore, openStore } from './native.ts';
+import { readPosition } from './position-file.ts';
 
 export interface MemberOptions {
   readonly dataDir: string;
   /** This member has run before, so its store is never created. */
   readonly mustExist?: boolean;
+  readonly positionFile?: string;
   readonly quotaBytes?: number;
   readonly logger: Logger;
 }
@@ -18,7 +21,22 @@ export interface OpenMember {
   readonly identity: Identity;
 }
 
-function open({ dataDir, mustExist, quotaBytes, logger }: MemberOptions, newIdentity: () => Identity): OpenMember {
+/** The C library's words for EIO, ELOOP, EBADMSG and EUCLEAN, which is all that RocksDB passes on. */
+const unreadable = /Input\/output error|Too many levels of symbolic links|Bad message|Structure needs cleaning/;
+
+function refuseOlderCopy({ dataDir, positionFile }: MemberOptions, { native, identity }: OpenMember): void {
+  const reached = positionFile === undefined ? undefined : readPosition(positionFile, identity);
+  const { hardState } = native.logState();
+  if (reached === undefined || (hardState.term >= reached.term && hardState.commit >= reached.commit)) return;
+  throw new Error(
+    `${join(dataDir, 'db')} is an older copy: it ends at entry ${hardState.commit} of term ${hardState.term}, and this server had ` +
+      `confirmed entry ${reached.commit} of term ${reached.term}. Put the newer store back. Without it, run balsad rejoin <server> ` +
+      `--token <token>. On the only server, run balsactl snapshot restore --replace <file>, or remove ${positionFile} to go on with this copy`,
+  );
+}
+
+function open(options: MemberOptions, newIdentity: () => Identity): OpenMember {
+  const { dataDir, mustExist, quotaBytes, logger } = options;
   const known = loadIdentity(dataDir, logger);
   const identity = known ?? newIdentity();
   // The identity is saved after the database is created, so it proves that there was one.
@@ -27,6 +45,7 @@ function open({ dataDir, mustExist, quotaBytes, logger }: MemberOptions, newIden
   try {
     const file = identityFileOf(dataDir);
     if (known === undefined && native.logState().lastIndex > 0) throw new StoreDamagedError(`${file} is missing`);
+    refuseOlderCopy(options, { native, identity });
     if (saveIdentity(dataDir, identity) && known !== undefined)
       logger.warn(`${file} was missing or changed, and is restored from its copy: check the disk`);
     native.setIdentity(identity.clusterId, BigInt(identity.memberId));
@@ -42,6 +61,10 @@ export function openMember(options: MemberOptions, newIdentity: () => Identity):
   try {
     return open(options, newIdentity);
   } catch (error) {
-    throw error instanceof StoreDamagedError ? new StoreDamagedError(`${error.message}: ${recoveryAdvice}`) : error;
+    if (error instanceof StoreDamagedError) throw new StoreDamagedError(`${error.message}: ${recoveryAdvice}`);
+    if (!unreadable.test(errorMessage(error))) throw error;
+    throw new StoreDamagedError(
+      `${errorMessage(error)}: repair its file system with fsck. Failing that, ${recoveryAdvice}`,
+    );
   }
 }

@@ -9,6 +9,7 @@ import type { StoreFailure } from './failure.ts';
 /** What the store's thread is started with. */
 export interface RaftThreadSetup {
   readonly dataDir: string;
+  readonly positionFile?: string | undefined;
   readonly memberId: number;
   readonly clusterId: string;
   readonly name: string;

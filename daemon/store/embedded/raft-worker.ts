@@ -19,6 +19,7 @@ import { describeFailure } from './failure.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { encodeCommand, type NativeStore, openStore } from './native.ts';
 import { anyMine, proposalNumberOf } from './native-packing.ts';
+import { positionWriter } from './position-file.ts';
 import {
   type FromRaftThread,
   fsyncBounds,
@@ -138,10 +139,14 @@ class LocalMember {
   #createDriver(): RaftDriver {
     const setup = this.#setup;
     const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
+    const recordPosition = setup.positionFile ? positionWriter(setup.positionFile, setup, this.#logger) : undefined;
     return new RaftDriver({
       id: setup.memberId,
       disk: this.#store,
-      onSynced: (milliseconds) => fsyncs.observe(milliseconds / 1000),
+      onSynced: (milliseconds, position) => {
+        fsyncs.observe(milliseconds / 1000);
+        recordPosition?.(position);
+      },
       ...(this.#peers === undefined ? {} : { transport: this.#peers }),
       heartbeatInterval: setup.heartbeatInterval,
       electionTimeout: setup.electionTimeout,

@@ -1,11 +1,14 @@
 // Whichever one file of a store is damaged, the member has all its writes, its vote and its identity, or refuses and changes nothing.
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { contentsOf, eachDamage } from '../../../daemon/lib/testing/file-damage.ts';
 import { encodeCommand } from '../../../daemon/store/embedded/native.ts';
 import { openMember } from '../../../daemon/store/embedded/open-member.ts';
+import { positionWriter, readPosition } from '../../../daemon/store/embedded/position-file.ts';
 import { encodePut } from '../../../daemon/store/etcd-messages.ts';
 
 t.setTimeout(600_000);
@@ -94,4 +97,43 @@ t.test('only a first start creates a store, also after an interrupted one', asyn
   mkdirSync(join(dataDir, 'db/state-000001'), { recursive: true });
   writeFileSync(join(dataDir, 'db/state-000001/CURRENT'), '');
   t.equal(closeWithState(open(dataDir)).keys, 0);
+});
+
+t.test('a database is not taken for an interrupted first start, whatever else is lost', async (t) => {
+  copyIntact();
+  for (const path of ['member.json', 'db/member-copy', 'db/active', 'db/state-000001/synced'])
+    rmSync(join(damaged, path));
+  t.throws(() => open(damaged), /member\.json is missing/);
+  cpSync(join(intact, 'member.json'), join(damaged, 'member.json'));
+  t.strictSame(closeWithState(open(damaged)), expected);
+});
+
+t.test('an older `active` does not bring a replaced database back', async (t) => {
+  copyIntact();
+  cpSync(join(intact, 'db/state-000001'), join(damaged, 'db/state-000002'), { recursive: true });
+  rmSync(join(damaged, 'db/state-000001'), { recursive: true });
+  cpSync(join(older, 'db/state-000001'), join(damaged, 'db/state-000001'), { recursive: true });
+  writeFileSync(join(damaged, 'db/state-000001/replaced'), '');
+  t.strictSame(closeWithState(open(damaged)), expected);
+});
+
+t.test('an older copy of the whole store is refused, by the position beside it', async (t) => {
+  const positionFile = join(root, 'position');
+  const record = async (member, position) => {
+    positionWriter(positionFile, member, logger)(position);
+    await until(() => isDeepStrictEqual(readPosition(positionFile, member), position));
+  };
+  const openCopy = () => closeWithState(open(damaged, { positionFile }));
+  copyIntact();
+  await record(expected.identity, { term: 3, commit: 3 });
+  t.strictSame(openCopy(), expected);
+  for (const later of [
+    { term: 4, commit: 3 },
+    { term: 3, commit: 4 },
+  ]) {
+    await record(expected.identity, later);
+    t.throws(openCopy, /is an older copy.*balsad rejoin.*snapshot restore.*or remove /);
+  }
+  await record({ ...expected.identity, clusterId: 5n }, { term: 9, commit: 9 });
+  t.strictSame(openCopy(), expected, 'a position from before a restore does not count');
 });
