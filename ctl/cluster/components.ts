@@ -1,6 +1,11 @@
 import { Metadata } from '@grpc/grpc-js';
 import { isFailing } from '../../daemon/apimachinery/balsa/component-report.ts';
-import type { Component, ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type {
+  Component,
+  ControlClient,
+  Member,
+  StatusResponse,
+} from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { askMembers, type OfServer, ofEveryServer } from './member-status.ts';
@@ -13,14 +18,22 @@ export interface ClusterComponents {
   readonly notReporting: readonly { readonly node: string; readonly reason: string }[];
 }
 
+/** All that is known of a server which does not answer. */
+const lastWordsOf = ({ diskFailure }: Member): Component[] | undefined =>
+  diskFailure === undefined ? undefined : [{ name: 'store', state: 'failed', restarts: 0, message: diskFailure }];
+
 /** The components of every node: as a server says them, or else as the Node has them. */
 export function clusterComponents(
   reply: StatusResponse,
   answers: ReadonlyMap<bigint, StatusResponse>,
 ): ClusterComponents {
-  const ofServers = ofEveryServer(reply, answers, (answer) => answer.components);
+  const silent = reply.members.filter(({ id }) => !answers.has(id));
+  const ofServers = [
+    ...ofEveryServer(reply, answers, (answer) => answer.components),
+    ...silent.flatMap((member) => lastWordsOf(member)?.map((one) => ({ server: member.name, ...one })) ?? []),
+  ];
   const asked = new Set(ofServers.map(({ server }) => server));
-  const down = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name || '-');
+  const down = silent.map(({ name }) => name || '-');
   const others = reply.nodes.filter(({ name }) => !asked.has(name) && !down.includes(name));
   const reported = others.flatMap(
     ({ name, componentReport }) => componentReport?.components.map((one) => ({ server: name, ...one })) ?? [],
@@ -68,5 +81,5 @@ export async function readServerComponents(client: ControlClient, flags?: Connec
   );
   const answers = flags ? await askMembers(flags, reply) : new Map([[reply.store?.memberId, reply]]);
   const asked = reply.members.filter(({ id }) => flags !== undefined || answers.has(id));
-  return new Map(asked.map(({ id, name }) => [name, answers.get(id)?.components]));
+  return new Map(asked.map((member) => [member.name, answers.get(member.id)?.components ?? lastWordsOf(member)]));
 }

@@ -5,6 +5,9 @@ import { inotifyRemedy } from './node/host-probes.ts';
 
 const { damagedState, inotifyExhausted } = messagePatterns.containerdStart;
 
+export const damagedRootRemedy = (root: string): string =>
+  `Move ${root} away and reboot. The cluster and its volumes stay; images are pulled again, and imported ones must be imported again`;
+
 /** `root` is containerd's root directory. */
 export function containerdStartError(error: unknown, root: string): unknown {
   const output = errorMessage(error);
@@ -13,8 +16,7 @@ export function containerdStartError(error: unknown, root: string): unknown {
   if (damagedState.test(output)) {
     const detail = reason ?? /^panic: .+|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';
     return new Error(
-      `containerd did not start: its database seems damaged, as after a power cut (${detail}). Move ${root} away and reboot. ` +
-        'The cluster and its volumes stay; images are pulled again, and imported ones must be imported again',
+      `containerd did not start: its database seems damaged, as after a power cut (${detail}). ${damagedRootRemedy(root)}`,
     );
   }
   if (reason === undefined) return error;

@@ -43,6 +43,10 @@ export interface KubeletOptions {
   readonly host: KubeletHost;
   /** Why no pod can start on this host. The node is NotReady while there is a reason. */
   readonly hostProblems?: () => Promise<readonly string[]>;
+  /** Set with Balsa's own containerd. */
+  readonly containerdRoot?: string | undefined;
+  /** Names a failing disk that pods need. The node then has DiskPressure, which keeps new pods away, but evicts none. */
+  readonly diskProblem?: () => string | undefined;
   /** Absent: no HTTPS server. */
   readonly serving?: ServingOptions;
   readonly administratorRoutes?: AdministratorRoutes | undefined;

@@ -9,10 +9,12 @@ import { changeRuntime } from './change-runtime.ts';
 import * as checkpoint from './checkpoint.ts';
 import { hasPool, isServer, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
+import { watchDisks } from './disks.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
 import { prepareNetworkEncryption } from './network-encryption.ts';
 import { waitForServer } from './offline.ts';
 import * as routes from './routes.ts';
+import { watchUnreadableFiles } from './unreadable-files.ts';
 
 /** The rows that prepare the host and start the container runtime. They need no API. */
 export const hostComponents = {
@@ -20,6 +22,15 @@ export const hostComponents = {
     when: (config) => (config.k3s?.notes.length ?? 0) > 0,
     start: (_, { config }) => config.k3s?.notes.map(({ source }) => source),
     warning: (sources) => `not honoured: ${sources?.join(', ')}; balsactl doctor on this node says why`,
+  }),
+  disks: on('any', {
+    onUncaught: 'report',
+    start: (_, { config, logger }) => watchDisks(config.dataDir, logger),
+    advisoryHealth: (disks) => disks.problem(),
+  }),
+  'data-files': on('any', {
+    start: (_, { config, logger }) => watchUnreadableFiles(config.dataDir, logger),
+    advisoryHealth: (files) => files.problem(),
   }),
   'network-guard': on('agent', { start: prepareNetworkEncryption }),
   'fallback-address': on('agent', { when: canUseFallbackAddress, start: holdFallbackAddress }),
@@ -89,7 +100,7 @@ export const agentComponents = {
     health: (policies) => policies.problem(),
   }),
   kubelet: on('agent', {
-    needs: ['access', 'addresses', 'containerd', 'cri-dockerd', 'checkpoint'],
+    needs: ['access', 'addresses', 'containerd', 'cri-dockerd', 'checkpoint', 'disks'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),
     children: (kubelet) => kubelet.troubledParts(),

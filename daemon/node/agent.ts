@@ -155,7 +155,7 @@ export async function kubeletOptions(
 }
 
 export async function startNodeKubelet(
-  needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'cri-dockerd' | 'checkpoint'>,
+  needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'cri-dockerd' | 'checkpoint' | 'disks'>,
   context: Context & Pick<NodeContext, 'later' | 'node' | 'settings' | 'restart'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
@@ -172,6 +172,8 @@ export async function startNodeKubelet(
     settingOverrides: () => context.settings.overrides(),
     componentReport: node.componentReport,
     hostProblems,
+    containerdRoot: needs.containerd && join(config.dataDir, 'containerd/root'),
+    diskProblem: needs.disks.podProblem,
     serving: access.serving,
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
     // A server takes these requests through its control API.

@@ -22,6 +22,7 @@ import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts'
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import type * as agent from './agent.ts';
 import type * as access from './agent-access.ts';
+import type { NodeDisks } from './disks.ts';
 import type { ImportHold } from './import-hold.ts';
 import type { Leader } from './leader.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
@@ -67,6 +68,7 @@ export interface NodeEnv {
 
 /** What rows give to the rows below. */
 export interface NodeParts {
+  disks: NodeDisks;
   containerd: Containerd | undefined;
   'cri-dockerd': CriDockerd | undefined;
   plugins: PluginHost | undefined;

@@ -30,6 +30,7 @@ import { checkNewClusterRanges } from './new-cluster-ranges.ts';
 import type { NodeEnv, NodeParts } from './node-env.ts';
 import { OfflineMode } from './offline.ts';
 import { OtherNetworkError } from './settings.ts';
+import { findOtherUnreadable, refuseUnreadableIdentity } from './unreadable-files.ts';
 import { keepYoungGenerationSmall, limitYoungGeneration } from './young-generation.ts';
 
 /** How long a stop waits for a start that is in flight; components with a table of their own give up sooner. */
@@ -84,6 +85,7 @@ export async function startNode(
   // `process_cpu_seconds_total` and its like: what every dashboard begins with.
   collectProcessMetrics(metrics);
   await unlessAborted(makePrivateDataDirectory(configured.dataDir, logger), stopping);
+  await unlessAborted(refuseUnreadableIdentity(configured.dataDir), stopping);
   refuseRemoved(configured.dataDir);
   claimDataFormat(configured.dataDir);
   checkStoreOptions(configured, logger);
@@ -133,7 +135,12 @@ export async function startNode(
       return start();
     }
   };
-  const env = await start();
+  const env = await start().catch(async (error: unknown) => {
+    // The process ends before the component `data-files` can say this.
+    const unreadable = stopping.aborted ? undefined : await findOtherUnreadable(config.dataDir);
+    if (unreadable !== undefined) logger.error(unreadable);
+    throw error;
+  });
   if (isServer) {
     limitYoungGeneration();
     countBuffersWithHeap();

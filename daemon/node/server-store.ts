@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { keepAddressRanges } from '../cluster/address-ranges.ts';
 import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
+import { leaveDiskFailureNote, removeDiskFailureNote } from '../cluster/disk-failure-note.ts';
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
 import { hasServed } from '../cluster/has-served.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
@@ -17,6 +18,7 @@ import { type LivePki, openPki } from '../cluster/pki/live-pki.ts';
 import { RemovedNodes, removedNodesFile } from '../cluster/pki/removed-nodes.ts';
 import { ServerRotation } from '../cluster/pki/rotation.ts';
 import { waitForQuorum } from '../cluster/quorum.ts';
+import { diskAdvice, faultOfError } from '../lib/disk-health.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
@@ -24,6 +26,7 @@ import { every } from '../lib/periodic.ts';
 import { ClonedMemberError } from '../store/embedded/cloned-member.ts';
 import { DivergedMemberError } from '../store/embedded/diverged-member.ts';
 import { type RunningStore, type StoreTls, startEmbeddedStore } from '../store/embedded/embedded.ts';
+import { positionFileName } from '../store/embedded/position-file.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { eitherOf } from '../transport/tls/renewals.ts';
@@ -109,8 +112,23 @@ async function startEmbedded(
       revocations: () => removedNodes.revocations,
       renewals: () => eitherOf(renewals, removedNodes.changes),
     });
+  const dataDir = join(config.dataDir, 'store');
+  let started: RunningStore | undefined;
+  const onFatal = (error: Error): void => {
+    const fault = faultOfError(error);
+    if (fault === undefined || started === undefined) exitWith(error, logger);
+    const { cert, key } = pki.leaves['etcd/healthcheck-client'];
+    void leaveDiskFailureNote(
+      started,
+      { cert, key, ca: pki.cas['etcd/ca'].cert },
+      `the disk of ${dataDir} ${fault} -> ${diskAdvice}`,
+    )
+      .catch((err: unknown) => logger.warn({ err }, 'cannot tell the other servers that the disk has failed'))
+      .finally(() => exitWith(error, logger));
+  };
   const running = await startEmbeddedStore({
-    dataDir: join(config.dataDir, 'store'),
+    dataDir,
+    positionFile: join(config.dataDir, positionFileName),
     mustExist: hasServed(config.dataDir) || membership?.store?.hasVoted === true,
     nodeName: config.nodeName,
     clientListen: {
@@ -127,13 +145,14 @@ async function startEmbedded(
       : { join: { ...membership.store, clusterId: BigInt(membership.store.clusterId) } }),
     // The API server compacts what it no longer needs.
     autoCompaction: 0,
-    onFatal: (error) => exitWith(error, logger),
+    onFatal,
     onRemoved: () => endRemoved(config.dataDir),
     logger,
   }).catch((error: unknown) => {
     const isFinal = error instanceof ClonedMemberError || error instanceof DivergedMemberError;
     throw isFinal ? new LeftClusterError(error.message) : error;
   });
+  started = running;
   onStop(() => running.stop());
   // The store's own port takes only a certificate that can write every key, which Prometheus should not have.
   if (running.alertMetrics) onStop(includeInApiMetrics(running.alertMetrics));
@@ -181,6 +200,7 @@ export async function joinQuorum(
       changeMembership(config.dataDir, { store: { ...membership.store, hasVoted: true } });
     }
     await waitForQuorum(store, logger, startup);
+    await removeDiskFailureNote(store, running.memberId);
   }
   // Servers that a reset has left behind may have a quorum among themselves: they must not serve the API or take its address.
   await checked;

@@ -11,6 +11,7 @@ import { IndexedCache } from '../../../daemon/client/indexed-cache.ts';
 import type { Informer } from '../../../daemon/client/informer.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lacksFirmRoom, NewLocalVolumes } from '../../../daemon/local-path/leader/scheduling/free-space.ts';
+import { disksOf } from '../../../daemon/local-path/rules/free-space.ts';
 import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { NodeInfo } from '../../../daemon/scheduler/node-info.ts';
 import { type Cycle, isRejection } from '../../../daemon/scheduler/plugin.ts';
@@ -191,6 +192,16 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
       text: `no volume can be bound or provisioned there for claim ${some(pod.claims)}`,
       next: "create a PersistentVolume of the claim's class, size and access modes",
     }),
+  ],
+  [
+    /failing disk/,
+    (_, { node }) =>
+      ((node && disksOf(node)) ?? [])
+        .filter(({ fault }) => fault !== undefined)
+        .map(({ directories, fault }) => ({
+          text: `the disk of ${some(directories)} ${fault}`,
+          next: 'repair that disk, or free space on it',
+        })),
   ],
   [/free storage for a volume of enforced size/, volumeRoomShortage],
   [

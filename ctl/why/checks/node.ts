@@ -6,6 +6,7 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Finding, isFault, type Step } from '../explanation.ts';
 import { uncordonCommand } from '../remedies.ts';
@@ -67,12 +68,16 @@ const words: Readonly<Record<string, Words>> = {
   }),
 };
 
+/** Such a disk is not short of space, and the component `disks` reports it. */
+const isFailingDisk = (type: string, message: string): boolean =>
+  type === 'DiskPressure' && message.endsWith(diskAdvice);
+
 const problems: Check<Node> = (node, walk) => {
   const { facts, start } = walk;
   const name = node.metadata.name ?? '';
   const bound = node === start ? facts.list(pods, { nodeName: name, quiet: true }) : undefined;
   return nodeProblems(node, bound)
-    .filter(({ type }) => type !== componentsCondition)
+    .filter(({ type, message }) => type !== componentsCondition && !isFailingDisk(type, message))
     .map((problem) => {
       const { type, isFault, message, since } = problem;
       const finding: Finding = {

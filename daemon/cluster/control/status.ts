@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type {
+  Member,
   Node as NodeReply,
   Plugins,
   StatusRequest,
@@ -18,6 +19,7 @@ import { resourcePath } from '../../client/resource-path.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import { flatMapInTimeSlices } from '../../lib/time-slices.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
+import { readDiskFailureNote } from '../disk-failure-note.ts';
 import { podsByNode } from '../pods-by-node.ts';
 import { failingChecks } from './readiness.ts';
 import type { RestCaller } from './rest-caller.ts';
@@ -125,6 +127,15 @@ async function storeStatus(running: ClusterStore): Promise<Pick<StatusResponse, 
   };
 }
 
+const withDiskFailures = ({ store }: ClusterStore, members: readonly Member[]): Promise<Member[]> =>
+  Promise.all(
+    members.map(async (member) => {
+      // A store that refuses reads says so in its own errors.
+      const diskFailure = await readDiskFailureNote(store, member.id).catch(() => undefined);
+      return diskFailure === undefined ? member : { ...member, diskFailure };
+    }),
+  );
+
 /** The workloads of the kinds that the caller may list. */
 async function controllersOf(caller: RestCaller, request: StatusRequest): Promise<Workload[]> {
   if (request.withoutWorkloads) return [];
@@ -174,12 +185,19 @@ export async function clusterStatus(
   const ofStore = await storeStatus(store);
   const isDown = isExternal(store) ? ofStore.members.length === 0 : ofStore.store?.leaderId === 0n;
   const why = isExternal(store) ? 'etcd does not answer' : 'the store has no leader';
-  const [listed, checks] = await Promise.all([
-    // A list would only time out.
-    isDown ? apiError('ServiceUnavailable', why) : workloads(caller, request),
-    failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
-  ]);
   const isAdministrator = caller.identity.groups.includes('system:masters');
+  // The API may wait for a failing disk for longer than a caller who asks every server for its components.
+  const isBrief =
+    isAdministrator &&
+    request.withoutWorkloads &&
+    components().some(({ name, state }) => name === 'disks' && state === 'unhealthy');
+  const [listed, checks] = isBrief
+    ? [apiError('ServiceUnavailable', "this server's disk fails"), []]
+    : await Promise.all([
+        // A list would only time out.
+        isDown ? apiError('ServiceUnavailable', why) : workloads(caller, request),
+        failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
+      ]);
   if (isApiError(listed) && !isAdministrator) throw listed;
   const { nodes, pods, controllers } = isApiError(listed) ? { nodes: [], pods: [], controllers: [] } : listed;
   const { unhealthyPods, unhealthyWorkloads, podsReplaced } = await judgeWorkloads(pods, controllers, Date.now());
@@ -189,6 +207,7 @@ export async function clusterStatus(
   return {
     version,
     ...ofStore,
+    ...(isAdministrator && !isExternal(store) && { members: await withDiskFailures(store, ofStore.members) }),
     failingChecks: checks,
     components: isAdministrator ? [...components()] : [],
     plugins: isAdministrator ? plugins() : undefined,

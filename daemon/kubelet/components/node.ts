@@ -6,8 +6,10 @@ import { VolumeRoom } from '../../local-path/node/disk/free-space-report.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
 import { findFileSystems } from '../node/file-systems.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
+import { orLastKnown } from '../node/last-known.ts';
 import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
+import type { NodeFacts } from '../node/node-status.ts';
 import type { Image } from '../runtime.ts';
 import { noFeatures } from '../runtime-features.ts';
 
@@ -21,6 +23,11 @@ export interface NodeParts {
   /** What the Node says of the kubelet's HTTPS server. */
   readonly port: number;
 }
+
+const withDiskProblem = (facts: NodeFacts, disk: string | undefined): NodeFacts =>
+  disk === undefined
+    ? facts
+    : { ...facts, pressures: { ...facts.pressures, disk: true }, pressureCauses: { ...facts.pressureCauses, disk } };
 
 /** The Node object and its Lease; rows further down start them. */
 export function createNodeParts(
@@ -52,13 +59,41 @@ export function createNodeParts(
   const room = isOnDisk
     ? new VolumeRoom({ dataDir: resolve(options.dataDir), thresholds, fileSystems, logger })
     : undefined;
+  const mayHang = (): boolean => options.diskProblem?.() !== undefined;
+  const readFacts = orLastKnown(async (): Promise<NodeFacts> => {
+    health.hostProblems = (await options.hostProblems?.()) ?? [];
+    const problem = await health.check();
+    // A runtime that is down has not lost its images.
+    if (health.runtimeAnswers) images = await runtime.listImages().catch(() => images);
+    if (health.runtimeAnswers) features = await context.runtimeFeatures(true).catch(() => features);
+    return {
+      addresses: [
+        ...hostIps.map((address) => ({ type: 'InternalIP', address })),
+        ...(options.externalIps ?? []).map((address) => ({ type: 'ExternalIP', address })),
+        { type: 'Hostname', address: nodeName },
+      ],
+      port,
+      info: systemInfo(runtimeVersion, kubernetesVersion),
+      resources: {
+        ...resources,
+        capacity: { ...resources.capacity, ...devices.count('all') },
+        allocatable: context.allocatable(),
+      },
+      images,
+      features: features.node,
+      pressures: health.pressures,
+      pressureCauses: health.pressureCauses,
+      volumesInUse: await storage.volumes.inUse(),
+      problem,
+    };
+  }, mayHang);
   const registration = new NodeRegistration({
     client,
     objects,
     nodeName,
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
-    room,
+    room: room && { annotationFor: orLastKnown(room.annotationFor.bind(room), mayHang) },
     annotations: options.nodeAnnotations ?? {},
     settingOverrides: options.settingOverrides,
     componentReport: options.componentReport,
@@ -69,33 +104,7 @@ export function createNodeParts(
     podRanges: context.podRanges,
     duplicates: options.offline === undefined ? duplicates : undefined,
     onNew: () => storage.renew(),
-    facts: async () => {
-      health.hostProblems = (await options.hostProblems?.()) ?? [];
-      const problem = await health.check();
-      // A runtime that is down has not lost its images.
-      if (health.runtimeAnswers) images = await runtime.listImages().catch(() => images);
-      if (health.runtimeAnswers) features = await context.runtimeFeatures(true).catch(() => features);
-      return {
-        addresses: [
-          ...hostIps.map((address) => ({ type: 'InternalIP', address })),
-          ...(options.externalIps ?? []).map((address) => ({ type: 'ExternalIP', address })),
-          { type: 'Hostname', address: nodeName },
-        ],
-        port,
-        info: systemInfo(runtimeVersion, kubernetesVersion),
-        resources: {
-          ...resources,
-          capacity: { ...resources.capacity, ...devices.count('all') },
-          allocatable: context.allocatable(),
-        },
-        images,
-        features: features.node,
-        pressures: health.pressures,
-        pressureCauses: health.pressureCauses,
-        volumesInUse: await storage.volumes.inUse(),
-        problem,
-      };
-    },
+    facts: async () => withDiskProblem(await readFacts(), options.diskProblem?.()),
   });
   const lease = new NodeLease(client, nodeName, () => registration.node?.metadata.uid, logger);
   const reportRoom = (): Promise<void> => {

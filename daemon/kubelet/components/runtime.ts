@@ -3,6 +3,7 @@ import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/r
 import { Mutex } from '../../lib/mutex.ts';
 import type { Cgroups } from '../container/cgroups.ts';
 import type { KubeletContext } from '../context.ts';
+import { describeDamage, reportingDamage } from '../damaged-runtime.ts';
 import { dockerRuntime } from '../docker/docker-runtime.ts';
 import { ContainerdStore } from '../images/containerd-store.ts';
 import { DurableLayers } from '../images/durable-layers.ts';
@@ -119,11 +120,16 @@ export async function openRuntime(
     scratchDirectory: join(options.dataDir, 'kubelet/image-imports'),
   });
   let adapted = withDurablePulls(cri, layers);
+  const root = options.containerdRoot;
+  if (root !== undefined) adapted = reportingDamage(adapted, root, logger);
   if (imageStore !== undefined) {
     const shipped = { runtime: cri, socket, layers, images: localImages(imagesDirectory()), logger };
     const importShipped = (): Promise<void> =>
       isContainerd ? importLocalImages(shipped) : loadLocalImages(shipped, imageStore);
-    await importShipped();
+    await importShipped().catch((cause: unknown) => {
+      const damage = root && describeDamage(cause, root);
+      throw damage ? new Error(damage, { cause }) : cause;
+    });
     const oneAtATime = new Mutex();
     // By name alone: with containerd's image store, Docker has other ids.
     const restoreImages = (): Promise<void> => oneAtATime.run(() => loadLocalImages(shipped, imageStore, () => true));

@@ -7,6 +7,7 @@ import type { Config } from '../../config/options.ts';
 import { isDisabled } from '../../config/parts.ts';
 import { dockerSocketOf, usesOwnContainerd } from '../../config/runtime-options.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
+import { diskAdvice } from '../../lib/disk-health.ts';
 import { isInUserNamespace } from '../../lib/id-maps.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { isInstalled } from '../../lib/program-path.ts';
@@ -86,7 +87,7 @@ const programCheck = (name: string, packageName: string): HostCheck => ({
 
 function diskProblem({ dataDir }: Config): HostProblem | undefined {
   const found = diskFault(join(dataDir, 'kubelet')) ?? diskFault(join(dataDir, 'containerd/root'));
-  return found ? { found, advice: 'find the cause with dmesg, then repair or replace the disk' } : undefined;
+  return found ? { found, advice: diskAdvice } : undefined;
 }
 
 const hostChecks: readonly HostCheck[] = [

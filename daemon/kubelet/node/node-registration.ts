@@ -55,7 +55,7 @@ export interface RegistrationOptions {
   readonly taints: readonly Taint[];
   readonly localPathRoot: string;
   /** Absent on a node that has no disk of its own. */
-  readonly room?: VolumeRoom | undefined;
+  readonly room?: Pick<VolumeRoom, 'annotationFor'> | undefined;
   readonly cloud: CloudOptions;
   readonly facts: () => Promise<NodeFacts>;
   readonly podRanges: PodRanges;

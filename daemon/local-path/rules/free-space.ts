@@ -16,6 +16,8 @@ export interface DiskRoom {
   readonly directories: readonly string[];
   /** What can be written before it is full or pods are evicted, to within `roomTolerance`. 0 if it does not answer. */
   readonly freeBytes: number;
+  /** Why it takes no new volume, such as `is read-only`. Only for a disk other than the kubelet's, which has DiskPressure. */
+  readonly fault?: string;
 }
 
 /** Undefined if the annotation is absent or damaged. */

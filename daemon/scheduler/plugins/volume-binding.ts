@@ -182,7 +182,7 @@ function volumeFilter(cycle: Cycle): NodeFilter | Rejection | undefined {
         const bindings = bindingsOn(cycle, claims, node);
         if ('reasons' in bindings)
           return unreachable ? { ...bindings, reasons: [...unreachable.reasons, ...bindings.reasons] } : bindings;
-        return unreachable ?? local?.whyNotEnforced(node, provisioned(bindings));
+        return unreachable ?? local?.whyNotOn(node, provisioned(bindings));
       },
       ...(local && { rank: (node: NodeInfo) => local.rank(node, provisioned(bindingsOn(cycle, claims, node))) }),
     }

@@ -28,6 +28,8 @@ const row = componentsOf<ClusterParts, NodeEnv>();
 
 /** Rows of a server that deal with its disk, other servers, or nodes that join. */
 const leftOut = [
+  'disks',
+  'data-files',
   'snapshots',
   'snapshot-schedule',
   'membership-check',

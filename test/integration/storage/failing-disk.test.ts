@@ -1,9 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { hostChecker } from '../../../daemon/kubelet/node/host-checks.ts';
+import { faultOfError, writeBlock, writeBlockIsolated, writeTimestamp } from '../../../daemon/lib/disk-health.ts';
+import { FailingDisk } from '../../harness/failing-disk.ts';
 
 const run = (program, ...args) => execFileSync(program, args, { encoding: 'utf8' }).trim();
 
@@ -25,4 +28,16 @@ for (const name of ['kubelet', 'containerd/root'])
       t.match(await problem(), `${directory} is read-only`);
     });
     await mounted(async () => t.equal(await problem(), undefined, 'until it is mounted again'));
+  });
+
+for (const write of [writeBlock, writeBlockIsolated, writeTimestamp])
+  await t.test(`${write.name} notices a frozen and a read-only disk`, async (t) => {
+    const disk = new FailingDisk(t, t.testdir(), 16);
+    disk.fail('hung');
+    const written = write(disk.directory);
+    t.equal(await Promise.race([written, delay(500, 'waits')]), 'waits');
+    disk.recover();
+    await written;
+    disk.fail('read-only');
+    t.equal(await write(disk.directory).catch(faultOfError), 'is read-only');
   });

@@ -26,7 +26,7 @@ function annotationsFor(free) {
   if (free === null) return { [localPathRootAnnotation]: '/v' };
   const disks = Object.entries<number>(typeof free === 'number' ? { '/v /other': free } : free).map(([paths, gib]) => ({
     directories: paths.split(' '),
-    freeBytes: gib * 2 ** 30,
+    ...(gib === 'hangs' ? { freeBytes: 2 ** 40, fault: gib } : { freeBytes: gib * 2 ** 30 }),
   }));
   return { [localPathRootAnnotation]: '/v', [volumeJobsAnnotation]: 'true', [roomAnnotation]: JSON.stringify(disks) };
 }
@@ -115,6 +115,13 @@ t.test('a node that is rolled back enforces no size, whatever its annotations st
   const { place } = await start(t, { 'rolled-back': 90 });
   t.match(await place('firm:5'), /^0\/1 nodes are available/);
   t.equal(await place('plain:5'), 'rolled-back');
+});
+
+t.test('a failing disk gets no new volume until it recovers', async (t) => {
+  const { place, report } = await start(t, { liked: { '/v': 9, '/other': 'hangs' } });
+  t.equal(await place('plain:1'), 'liked');
+  t.match(await place('other:1'), 'had a full or failing disk');
+  t.equal(await report('liked', { '/v': 9, '/other': 9 }), 'liked');
 });
 
 t.test('the one node with room is found among hundreds', async (t) => {

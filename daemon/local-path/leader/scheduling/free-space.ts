@@ -17,6 +17,7 @@ const fillingMs = 300_000;
 const measuringMs = 30_000;
 
 const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true);
+const failingDisk = rejection('node(s) had a full or failing disk for a new volume', true);
 const tooOld = rejection('node(s) run a release of Balsa that cannot enforce the size of a volume', true);
 
 /** The room that one volume is going to take. */
@@ -152,8 +153,15 @@ export class NewLocalVolumes {
     });
   }
 
-  /** Why one of `claims` cannot have its enforced size on the node. */
-  whyNotEnforced(info: NodeInfo, claims: readonly PersistentVolumeClaim[]): Rejection | undefined {
+  /** Why one of `claims` cannot have its volume, or its enforced size, on the node. */
+  whyNotOn(info: NodeInfo, claims: readonly PersistentVolumeClaim[]): Rejection | undefined {
+    const isFaulty = ({ fault }: DiskRoom): boolean => fault !== undefined;
+    if (
+      info.node &&
+      disksOf(info.node)?.some(isFaulty) &&
+      this.demandsOn(info, claims).some(({ disk }) => isFaulty(disk))
+    )
+      return failingDisk;
     if (!claims.some((claim) => this.#classes.get(claim)?.parameters?.[enforceSizeParameter] === 'true'))
       return undefined;
     if (info.node === undefined || !runsVolumeJobs(info.node)) return tooOld;

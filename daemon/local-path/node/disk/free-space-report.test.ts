@@ -17,6 +17,9 @@ function setUp(free: Record<string, number>, classPaths: string[]) {
     fileSystems: async () => ({ node: '/data/kubelet' }),
     logger: createLogger('test', 'silent'),
     now: () => state.ms,
+    async write(path) {
+      if (path.endsWith('read-only')) throw new Error('Read-only file system');
+    },
     async freeSpaceAt(path) {
       const disk = path.split('/')[1];
       if (free[disk] === undefined) throw new Error('EIO');
@@ -30,7 +33,7 @@ function setUp(free: Record<string, number>, classPaths: string[]) {
     if (text !== undefined) [state.annotations[roomAnnotation], state.writes] = [text, state.writes + 1];
     return disksOf(node())?.map(({ directories, freeBytes }) => `${directories.join(' ')}: ${freeBytes / GiB}`);
   };
-  return { state, report };
+  return { state, report, faults: () => disksOf(node()).map(({ fault }) => fault) };
 }
 
 t.test('each disk is reported once, less what eviction keeps free; one that fails has no room', async (t) => {
@@ -59,4 +62,15 @@ t.test('a directory that is yet to be made has the disk of its nearest parent', 
   const { disk } = await freeSpaceAt(directory);
   t.has(await freeSpaceAt(join(directory, 'not yet/made')), { disk, capacityBytes: blocks * bsize });
   await t.rejects(freeSpaceAt(join(directory, 'file/below')), /Not a directory/);
+});
+
+t.test("a full or read-only disk is reported as such, unless it is the kubelet's", async (t) => {
+  const free = { data: 0, big: 70, small: 0 };
+  const { report, faults } = setUp(free, ['/big/read-only', '/small']);
+  await report();
+  await report();
+  t.strictSame(faults(), [undefined, 'is read-only', 'is full']);
+  free.small = 0.002;
+  await report();
+  t.strictSame(faults(), [undefined, 'is read-only', undefined]);
 });

@@ -5,6 +5,8 @@ import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
 import type { FileSystems } from '../../../kubelet/node/eviction-signals.ts';
 import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../kubelet/node/free-space.ts';
 import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { addHealthCheck } from '../../../lib/components/health-checks.ts';
+import { DiskHealth, diskAdvice, writeTimestamp } from '../../../lib/disk-health.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { classPathsOf, type DiskRoom, disksOf, roomTolerance } from '../../rules/free-space.ts';
 import { defaultVolumesDirectory, isDefaultElsewhere } from './directories.ts';
@@ -18,6 +20,8 @@ const minIntervalMs = 2000;
 /** Room counts once it has been free for this long, so that files which come and go cause no writes. */
 const steadyMs = 25_000;
 const minChangeBytes = 8 << 20;
+const fullBelowBytes = 1 << 20;
+const isFull = 'is full';
 
 export interface VolumeRoomOptions {
   readonly dataDir: string;
@@ -25,6 +29,7 @@ export interface VolumeRoomOptions {
   readonly fileSystems: () => Promise<FileSystems>;
   readonly logger: Logger;
   readonly freeSpaceAt?: typeof freeSpaceAt;
+  readonly write?: (directory: string) => Promise<void>;
   readonly now?: () => number;
 }
 
@@ -37,19 +42,26 @@ interface Directory {
   readings: readonly Reading[];
   /** Set during a measurement. Resolves when the status has waited enough for it. */
   waiting?: Promise<unknown> | undefined;
+  health?: DiskHealth;
 }
 
-const isClose = (told: DiskRoom | undefined, { directories, freeBytes }: DiskRoom): boolean =>
+const isClose = (told: DiskRoom | undefined, { directories, freeBytes, fault }: DiskRoom): boolean =>
   told?.directories.join('\0') === directories.join('\0') &&
+  told.fault === fault &&
   Math.abs(told.freeBytes - freeBytes) <= Math.max(minChangeBytes, told.freeBytes * roomTolerance);
+
+const describeFault = ({ directories, fault }: DiskRoom): string =>
+  `the disk of the volumes in ${directories.join(', ')} ${fault} -> ${fault === isFull ? 'delete files, or move a volume' : diskAdvice}`;
 
 export class VolumeRoom {
   readonly #options: Required<VolumeRoomOptions>;
   #directories = new Map<string, Directory>();
   #isOutdated = false;
+  #faulty: readonly DiskRoom[] = [];
 
   constructor(options: VolumeRoomOptions) {
-    this.#options = { freeSpaceAt, now: () => performance.now(), ...options };
+    this.#options = { freeSpaceAt, write: writeTimestamp, now: () => performance.now(), ...options };
+    addHealthCheck(options.logger, { problem: () => this.#faulty.map(describeFault).join('; ') || undefined });
   }
 
   /** The next report measures again, however recent the last one is. */
@@ -60,6 +72,7 @@ export class VolumeRoom {
   /** The Node's annotation as it should be; undefined if the one that it has is close enough. */
   async annotationFor(node: Node): Promise<string | undefined> {
     const disks = await this.#measure(classPathsOf(node));
+    this.#faulty = disks.filter(({ fault }) => fault !== undefined);
     const told = disksOf(node);
     const isTold = told?.length === disks.length && disks.every((disk, index) => isClose(told[index], disk));
     return isTold ? undefined : JSON.stringify(disks);
@@ -91,9 +104,22 @@ export class VolumeRoom {
       );
       const availableBytes = Math.min(...readings.map((reading) => reading.availableBytes));
       const freeBytes = Math.max(0, Math.floor(availableBytes - keptBytes));
-      disks.set(disk, { directories: [...(disks.get(disk)?.directories ?? []), path], freeBytes });
+      const isOtherDisk = diskAt(node) !== undefined && disk !== diskAt(node);
+      const fault = disks.get(disk)?.fault ?? (isOtherDisk ? this.#faultOf(path, directories.get(path)!) : undefined);
+      disks.set(disk, {
+        directories: [...(disks.get(disk)?.directories ?? []), path],
+        freeBytes,
+        ...(fault && { fault }),
+      });
     }
     return [...disks.values()];
+  }
+
+  #faultOf(path: string, directory: Directory): string | undefined {
+    directory.health ??= new DiskHealth(() => this.#options.write(path));
+    directory.health.check();
+    const { capacityBytes, availableBytes } = directory.readings[0]!;
+    return directory.health.fault ?? (capacityBytes > 0 && availableBytes < fullBelowBytes ? isFull : undefined);
   }
 
   #refresh(path: string, directory: Directory, read: typeof freeSpaceAt): Promise<unknown> | undefined {

@@ -93,7 +93,11 @@ export async function generationOnDisk(path: string, signal?: AbortSignal): Prom
 export const inspectVolume = ({ path }: LocalPath, signal?: AbortSignal): Promise<VolumeOnDisk> =>
   inspect(path, signal).catch((error: NodeJS.ErrnoException) => {
     if (typeof error.code !== 'string' || signal?.aborted) throw error;
-    return { generation: 0, isCurrent: false, problem: `cannot be read (${error.code})` };
+    return {
+      generation: 0,
+      isCurrent: false,
+      problem: `cannot be read (${error.code}), so its file system may need fsck`,
+    };
   });
 
 /** Why a directory is not the volume of that generation; undefined if it is. Generation 0 takes any directory. */

@@ -1,0 +1,95 @@
+// Finds out whether a disk is read-only, failing, slow or hung, by a small write through to it.
+import { constants, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { argv } from './argv.ts';
+import { errorMessage } from './errors.ts';
+import { runProgram } from './run-program.ts';
+
+const intervalMs = 15_000;
+const hungAfterMs = 20_000;
+const slowWriteMs = 1000;
+/** Fewer slow writes in a row are a busy moment. */
+const slowWritesInRow = 4;
+
+export const diskAdvice = 'find the cause with dmesg, then repair or replace the disk';
+
+/** The words of Node and of coreutils. Other errors, such as a missing directory or a share's refusal, say nothing of the disk. */
+const errorFaults: readonly (readonly [RegExp, string])[] = [
+  [/read-only file system/i, 'is read-only'],
+  [/i\/o error|input\/output error/i, 'fails with I/O errors'],
+];
+
+export const faultOfError = (error: unknown): string | undefined =>
+  errorFaults.find(([words]) => words.test(errorMessage(error)))?.[1];
+
+export const writeCheckFileIn = (directory: string): string => join(directory, 'write-check');
+
+/** Overwrites one block in place, which does not wait for other programs' writes in the journal. A hung disk holds one thread of the pool. */
+export const writeBlock = (directory: string): Promise<void> =>
+  writeFile(writeCheckFileIn(directory), Buffer.alloc(4096), {
+    flag: constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC,
+    mode: 0o600,
+  });
+
+/** A program that hangs is the sign, so it has no real timeout. */
+const run = (program: string, args: readonly string[]): Promise<unknown> =>
+  runProgram(program, args, { env: { ...process.env, LC_ALL: 'C' }, timeoutMs: 2 ** 31 - 1 });
+
+/** The same in a process of its own, where it does not queue behind the writes to another disk. */
+export async function writeBlockIsolated(directory: string): Promise<void> {
+  await run('dd', [
+    'if=/dev/zero',
+    `of=${writeCheckFileIn(directory)}`,
+    'bs=4096',
+    'count=1',
+    'conv=notrunc,fdatasync',
+  ]);
+}
+
+/** For a user's directory, which may be on a share and gets no file. */
+export async function writeTimestamp(directory: string): Promise<void> {
+  await run('touch', argv`-c -- ${directory}`);
+  await run('sync', argv`-- ${directory}`);
+}
+
+/** Counts only the time in which this thread waits, so that a busy thread is not taken for a slow disk. */
+const idleMs = (): number => performance.nodeTiming.idleTime;
+
+export class DiskHealth {
+  readonly #write: () => Promise<void>;
+  readonly #now: () => number;
+  #startedAt = Number.NEGATIVE_INFINITY;
+  #isWriting = false;
+  #slowWrites = 0;
+  #errorFault: string | undefined;
+
+  constructor(write: () => Promise<void>, now: () => number = idleMs) {
+    this.#write = write;
+    this.#now = now;
+  }
+
+  /** Completes the sentence "the disk ...". Undefined while the disk works. */
+  get fault(): string | undefined {
+    if (this.#isWriting && this.#now() - this.#startedAt >= hungAfterMs) return 'hangs';
+    return (
+      this.#errorFault ?? (this.#slowWrites >= slowWritesInRow ? 'is slow: each write takes over a second' : undefined)
+    );
+  }
+
+  /** Call it every few seconds. It starts a write if one is due, and at each call while the disk is suspect. */
+  check(): void {
+    const isSuspect = this.#slowWrites > 0 || this.#errorFault !== undefined;
+    if (this.#isWriting || (!isSuspect && this.#now() - this.#startedAt < intervalMs)) return;
+    this.#isWriting = true;
+    this.#startedAt = this.#now();
+    const ended = (errorFault: string | undefined): void => {
+      this.#isWriting = false;
+      this.#errorFault = errorFault;
+      this.#slowWrites = this.#now() - this.#startedAt > slowWriteMs ? this.#slowWrites + 1 : 0;
+    };
+    this.#write().then(
+      () => ended(undefined),
+      (error: unknown) => ended(faultOfError(error)),
+    );
+  }
+}

@@ -1,0 +1,57 @@
+// Watches the disks of the data directory. The kubelet watches those that hold only volumes.
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { DiskHealth, diskAdvice, writeBlock, writeBlockIsolated } from '../lib/disk-health.ts';
+import { groupBy } from '../lib/group-by.ts';
+import type { Logger } from '../lib/logger.ts';
+import { every } from '../lib/periodic.ts';
+
+const checkIntervalMs = 5000;
+/** Each of these may be a disk of its own. */
+const podDirectories = ['kubelet', 'containerd/root'];
+const directories = [...podDirectories, 'store'];
+
+export interface NodeDisks {
+  problem(): string | undefined;
+  /** The same, of the disks that pods need. */
+  podProblem(): string | undefined;
+  stop(): Promise<void>;
+}
+
+interface Disk {
+  readonly names: readonly string[];
+  readonly health: DiskHealth;
+}
+
+/** Empty for a missing directory. One that cannot be read counts as a disk of its own. */
+function deviceOf(path: string): string {
+  try {
+    return String(statSync(path, { throwIfNoEntry: false })?.dev ?? '');
+  } catch {
+    return path;
+  }
+}
+
+export function watchDisks(dataDir: string, logger: Logger): NodeDisks {
+  const pathOf = (name: string): string => join(dataDir, name);
+  let disks: readonly Disk[] = [];
+  const write = (name: string): Promise<void> => (disks.length > 1 ? writeBlockIsolated : writeBlock)(pathOf(name));
+  const healthOf = new Map(directories.map((name) => [name, new DiskHealth(() => write(name))]));
+  let logged: string | undefined;
+  const problemOf = (wanted: readonly string[]): string | undefined => {
+    const faults = disks
+      .filter(({ names, health }) => health.fault !== undefined && names.some((name) => wanted.includes(name)))
+      .map(({ names, health }) => `the disk of ${names.map(pathOf).join(', ')} ${health.fault}`);
+    return faults.length === 0 ? undefined : `${faults.join('; ')} -> ${diskAdvice}`;
+  };
+  const timer = every(checkIntervalMs, { logger, isAligned: true }, () => {
+    const byDevice = groupBy(directories, (name) => deviceOf(pathOf(name)));
+    byDevice.delete('');
+    disks = [...byDevice.values()].map((names) => ({ names, health: healthOf.get(names[0]!)! }));
+    for (const { health } of disks) health.check();
+    const problem = problemOf(directories);
+    if (problem !== logged) logger[problem ? 'error' : 'info'](problem ?? 'the disks work again');
+    logged = problem;
+  });
+  return { problem: () => problemOf(directories), podProblem: () => problemOf(podDirectories), stop: timer.stop };
+}

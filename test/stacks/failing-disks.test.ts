@@ -1,0 +1,103 @@
+// Each disk of real nodes fails in each way, and recovers. The tests of eviction and of the store's reserve have the other full disks.
+
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { leaderOf } from '../chaos/chaos.ts';
+import { FailingDisk } from '../harness/failing-disk.ts';
+import { cutPower } from '../harness/reboot.ts';
+import { createTestNodes, eventually, requireRoot } from '../harness/test-node.ts';
+import { claim, deploymentWithClaim, inVolume } from '../harness/volumes.ts';
+
+requireRoot();
+t.setTimeout(3_600_000);
+const timeoutMs = 90_000;
+const words = { 'read-only': /is read-only/, slow: /is slow|hangs/, hung: /hangs/, full: /is full/ };
+
+const [agent, ...servers] = createTestNodes(t, 4);
+const diskOf = (node, name) => new FailingDisk(t, join(node.dataDir, name));
+const stores = new Map();
+const ofAgent = Object.fromEntries(
+  ['local-path', 'kubelet', 'containerd/root'].map((name) => [name, diskOf(agent, name)]),
+);
+const [first, ...others] = servers;
+const joining = async (role) => [`--join=${first.namespace.address}`, `--token=${await first.createToken(role)}`];
+
+await t.test('the nodes start', { timeout: 600_000 }, async () => {
+  for (const server of servers) server.configure('--role=server');
+  await first.start();
+  for (const server of others) await server.start(undefined, await joining('server'));
+  // A node that has a folder `store` does not join, so each store moves to its disk afterwards.
+  for (const server of servers) {
+    const [store, aside] = [join(server.dataDir, 'store'), join(server.directory, 'store')];
+    await server.stop();
+    renameSync(store, aside);
+    stores.set(server, diskOf(server, 'store'));
+    cpSync(aside, store, { recursive: true });
+    await server.start();
+  }
+  await agent.start(undefined, await joining('agent'));
+});
+
+/** Waits until the command fails, with a line that names the disk and its fault. */
+const untilNamed = (server, disk, fault, ...command) =>
+  eventually(
+    `${command.join(' ')} names ${disk.directory}`,
+    async () => {
+      const { code, stdout, stderr } = await server.balsactl(...command);
+      const isNamed = stdout.split('\n').some((line) => line.includes(disk.directory) && words[fault].test(line));
+      if (code !== 1 || !isNamed) throw new Error(stdout + stderr);
+      return true;
+    },
+    timeoutMs,
+    10_000,
+  );
+
+async function untilHealthy() {
+  const status = async () => {
+    const { code, stdout } = await first.balsactl('status');
+    return code === 0 || Promise.reject(new Error(stdout));
+  };
+  await eventually('the cluster is healthy', status, timeoutMs, 5000);
+}
+
+for (const fault of ['slow', 'hung', 'read-only'])
+  await t.test(`the leader's store is ${fault}`, { timeout: 600_000 }, async (t) => {
+    const leader = leaderOf(servers);
+    const [disk, other] = [stores.get(leader), servers.find((server) => server !== leader)];
+    t.teardown(() => disk.recover());
+    disk.fail(fault);
+    await eventually('it hands over', () => leaderOf(servers) !== leader, timeoutMs);
+    await eventually('a write', () => other.kubectl(['create', 'configmap', `${fault}-${Date.now()}`]));
+    t.ok(await untilNamed(other, disk, fault, 'status'));
+    t.ok(await untilNamed(other, disk, fault, 'why', `node/${leader.name}`));
+    disk.recover();
+    if (fault === 'read-only') {
+      await leader.kill();
+      disk.remount();
+      await leader.start();
+    }
+    await untilHealthy();
+  });
+
+for (const [name, disk] of Object.entries(ofAgent))
+  for (const fault of Object.keys(words).filter((one) => one !== 'full' || name === 'local-path'))
+    await t.test(`the agent's ${name} is ${fault}`, { timeout: 600_000 }, async (t) => {
+      const app = `${name.split('/')[0]}-${fault}`;
+      t.teardown(() => disk.recover());
+      disk.fail(fault);
+      t.ok(await untilNamed(first, disk, fault, 'status'));
+      t.ok(await untilNamed(first, disk, fault, 'why', `node/${agent.name}`));
+      await first.apply(claim(app), deploymentWithClaim(app));
+      const conditions = ['get', 'pods', `--selector=app=${app}`, '-o', 'jsonpath={.items[0].status.conditions}'];
+      t.match(await eventually('a decision', async () => (await first.kubectl(conditions)) || false), 'Unschedulable');
+      t.ok(await untilNamed(first, disk, fault, 'why', `deployment/${app}`));
+      disk.recover();
+      if (fault === 'read-only') {
+        await cutPower(agent);
+        for (const each of Object.values(ofAgent)) each.remount();
+        await agent.start();
+      }
+      t.equal(await inVolume(first, app, 'echo written > file; cat file'), 'written\n');
+      await untilHealthy();
+    });
