@@ -72,10 +72,14 @@ export class Host {
     return this.node.ownProcesses().filter((pid) => wordsOf(pid).includes(word));
   }
 
+  /** Its lines since its start. */
+  output(): string[] {
+    return readFileSync(this.node.log).subarray(this.#logOffset).toString().split('\n');
+  }
+
   /** The first such line since its start. */
   said(pattern: RegExp): string | undefined {
-    const lines = readFileSync(this.node.log).subarray(this.#logOffset).toString().split('\n');
-    return lines.find((line) => pattern.test(line));
+    return this.output().find((line) => pattern.test(line));
   }
 
   /** Throws unless it succeeds. Returns its output. */

@@ -8,6 +8,7 @@ import { eventually } from '../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
 import { type Host, timeoutMs } from './host.ts';
 import { promote, rejoin } from './rejoin.ts';
+import { rollBack, rollBackAgent } from './rollback.ts';
 import { settle } from './settle.ts';
 import { otherNodes, takeAddress } from './taken-address.ts';
 
@@ -21,6 +22,7 @@ export interface Operation {
 const servers = (cluster: Cluster): Host[] => cluster.servers;
 const noServerIsAway = (cluster: Cluster): boolean =>
   cluster.hostsThatAre('away').every(({ role }) => role === 'agent');
+const isComplete = (cluster: Cluster): boolean => cluster.agent.state === 'on' && noServerIsAway(cluster);
 const caOf = ({ node }: Host): string => readFileSync(join(node.dataDir, 'pki/ca.key'), 'utf8');
 /** The hosts without which the others have a quorum. */
 const dispensable = (cluster: Cluster): Host[] =>
@@ -106,7 +108,7 @@ async function rotateCas(cluster: Cluster, host: Host, killAfterMs?: number): Pr
     (await host.api('POST', 'serviceaccounts/default/token', { spec: {} })).status.token;
   const retired = await eventually('a token is issued', createToken);
   // A restore can bring back the Node of an agent that has left.
-  const force = cluster.agent.state === 'on' && noServerIsAway(cluster) ? [] : ['--force'];
+  const force = isComplete(cluster) ? [] : ['--force'];
   await online(cluster, host, killAfterMs, () => host.balsactl('ca', 'rotate', ...force));
   const current = await eventually('a token is issued', createToken);
   for (const server of cluster.servers) {
@@ -151,7 +153,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   rejoin: { on: dispensable, run: rejoin },
   promote: {
-    on: (cluster) => (cluster.agent.state === 'on' && noServerIsAway(cluster) ? [cluster.agent] : []),
+    on: (cluster) => (isComplete(cluster) ? [cluster.agent] : []),
     run: promote,
   },
   leave: {
@@ -214,6 +216,8 @@ export const operations: Readonly<Record<string, Operation>> = {
       await crash(host, killAfterMs);
     },
   },
+  rollback: { on: (cluster) => (isComplete(cluster) ? cluster.servers : []), run: rollBack },
+  'rollback-agent': { on: (cluster) => (isComplete(cluster) ? [cluster.agent] : []), run: rollBackAgent },
   image: {
     on: servers,
     async run(cluster, host) {
