@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 
-/** A node decides by these who it is, and whether it is new. */
+/** A node decides by these who it is, and whether it is new. Never add RocksDB's LOCK: closing it drops the lock. */
 const identityEntries =
-  /^(store(-position|\/member\.json|\/db(\/active)?)?$|pki(\/|$)|(format|cluster|external-etcd|runtime|settings)\.json$|\w+\.kubeconfig$)/;
+  /^(store(-position|\/member\.json|\/db(\/active|\/state-\d+(\/synced[\w-]*)?)?)?$|pki(\/|$)|(format|cluster|external-etcd|runtime|settings)\.json$|\w+\.kubeconfig$)/;
 /** Left out: volumes and mounts, which may hang; what pods write; images' files; and the store, which checks its own. */
 const otherEntries =
   /^((checkpoint|cni|history|ingress|plugin-versions|restic-cache|settings-files)(\/[^/]+){0,3}|logs(\/[^/]+){0,3}|kubelet(\/[^/]+|\/(local-path-\w+|pods)\/[^/]+|\/pods\/[^/]+\/[^/]+)?|containerd(\/[^/]+){0,3})$/;
