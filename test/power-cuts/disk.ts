@@ -57,8 +57,9 @@ export class Disk {
   /** Takes all free room, and returns the function that gives it back. */
   fill(): () => void {
     const filler = join(this.#root, 'filler');
+    // The step grows again after a success, since the node may free much space meanwhile.
     const script =
-      'at=0; for size in 268435456 8388608 262144 4096; do while fallocate -o $at -l $size "$0"; do at=$((at + size)); done; done';
+      'at=0 size=268435456; while [ $size -ge 4096 ]; do if fallocate -o $at -l $size "$0"; then at=$((at + size)) size=$((size * 2)); else size=$((size / 2)); fi; done';
     execFileSync('sh', ['-c', script, filler], { stdio: 'ignore' });
     return () => {
       rmSync(filler, { force: true });
