@@ -9,6 +9,7 @@ t.test('a damaged database is named, with the directory to move away', async (t)
     'panic: invalid freelist page: 0\n\ngoroutine 33 [running]:\ngo.etcd.io/bbolt.(*freelist).read(0x2)',
     'containerd: could not load required differ due plugin init error: walking: invalid database',
     'level=fatal msg="Failed to run CRI service" error="failed to recover state: failed to reserve sandbox name"',
+    'level=error msg="Status failed" error="invalid UUID length: 7"',
   ];
   for (const output of outputs) t.match(told(output), /^[^\n]*seems damaged.*Move \/d\/root away[^\n]*$/);
 });

@@ -14,7 +14,8 @@ export function containerdStartError(error: unknown, root: string): unknown {
   // containerd's reason for exiting follows many lines about its plugins.
   const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(output)?.[1]?.trimEnd();
   if (damagedState.test(output)) {
-    const detail = reason ?? /^panic: .+|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';
+    const detail =
+      reason ?? /^panic: .+|invalid UUID|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';
     return new Error(
       `containerd did not start: its database seems damaged, as after a power cut (${detail}). ${damagedRootRemedy(root)}`,
     );

@@ -27,7 +27,8 @@ export const messagePatterns = {
   /** The output of a containerd that did not start. */
   containerdStart: {
     /** bbolt refuses a database or panics on it, or the CRI service finds its records inconsistent. */
-    damagedState: /invalid database|^go\.etcd\.io\/bbolt\.|failed to recover state: failed to (reserve|get metadata)/m,
+    damagedState:
+      /invalid database|invalid UUID|^go\.etcd\.io\/bbolt\.|failed to recover state: failed to (reserve|get metadata)/m,
     /** containerd calls the end of inotify's instances "too many open files", and of its watches "no space left on device". */
     inotifyExhausted: /fsnotify watcher|failed to watch/,
   },

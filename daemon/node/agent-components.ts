@@ -24,7 +24,6 @@ export const hostComponents = {
     warning: (sources) => `not honoured: ${sources?.join(', ')}; balsactl doctor on this node says why`,
   }),
   disks: on('any', {
-    onUncaught: 'report',
     start: (_, { config, logger }) => watchDisks(config.dataDir, logger),
     advisoryHealth: (disks) => disks.problem(),
   }),

@@ -31,7 +31,9 @@ const seenThrough = {
 };
 
 t.test('every row says how its failure shows', async (t) => {
-  const unchecked = Object.entries(nodeComponents).filter(([, row]) => !row.health && !row.children && !row.warning);
+  const unchecked = Object.entries(nodeComponents).filter(
+    ([, row]) => !row.health && !row.advisoryHealth && !row.children && !row.warning,
+  );
   t.strictSame(
     unchecked.map(([name]) => name).sort(),
     Object.values(seenThrough)

@@ -1,0 +1,28 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import t from 'tap';
+import { withHealthChecks } from '../lib/components/health-checks.ts';
+import { createLogger } from '../lib/logger.ts';
+import { describeDamage, reportingDamage } from './damaged-runtime.ts';
+
+const snapshots = '/d/root/io.containerd.snapshotter.v1.overlayfs/snapshots';
+
+t.test('a full disk is no damage', async (t) => {
+  t.equal(describeDamage(new Error(`mkdir ${snapshots}/new-1: no space left on device`), '/d/root'), undefined);
+});
+
+t.test('a lost layer is reported once it has failed twice, until a sandbox starts', async (t) => {
+  const checks = new Set();
+  const problems = () => [...checks].map(({ problem }) => problem()).join();
+  let error = new Error(`failed to stat parent: stat ${snapshots}/1/fs: no such file or directory`);
+  const create = async () => (error ? Promise.reject(error) : 'id');
+  const logger = withHealthChecks(createLogger('test', 'silent'), checks);
+  const runtime = reportingDamage({ runPodSandbox: create, createContainer: create }, '/d/root', logger);
+  await t.rejects(runtime.runPodSandbox(), error);
+  t.equal(problems(), '');
+  await delay(1100);
+  await t.rejects(runtime.runPodSandbox(), error);
+  t.match(problems(), 'Move /d/root away and reboot');
+  error = undefined;
+  await runtime.runPodSandbox();
+  t.equal(problems(), '');
+});
