@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { lstatSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually } from '../harness/test-node.ts';
 import type { Random } from '../simulation/random.ts';
@@ -128,7 +128,11 @@ export async function runTrial(trial: Trial, pair: string): Promise<string | und
   const fits = (path: string) => kindOf(path) === kind && damages[name].fits(lstatSync(join(dataDir, path)), path);
   const paths = await eventually('a walk', () => walk(dataDir).filter(fits));
   if (paths.length === 0) return undefined;
-  const path = random.pick(paths);
+  // The entries of a pod's earlier run may go at any moment.
+  const bornAt = (path: string): number => lstatSync(join(dataDir, path), { throwIfNoEntry: false })?.birthtimeMs ?? 0;
+  const path = /\/(sandboxes|containers)\//.test(kind)
+    ? paths.sort((a, b) => bornAt(b) - bornAt(a))[0]
+    : random.pick(paths);
   const [entry, intact] = [join(dataDir, path), join(site.scratch, 'intact')];
   const older = name === 'older' ? await olderCopyOf(site, path) : '';
   if (older === undefined) return undefined;
@@ -144,8 +148,9 @@ export async function runTrial(trial: Trial, pair: string): Promise<string | und
   const followed = await recover(trial, path);
   if (followed.length === 0 && term !== undefined) assert((await termNow()) >= term, 'its term went back');
   // Damage that nothing has touched must not add to the next trial's.
-  const isLeft = followed.length === 0 && changedAt() === damagedAt && isThere(join(entry, '..'));
-  if (isLeft && !(damagedAt === undefined && path.startsWith('store/'))) copy(intact, entry);
+  const isLeft = followed.length === 0 && changedAt() === damagedAt;
+  if (isLeft && !(damagedAt === undefined && path.startsWith('store/')))
+    await eventually('the entry is back', () => !isThere(dirname(entry)) || (copy(intact, entry) ?? true));
   for (const aside of readdirSync(dataDir).filter((one) => one.startsWith('replaced-'))) remove(join(dataDir, aside));
   return followed.join(', then ') || 'whole';
 }
