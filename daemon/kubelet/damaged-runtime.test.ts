@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { withHealthChecks } from '../lib/components/health-checks.ts';
 import { createLogger } from '../lib/logger.ts';
@@ -12,17 +11,24 @@ t.test('a full disk is no damage', async (t) => {
 
 t.test('a lost layer is reported once it has failed twice, until a sandbox starts', async (t) => {
   const checks = new Set();
-  const problems = () => [...checks].map(({ problem }) => problem()).join();
+  const problems = () => [...checks].map(({ problem }) => problem()).join('');
   let error = new Error(`failed to stat parent: stat ${snapshots}/1/fs: no such file or directory`);
   const create = async () => (error ? Promise.reject(error) : 'id');
   const logger = withHealthChecks(createLogger('test', 'silent'), checks);
   const runtime = reportingDamage({ runPodSandbox: create, createContainer: create }, '/d/root', logger);
   await t.rejects(runtime.runPodSandbox(), error);
   t.equal(problems(), '');
-  await delay(1100);
   await t.rejects(runtime.runPodSandbox(), error);
   t.match(problems(), 'Move /d/root away and reboot');
   error = undefined;
   await runtime.runPodSandbox();
   t.equal(problems(), '');
+  for (const [message, request] of [
+    ['cannot load seccomp profile: open /io.containerd.content1: no such file', {}],
+    ['unknown device "blob not found"', { devices: ['blob not found'] }],
+  ]) {
+    error = new Error(message);
+    for (const _ of [1, 2]) await t.rejects(runtime.createContainer('id', request));
+    t.equal(problems(), '', "a pod's own text is no sign");
+  }
 });

@@ -1,11 +1,23 @@
 // Names containerd's own files as the cause when no pod can start because some of them are lost or damaged.
-import { LastingFailure } from '../lib/components/health-checks.ts';
+
+import { inspect } from 'node:util';
+import { addHealthCheck } from '../lib/components/health-checks.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { damagedRootRemedy } from './containerd-start-error.ts';
 import { messagePatterns } from './message-patterns.ts';
 import { overrideRuntime } from './override-runtime.ts';
 import type { ContainerRuntime } from './runtime.ts';
+
+/** Longer than a pod's back-off, so that the report ends only when no pod fails any more. */
+const reportedForMs = 6 * 60_000;
+
+/** containerd's errors quote a pod's own text, with which its author must not be able to fake damage. */
+const mayQuotePod = (error: unknown, request: unknown): boolean =>
+  messagePatterns.runtime.badPodSpec.test(errorMessage(error)) ||
+  messagePatterns.runtime.damagedFiles.test(
+    inspect(request, { depth: null, maxArrayLength: null, maxStringLength: null }),
+  );
 
 /** Undefined unless the error shows damage. `root` is containerd's root directory. */
 export function describeDamage(error: unknown, root: string): string | undefined {
@@ -16,15 +28,19 @@ export function describeDamage(error: unknown, root: string): string | undefined
 /** Makes the logger's component unhealthy while sandboxes or containers keep failing in that way. */
 export function reportingDamage(runtime: ContainerRuntime, root: string, logger: Logger): ContainerRuntime {
   const reporting = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
-    const failure = new LastingFailure(logger, 1000);
+    let last: { readonly damage: string; readonly at: number; readonly isRepeated: boolean } | undefined;
+    addHealthCheck(logger, {
+      problem: () => (last?.isRepeated && performance.now() - last.at < reportedForMs ? last.damage : undefined),
+    });
     return async (...args: Args): Promise<Result> => {
       try {
         const result = await call(...args);
-        failure.clear();
+        last = undefined;
         return result;
       } catch (error) {
         const damage = describeDamage(error, root);
-        if (damage !== undefined) failure.failed(damage);
+        if (damage !== undefined && !mayQuotePod(error, args))
+          last = { damage, at: performance.now(), isRepeated: last !== undefined };
         throw error;
       }
     };

@@ -17,6 +17,7 @@ export const messagePatterns = {
   /** Other failures of CRI calls with the code Unknown, and of streams. */
   runtime: {
     mountNotShared: /is mounted on .* is not a shared (or slave )?mount/,
+    badPodSpec: /failed to generate .*spec|seccomp|apparmor|invalid USER/i,
     /** containerd misses a snapshot or a blob that its database has, or finds one that its database lacks. */
     damagedFiles:
       /parent snapshot \S+ does not exist|failed to stat parent|missing parent|bucket(?: does not exist)?: not found|blob not found|content digest \S+ not found|unmarshal image config|unexpected commit|snapshot "\S+": already exists|io\.containerd\.(?:snapshotter|content)\S+: (?:no such file|file exists|input\/output|too many levels|directory not empty)/,

@@ -19,6 +19,8 @@ const errorFaults: readonly (readonly [RegExp, string])[] = [
   [/i\/o error|input\/output error/i, 'fails with I/O errors'],
 ];
 
+const missingDirectory = /no such file or directory/i;
+
 export const faultOfError = (error: unknown): string | undefined =>
   errorFaults.find(([words]) => words.test(errorMessage(error)))?.[1];
 
@@ -48,14 +50,18 @@ export async function writeBlockIsolated(directory: string): Promise<void> {
 
 /** For a user's directory, which may be on a share and gets no file. */
 export async function writeTimestamp(directory: string): Promise<void> {
-  await run('touch', argv`-c -- ${directory}`);
-  await run('sync', argv`-- ${directory}`);
+  // Whoever may patch the Node chooses the path, and must not have a device opened.
+  const onlyDirectory = `${directory}/.`;
+  await run('touch', argv`-c -- ${onlyDirectory}`);
+  await run('sync', argv`-- ${onlyDirectory}`);
 }
 
 /** Counts only the time in which this thread waits, so that a busy thread is not taken for a slow disk. */
 const idleMs = (): number => performance.nodeTiming.idleTime;
 
 export class DiskHealth {
+  /** Whether the last write has found its directory. */
+  hasDirectory = false;
   readonly #write: () => Promise<void>;
   readonly #now: () => number;
   #startedAt = Number.NEGATIVE_INFINITY;
@@ -82,14 +88,12 @@ export class DiskHealth {
     if (this.#isWriting || (!isSuspect && this.#now() - this.#startedAt < intervalMs)) return;
     this.#isWriting = true;
     this.#startedAt = this.#now();
-    const ended = (errorFault: string | undefined): void => {
+    const ended = (error: unknown = ''): void => {
       this.#isWriting = false;
-      this.#errorFault = errorFault;
+      this.#errorFault = faultOfError(error);
+      this.hasDirectory = !missingDirectory.test(errorMessage(error));
       this.#slowWrites = this.#now() - this.#startedAt > slowWriteMs ? this.#slowWrites + 1 : 0;
     };
-    this.#write().then(
-      () => ended(undefined),
-      (error: unknown) => ended(faultOfError(error)),
-    );
+    this.#write().then(() => ended(), ended);
   }
 }

@@ -30,7 +30,11 @@ function listIn<T>({ metadata }: Node, annotation: string, isWhole: (item: T) =>
 }
 
 const parsedDisks = new WeakMap<Node, readonly DiskRoom[] | undefined>();
-const isDisk = ({ directories, freeBytes }: DiskRoom): boolean => Array.isArray(directories) && freeBytes >= 0;
+const isDisk = ({ directories, freeBytes, fault = '' }: DiskRoom): boolean =>
+  Array.isArray(directories) &&
+  [fault, ...directories].every((text) => typeof text === 'string') &&
+  fault.length < 100 &&
+  freeBytes >= 0;
 
 /** Undefined for a node of an earlier release. */
 export function disksOf(node: Node): readonly DiskRoom[] | undefined {

@@ -119,7 +119,9 @@ export class VolumeRoom {
     directory.health ??= new DiskHealth(() => this.#options.write(path));
     directory.health.check();
     const { capacityBytes, availableBytes } = directory.readings[0]!;
-    return directory.health.fault ?? (capacityBytes > 0 && availableBytes < fullBelowBytes ? isFull : undefined);
+    const { fault, hasDirectory } = directory.health;
+    // A class's path that is meant for other nodes may fall on a read-only root, which has no free space.
+    return fault ?? (hasDirectory && capacityBytes > 0 && availableBytes < fullBelowBytes ? isFull : undefined);
   }
 
   #refresh(path: string, directory: Directory, read: typeof freeSpaceAt): Promise<unknown> | undefined {
