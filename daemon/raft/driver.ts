@@ -52,7 +52,7 @@ const compactionSlack = 4;
 const silentHeartbeats = 3;
 
 /** Election timeouts between two attempts of a leader with a failing disk to hand over. Each holds up writes for at most one. */
-const handOverBackOff = 10;
+const handOverBackOff = { full: 10, slow: 30 };
 
 /**
  * Runs one member on a real disk, network and clock. One write to disk is in flight at a time, and whatever arrives meanwhile
@@ -66,7 +66,7 @@ export class RaftDriver implements PeerHandler {
   readonly #proposals: ProposalQueue;
   readonly #reads: ReadRounds;
   readonly #budget: DiskBudget;
-  readonly #writeTimes: WriteTimes;
+  readonly #writeTimes = new WriteTimes();
   /** A Ready whose entries do not fit on the disk. Like a slow write, it holds up acknowledgements but not heartbeats. */
   #stalled: Ready | undefined;
   #nextHandOver = 0;
@@ -119,7 +119,6 @@ export class RaftDriver implements PeerHandler {
     });
     this.#proposals = new ProposalQueue(this.node, options.proposalNumber);
     this.#budget = new DiskBudget(disk);
-    this.#writeTimes = new WriteTimes(options.electionTimeout);
     this.#slowness = new Slowness(options.electionTimeout);
     this.#reads = new ReadRounds(randomUUID(), this.node, (reads) => options.onReadable(reads));
     this.#lastTick = performance.now();
@@ -169,10 +168,11 @@ export class RaftDriver implements PeerHandler {
   /** A leader with a full, slow or hung disk holds up the whole cluster. It asks the others in turn, since theirs may fail too. */
   #handOverIfDiskFails(now: number): void {
     if (this.node.raft.role !== 'leader' || now < this.#nextHandOver) return;
-    if (this.#stalled === undefined && !this.#budget.full && !this.#writeTimes.isFailing(now)) return;
+    const isFull = this.#stalled !== undefined || this.#budget.full;
+    if (!isFull && !this.#writeTimes.isFailing(now)) return;
     const successors = this.#successors();
     if (successors.length === 0) return;
-    this.#nextHandOver = now + handOverBackOff * this.#options.electionTimeout;
+    this.#nextHandOver = now + handOverBackOff[isFull ? 'full' : 'slow'] * this.#options.electionTimeout;
     this.node.transferLeadership(successors[this.#handOvers++ % successors.length]!);
   }
 

@@ -3,7 +3,7 @@ import { WriteTimes } from './write-times.ts';
 
 /** The verdict after writes of these milliseconds, with one more in flight for `inFlightMs`. */
 function verdict(writes, inFlightMs = 0) {
-  const times = new WriteTimes(1000);
+  const times = new WriteTimes();
   let now = 0;
   for (const ms of writes) {
     times.began(now);

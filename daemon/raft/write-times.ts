@@ -1,18 +1,12 @@
-/** In election timeouts: a write that takes longer is slow. */
-const slowWrite = 0.5;
-/** In election timeouts: a disk whose writes have all been slow for this long is slow or hung, not just busy. */
-const slowPeriod = 5;
+const slowWriteMs = 500;
+/** A disk whose writes have all been slow for this long is slow or hung, not just busy. */
+const slowPeriodMs = 5000;
 
 /** Judges this member's disk by how long its writes to the log take. */
 export class WriteTimes {
-  readonly #electionTimeout: number;
   #beganAt: number | undefined;
   /** The total time of the slow writes since the last fast one. */
   #slowMs = 0;
-
-  constructor(electionTimeout: number) {
-    this.#electionTimeout = electionTimeout;
-  }
 
   began(now: number): void {
     this.#beganAt = now;
@@ -21,21 +15,21 @@ export class WriteTimes {
   ended(now: number): void {
     const ms = this.#slowMsInFlight(now);
     // One stall that is over, as after a pause of the whole machine, must not be enough.
-    this.#slowMs = ms === 0 ? 0 : this.#slowMs + Math.min(ms, (slowPeriod / 2) * this.#electionTimeout);
+    this.#slowMs = ms === 0 ? 0 : this.#slowMs + Math.min(ms, slowPeriodMs / 2);
     this.#beganAt = undefined;
   }
 
   /** Halfway to failing: this member would be no better a leader than one that gives up for its disk. */
   isSuspect(now: number): boolean {
-    return this.#slowMs + this.#slowMsInFlight(now) > (slowPeriod / 2) * this.#electionTimeout;
+    return this.#slowMs + this.#slowMsInFlight(now) > slowPeriodMs / 2;
   }
 
   isFailing(now: number): boolean {
-    return this.#slowMs + this.#slowMsInFlight(now) > slowPeriod * this.#electionTimeout;
+    return this.#slowMs + this.#slowMsInFlight(now) > slowPeriodMs;
   }
 
   #slowMsInFlight(now: number): number {
     const ms = now - (this.#beganAt ?? now);
-    return ms > slowWrite * this.#electionTimeout ? ms : 0;
+    return ms > slowWriteMs ? ms : 0;
   }
 }
