@@ -4,7 +4,7 @@ import type { Startup } from './startup.ts';
 import { isTransientStoreError } from './store-retry.ts';
 
 const waiting =
-  'waiting for a majority of the servers: are they up, and were the CAs not rotated without this one? ' +
+  'waiting for a majority of the servers: are they up? If they have newer CAs than those in pki/etcd here, use balsad rejoin. ' +
   'If their addresses have changed, start balsad with --join <new address of another server>. ' +
   'If they are lost for good, stop balsad and run balsad --cluster-reset';
 

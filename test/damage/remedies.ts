@@ -48,7 +48,7 @@ export const remedies: readonly Remedy[] = [
   },
   {
     name: 'rejoin',
-    words: /run balsad rejoin <server>/,
+    words: /(run|use) balsad rejoin/,
     applies: hasPeer,
     async follow(site) {
       // With an agent's token, the command would wait for the Node to turn NotReady.

@@ -55,6 +55,11 @@ t.test('a lost authority key or a damaged certificate is refused, not replaced',
   writeFileSync(join(config.dataDir, 'pki/admin.crt'), 'garbage');
   await t.rejects(loadOrCreatePki(config), /admin\.crt: not a certificate/);
   rmSync(join(config.dataDir, 'pki/admin.crt'));
+  writeFileSync(
+    join(config.dataDir, 'pki/ca-cross-signed.crt'),
+    '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----',
+  );
+  await t.rejects(loadOrCreatePki(config), /ca-cross-signed\.crt is damaged: copy it/);
   rmSync(join(config.dataDir, 'pki/ca.key'));
   await t.rejects(loadOrCreatePki(config), /ca\.key is missing/);
 });

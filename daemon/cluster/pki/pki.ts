@@ -197,8 +197,17 @@ export async function loadOrCreatePki(
     writeSecretFile(privateKey, serviceAccount.privateKey);
     writeSecretFile(publicKey, serviceAccount.publicKey);
   }
-  const crossSigned = chainFrom(readOptional(directory, crossSignedFile), cas.ca.cert, now).join('');
+  const crossSigned = readCrossSigned(directory, cas.ca.cert, now);
   return { cas, leaves, serviceAccount, crossSigned, retiredPublicKeys: readOptional(directory, retiredKeysFile) };
+}
+
+function readCrossSigned(directory: string, ca: string, now: Date): string {
+  try {
+    return chainFrom(readOptional(directory, crossSignedFile), ca, now).join('');
+  } catch (cause) {
+    const advice = 'copy it from another server, or remove it and restart the pods that are older than the CA';
+    throw new Error(`${join(directory, crossSignedFile)} is damaged: ${advice}`, { cause });
+  }
 }
 
 const signingKeyFiles = (directory: string) => ({
