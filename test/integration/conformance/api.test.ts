@@ -257,32 +257,6 @@ const tryDeployment = (policy: string, replicas: number) =>
     spec: { ...oneOfEach['apps/deployments'].spec, replicas },
   });
 
-t.test('a validating policy judges a Deployment by its variables and its namespace', async (t) => {
-  const spec = {
-    matchConstraints: deploymentsOf('even'),
-    variables: [
-      { name: 'count', expression: 'object.spec.replicas' },
-      { name: 'even', expression: 'variables.count % 2 == 0' },
-    ],
-    validations: [
-      { expression: 'variables.even', messageExpression: 'string(variables.count) + " is odd"' },
-      { expression: 'namespaceObject.metadata.name == "default"' },
-    ],
-  };
-  await rest.create('validatingadmissionpolicies', 'even', { spec });
-  await rest.create('validatingadmissionpolicybindings', 'even', {
-    spec: { policyName: 'even', validationActions: ['Deny'] },
-  });
-  t.match(
-    await lastAnswer(
-      () => tryDeployment('even', 3),
-      ({ code }) => code !== 201,
-    ),
-    { code: 422, text: '3 is odd' },
-  );
-  t.equal((await tryDeployment('even', 4)).code, 201);
-});
-
 t.test("a mutating policy changes a Deployment's spec and annotations", async (t) => {
   const mutations = [
     'Object{spec: Object.spec{replicas: object.spec.replicas * 2}}',

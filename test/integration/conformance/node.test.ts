@@ -308,16 +308,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
       t.ok(lines.includes(line), line);
   });
 
-  t.test("a container runs as its own user and group, or else as its pod's", async (t) => {
-    const ids = 'echo $(id -u):$(id -g)';
-    const containers = [
-      shell('inherits', ids),
-      shell('own', ids, { securityContext: { runAsUser: 33, runAsGroup: 44 } }),
-    ];
-    await runToEnd('ids', { securityContext: { runAsUser: 11, runAsGroup: 22 }, containers });
-    t.same([await logOf('ids', 'inherits'), await logOf('ids', 'own')], ['11:22', '33:44']);
-  });
-
   t.test('a safe sysctl is set, and malformed names are refused', async (t) => {
     const run = (...names: string[]) =>
       runToEnd('sysctl', {

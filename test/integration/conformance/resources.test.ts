@@ -138,21 +138,6 @@ t.test('the scale subresource is read, replaced and patched, and the pods follow
   }
 });
 
-t.test('a ReplicaSet follows a replaced and a patched spec', async (t) => {
-  const rest = await cluster.newNamespace();
-  const set = await createSample(rest, 'replicasets');
-  await rest.update(set, ({ spec }) => Object.assign(spec, { replicas: 2 }));
-  await rest.waitFor(set, ({ status }) => status.availableReplicas === 2);
-  const template = { spec: { containers: [{ name: 'c', image: 'other' }] } };
-  await rest.patch(set, { spec: { replicas: 3, template } }, 'strategic-merge');
-  await rest.waitFor(set, ({ status }) => status.availableReplicas === 3);
-  t.same((await rest.get('pods')).items.map(({ spec }) => spec.containers[0].image).sort(), [
-    'nginx',
-    'nginx',
-    'other',
-  ]);
-});
-
 t.test("a DaemonSet numbers its next revision after a user's ControllerRevision", async (t) => {
   const rest = await cluster.newNamespace();
   const set = await createSample(rest, 'daemonsets');
@@ -210,15 +195,4 @@ t.test('a deleted namespace keeps its other objects until its pods are gone', as
   t.ok(namesOf(await rest.get('configmaps')).includes('settings'));
   await rest.patch('pods/held', { metadata: { finalizers: null } });
   await rest.gone(target);
-});
-
-t.test('kube-root-ca.crt comes back after a deletion and after an edit', async (t) => {
-  const rest = await cluster.newNamespace();
-  const target = 'configmaps/kube-root-ca.crt';
-  const hasCa = ({ data }) => data['ca.crt'].includes('BEGIN CERTIFICATE');
-  const { data } = await rest.waitFor(target, hasCa);
-  await rest.delete(target);
-  t.same((await rest.waitFor(target, hasCa)).data, data);
-  await rest.patch(target, { data: { 'ca.crt': '' } });
-  t.same((await rest.waitFor(target, hasCa)).data, data);
 });

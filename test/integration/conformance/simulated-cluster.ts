@@ -15,7 +15,7 @@ export async function startSimulatedCluster(t: TAP): Promise<Rest> {
   return rest;
 }
 
-export const labels = { app: 'web' };
+const labels = { app: 'web' };
 
 /** A pod, or a pod template. */
 export const webPod = (spec: object = {}, metadata: object = {}): Json => ({
