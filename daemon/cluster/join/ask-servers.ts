@@ -22,7 +22,7 @@ export class UnknownCaError extends Error {
 
   constructor(host: string) {
     super(
-      `the server at ${host} has other CAs than this node, as after a rotation that the node missed or a restore from before one. If that is its cluster, ${rejoinAdvice}. If that server went back to an old disk image, rejoin that one instead`,
+      `the server at ${host} has other CAs than this node has in pki/ca.crt, as after a rotation that the node missed or a restore from before one. If that is its cluster, ${rejoinAdvice}. If that server went back to an old disk image, rejoin that one instead`,
     );
   }
 }

@@ -68,3 +68,19 @@ export function refuseDamagedSigningKey({ privateKey, publicKey }: SigningKey, f
 export function refuseDamagedPrivateKey(privateKey: string, file: string): void {
   if (!signsFor(privateKey, privateKey)) throw new Error(`${file} is damaged: ${advice}`);
 }
+
+/** Holds the public keys of the CAs that this server's rotations have retired. */
+export const retiredCasFile = 'ca-retired.pub';
+
+export const publicKeyOf = ({ publicKey }: X509Certificate): string =>
+  String(publicKey.export({ type: 'spki', format: 'pem' }));
+
+/** Refuses a retired CA beside a current cluster CA. All CAs go back together in the restore of an older snapshot. */
+export function refuseRetiredCa(directory: string, cas: Readonly<Record<string, KeyPair>>, retired: string): void {
+  const names = Object.keys(cas).filter((name) => retired.includes(publicKeyOf(new X509Certificate(cas[name]!.cert))));
+  if (names.length > 0 && !names.includes('ca'))
+    throw new Error(
+      `${join(directory, names[0]!)}.crt is an older copy, which a rotation has retired with its key: ${advice}. ` +
+        `To start with it, delete ${retiredCasFile}, and then run balsactl ca rotate`,
+    );
+}

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import { successorsFile } from './ca-successors.ts';
 import { crossSignedFile } from './cross-signed.ts';
+import { retiredCasFile } from './damaged-keys.ts';
 import { agentLeafRows, caRows, isOwnCa, leafRows } from './layout.ts';
 import { retiredKeysFile } from './pki.ts';
 
@@ -13,7 +14,7 @@ const pairOf = ({ name }: { readonly name: string }): string[] => [`${name}.crt`
 
 const ownNames: ReadonlySet<string> = new Set([
   ...[...caRows, ...leafRows, ...agentLeafRows].flatMap(pairOf),
-  ...['etcd', 'sa.key', 'sa.pub', retiredKeysFile, crossSignedFile, successorsFile],
+  ...['etcd', 'sa.key', 'sa.pub', retiredKeysFile, retiredCasFile, crossSignedFile, successorsFile],
   ...['secrets-keys.json', 'removed-nodes.json', 'checkpoint.key'],
 ]);
 

@@ -16,6 +16,8 @@ import {
   refuseDamagedPrivateKey,
   refuseDamagedSigningKey,
   refuseLostKeys,
+  refuseRetiredCa,
+  retiredCasFile,
 } from './damaged-keys.ts';
 import { type CaName, caRows, type LeafName, type LeafRow, leafRows } from './layout.ts';
 
@@ -165,6 +167,7 @@ export async function loadOrCreatePki(
         ? renewed
         : ([pair, current?.cas[name]].find(isUsable) ?? renewed);
   }
+  refuseRetiredCa(directory, cas, readOptional(directory, retiredCasFile));
   const leaves = {} as Record<LeafName, KeyPair>;
   for (const row of leafRows as readonly (LeafRow & { name: LeafName })[]) {
     const signingCa = cas[row.ca];

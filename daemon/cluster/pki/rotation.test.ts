@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -20,8 +20,9 @@ import { openAgentPki } from '../join/agent-pki.ts';
 import { startJoinServer } from '../join/join-server.ts';
 import { caStepAnnotation } from '../join/server-list.ts';
 import { openPki } from './live-pki.ts';
+import { loadOrCreatePki } from './pki.ts';
 import { RemovedNodes } from './removed-nodes.ts';
-import { caIn, createClusterKeys, ServerRotation } from './rotation.ts';
+import { caIn, createClusterKeys, ServerRotation, writeCas } from './rotation.ts';
 import { confirmStep, recordStep } from './rotation-record.ts';
 import { RotationSecretFollower, rotationKey } from './rotation-secret.ts';
 
@@ -166,4 +167,19 @@ t.test("an earlier release's rotation is followed, and its keys leave the Secret
   await publish('two', 'forget', next);
   await follower.stop();
   t.notOk(await isClean(), 'another server still needs it');
+});
+
+t.test('a retired CA of the store is refused, unless all CAs have gone back', async (t) => {
+  const { directory, config } = await openServer(t);
+  const copy = (from, to) => cpSync(join(directory, from), join(directory, to), { recursive: true });
+  copy('pki', 'older');
+  const { cas } = await createClusterKeys();
+  for (const phase of phases) {
+    await writeCas(join(directory, 'pki'), phase, cas);
+    await t.resolves(loadOrCreatePki(config), phase);
+  }
+  copy('older/etcd', 'pki/etcd');
+  await t.rejects(loadOrCreatePki(config), /pki\/etcd\/ca\.crt is an older copy/);
+  copy('older', 'pki');
+  await t.resolves(loadOrCreatePki(config));
 });

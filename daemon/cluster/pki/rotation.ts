@@ -8,6 +8,7 @@ import { createCa, createSigningKey, type KeyPair } from '../../transport/tls/ce
 import { type Phase, phaseOf, type Step } from '../../transport/tls/rotation-step.ts';
 import { addSuccessors, signSuccessor } from './ca-successors.ts';
 import { addCrossSigned, crossSignedFile } from './cross-signed.ts';
+import { publicKeyOf, retiredCasFile } from './damaged-keys.ts';
 import { caRows } from './layout.ts';
 import type { LivePki } from './live-pki.ts';
 import { type Pki, readOptional, readPair, retiredKeysFile, writePair, writeSecretFile } from './pki.ts';
@@ -38,6 +39,7 @@ export function caIn(phase: Phase, current: KeyPair, next: KeyPair): KeyPair {
 
 /** Brings the CAs in the PKI directory to a phase. */
 export async function writeCas(directory: string, phase: Phase, cas: Partial<Pki['cas']>): Promise<void> {
+  const retired: string[] = [];
   for (const { name } of caRows) {
     const [current, next] = [readPair(directory, name), cas[name]];
     if (current === undefined) throw new Error(`the CA ${name} is missing from ${directory}`);
@@ -49,7 +51,15 @@ export async function writeCas(directory: string, phase: Phase, cas: Partial<Pki
       addSuccessors(directory, signSuccessor(current.key, next.cert));
     }
     if (wanted.cert !== current.cert) writePair(directory, name, wanted);
+    const kept = certificatesOf(wanted.cert).map(publicKeyOf);
+    retired.push(
+      ...certificatesOf(current.cert)
+        .map(publicKeyOf)
+        .filter((key) => !kept.includes(key)),
+    );
   }
+  if (retired.length > 0)
+    writeSecretFile(join(directory, retiredCasFile), readOptional(directory, retiredCasFile) + retired.join(''));
 }
 
 /** `sa.key` signs, and each key in `sa.pub` verifies. */
