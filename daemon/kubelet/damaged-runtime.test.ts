@@ -32,3 +32,8 @@ t.test('a lost layer is reported once it has failed twice, until a sandbox start
     t.equal(problems(), '', "a pod's own text is no sign");
   }
 });
+
+t.test('an import that meets a damaged manifest in the content store names the root', async (t) => {
+  const error = new Error('exit status 1: ctr: children: invalid desc sha256:7e9d: unexpected end of JSON input');
+  t.match(describeDamage(error, '/d/root'), 'Move /d/root away');
+});

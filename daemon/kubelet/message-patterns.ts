@@ -20,7 +20,7 @@ export const messagePatterns = {
     badPodSpec: /failed to generate .*spec|seccomp|apparmor|invalid USER/i,
     /** containerd misses a snapshot or a blob that its database has, or finds one that its database lacks. */
     damagedFiles:
-      /parent snapshot \S+ does not exist|failed to stat parent|missing parent|bucket(?: does not exist)?: not found|blob not found|content digest \S+ not found|unmarshal image config|unexpected commit|snapshot "\S+": already exists|io\.containerd\.(?:snapshotter|content)\S+: (?:no such file|file exists|input\/output|too many levels|directory not empty)/,
+      /parent snapshot \S+ does not exist|failed to stat parent|missing parent|bucket(?: does not exist)?: not found|blob not found|content digest \S+ not found|unmarshal image config|unexpected commit|ctr: .*(?:invalid desc|invalid character|unexpected end of JSON|wrong diff id|invalid tar header)|snapshot "\S+": already exists|io\.containerd\.(?:snapshotter|content)\S+: (?:no such file|file exists|input\/output|too many levels|directory not empty)/,
     /** The CNI plugin host-local, whose words every runtime passes on. */
     podRangeFull: /no IP addresses available/,
     forwardedConnectionReset: /^error forwarding port \d+ to pod \w+, uid .*: (connection reset by peer|broken pipe)$/,

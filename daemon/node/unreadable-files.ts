@@ -1,15 +1,16 @@
 // Names the entries of the data directory that cannot be read. Other code would take many of them for missing, or fail without their path.
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mountPoints } from '../kubelet/mount-table.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 
 /** A node decides by these who it is, and whether it is new. Never add RocksDB's LOCK: closing it drops the lock. */
 const identityEntries =
   /^(store(-position|\/member\.json|\/db(\/active|\/state-\d+(\/synced[\w-]*)?)?)?$|pki(\/|$)|(format|cluster|external-etcd|runtime|settings)\.json$|\w+\.kubeconfig$)/;
-/** Left out: volumes and mounts, which may hang; what pods write; images' files; and the store, which checks its own. */
+/** Left out: volumes and mounts, which may hang; what pods write; images' files; the links to logs, which would be named for their targets; and the store, which checks its own. */
 const otherEntries =
-  /^((checkpoint|cni|history|ingress|plugin-versions|restic-cache|settings-files)(\/[^/]+){0,3}|logs(\/[^/]+){0,3}|kubelet(\/[^/]+|\/(local-path-\w+|pods)\/[^/]+|\/pods\/[^/]+\/[^/]+)?|containerd(\/[^/]+){0,3})$/;
+  /^((checkpoint|cni|history|ingress|plugin-versions|restic-cache|settings-files)(\/[^/]+){0,3}|logs(\/containers|\/pods(\/[^/]+){0,2})?|kubelet-memory|kubelet(\/[^/]+|\/(local-path-\w+|pods)\/[^/]+|\/pods\/[^/]+\/(containers\/)?[^/]+|\/pods\/[^/]+\/volumes\/kubernetes\.io~([^/]+|(projected|secret|configmap|downward-api|local-volume)\/[^/]+))?|containerd(\/[^/]+){0,3})$/;
 /** The codes of a failing disk or a damaged file system. Node has no names for EBADMSG and EUCLEAN. */
 const damage = /^(EIO|ELOOP|Unknown system error -(74|117))$/;
 const bytesRead = 64 << 10;
@@ -31,6 +32,11 @@ async function findUnreadable(dataDir: string, wanted: RegExp): Promise<string |
   for (const entry of entries) {
     const path = join(dataDir, entry);
     try {
+      if (
+        entry.includes('~local-volume/') &&
+        (await mountPoints()).some((mount) => mount.path.endsWith(entry.slice('kubelet'.length)))
+      )
+        continue;
       for (const name of await read(path, buffer)) if (wanted.test(join(entry, name))) entries.push(join(entry, name));
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException;

@@ -1,7 +1,7 @@
 // One damage to one entry, the next start, and the way out that the node prints.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { lstatSync, readdirSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually } from '../harness/test-node.ts';
@@ -149,7 +149,8 @@ export async function runTrial(trial: Trial, pair: string): Promise<string | und
   if (followed.length === 0 && term !== undefined) assert((await termNow()) >= term, 'its term went back');
   // Damage that nothing has touched must not add to the next trial's.
   const isLeft = followed.length === 0 && changedAt() === damagedAt;
-  if (isLeft && !(damagedAt === undefined && path.startsWith('store/')))
+  const hasMounts = readFileSync('/proc/mounts', 'utf8').includes(` ${entry}/`);
+  if (isLeft && !hasMounts && !(damagedAt === undefined && path.startsWith('store/')))
     await eventually('the entry is back', () => !isThere(dirname(entry)) || (copy(intact, entry) ?? true));
   for (const aside of readdirSync(dataDir).filter((one) => one.startsWith('replaced-'))) remove(join(dataDir, aside));
   return followed.join(', then ') || 'whole';
