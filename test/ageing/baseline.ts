@@ -24,6 +24,8 @@ interface Row {
   readonly host: Host;
   baseline?: Map<string, number>;
   last?: Amounts;
+  /** What took long to return to its baseline in the last comparison. */
+  slow?: string;
 }
 
 const sum = (amounts: Amounts): number => [...amounts.values()].reduce((a, b) => a + b, 0);
@@ -69,14 +71,18 @@ export class Baseline {
       this.#rows.filter((row) => row.measure === measure).map(({ last }) => sum(last));
     return Object.entries(measures)
       .map(([name, measure]) => `${name} ${totals(measure).join('/')}`)
+      .concat(this.#rows.flatMap(({ slow }) => slow ?? []))
       .join(', ');
   }
 
   async #settle(row: Row, deadline: number): Promise<string[]> {
-    for (;;) {
+    row.slow = undefined;
+    for (const start = Date.now(); ; ) {
       row.last = await row.measure.read(row.host, this.#cluster);
       const names = grown(row.baseline, row.last, row.measure.allowance);
       if (names.length === 0 || Date.now() > deadline) return names;
+      const seconds = Math.round((Date.now() - start) / 1000);
+      if (seconds >= 10) row.slow = `waited ${seconds} s for the ${row.title}: ${names.slice(0, 3)}`;
       await delay(2000);
     }
   }

@@ -9,8 +9,8 @@ async function sizes() {
   // Buffers are freed by the collection after the one that finds them dead.
   for (let i = 0; i < 2; i++) globalThis.gc();
   await globalThis.trimMalloc?.();
-  // Compiled code grows for as long as functions become hot.
-  const data = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('code'));
+  // Compiled code grows for as long as functions become hot. Its tables and the bytecode are in the trusted spaces.
+  const data = getHeapSpaceStatistics().filter((space) => !/^(code|trusted)/.test(space.space_name));
   const { external_memory, total_physical_size } = getHeapStatistics();
   return {
     live: data.reduce((sum, space) => sum + space.space_used_size, external_memory),
