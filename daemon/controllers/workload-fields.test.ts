@@ -1,5 +1,6 @@
 // Fields of the workloads that the tests of their controllers leave at their defaults.
 import t, { type Test } from 'tap';
+import { computeHash } from '../apimachinery/hash.ts';
 import {
   controllerrevisions,
   cronjobs,
@@ -98,6 +99,26 @@ for (const [resource, controller] of [
     }
     t.equal((await cluster.names(controllerrevisions)).length, 2);
   });
+
+t.test('a revision has sorted keys, and an unsorted one of an earlier release stays in use', async (t) => {
+  const spec = { ...workload, ...rolling({ maxUnavailable: 1 }) };
+  const { cluster } = await started(t, daemonsets, spec, 'daemonset');
+  await cluster.converge();
+  const [revision] = await cluster.all(controllerrevisions);
+  t.equal(
+    JSON.stringify(revision.data),
+    '{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"a"}},"spec":{"containers":[{"image":"app:1","name":"app"}]}}}}',
+  );
+  const data = { spec: { template: { ...workload.template, $patch: 'replace' } } };
+  t.equal(revision.metadata.name, `a-${computeHash(data, 0)}`);
+  const running = await cluster.names(pods);
+  cluster.client.seed(controllerrevisions, { ...revision, data });
+  await cluster.restart();
+  await cluster.converge();
+  const kept = (await cluster.all(controllerrevisions)).map((one) => [one.metadata.name, JSON.stringify(one.data)]);
+  t.strictSame(kept, [[revision.metadata.name, JSON.stringify(data)]]);
+  t.strictSame(await cluster.names(pods), running);
+});
 
 t.test('a DaemonSet whose revision name is taken counts the collision', async (t) => {
   const spec = { ...workload, ...rolling({ maxUnavailable: 1 }) };

@@ -64,6 +64,19 @@ t.test('built-in kinds in protobuf', async (t) => {
   reader.tag();
   t.match(decodeProtobuf('io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta', reader.bytes()), configMap.metadata);
 
+  await t.test("a ControllerRevision's data is escaped as by Go, since kubectl compares its bytes", async (t) => {
+    const revisions = '/apis/apps/v1/namespaces/default/controllerrevisions';
+    const revision = { apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata: { name: 'a' }, data: { a: '<&>' } };
+    await read(await send(server, 'POST', revisions, protobuf, encodeObject(revision)));
+    for (const accept of ['application/json', protobuf])
+      for (const path of [revisions, `${revisions}/a`])
+        t.match(
+          `${await read(await send(server, 'GET', path, accept))}`,
+          '{"a":"\\u003c\\u0026\\u003e"}',
+          `${accept} ${path}`,
+        );
+  });
+
   const missing = await send(server, 'GET', `${collection}/none`, `${protobuf},application/json`);
   t.same([missing.statusCode, missing.headers['content-type']], [404, protobuf]);
   t.match(decodeObject(await read(missing)), { kind: 'Status', reason: 'NotFound', code: 404 });

@@ -1,5 +1,6 @@
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { FieldType } from '../../apimachinery/codec/schema.ts';
+import { goJson } from '../../apimachinery/go-value.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import { writeMessage } from '../../lib/protobuf-writer.ts';
 import { isRawJson, type WireField, wireLayout } from './layout.ts';
@@ -76,7 +77,7 @@ function fillIntOrString(value: unknown, writer: BinaryWriter): void {
 /** `RawExtension`, `FieldsV1`, `JSON`: the value as JSON text; null is none. */
 function fillRaw(value: unknown, writer: BinaryWriter): void {
   if (value === null) return;
-  writer.tag(1, lengthDelimited).bytes(Buffer.from(JSON.stringify(value)));
+  writer.tag(1, lengthDelimited).bytes(Buffer.from(goJson(value)));
 }
 
 /** `JSONSchemaPropsOrArray`, `OrBool` and `OrStringArray`. */

@@ -50,12 +50,7 @@ export class Creation {
       metadata.name = name;
     }
     // Of a PUT or an apply it is the version of what is gone.
-    if (name !== '') delete metadata.resourceVersion;
-    if (!write.dryRun && isVersion(metadata.resourceVersion)) {
-      throw unexplained('resourceVersion should not be set on objects to be created');
-    }
-    // What is only tried answers with what it was given.
-    if (!write.dryRun || !isVersion(metadata.resourceVersion)) delete metadata.resourceVersion;
+    if (name !== '' || !isVersion(metadata.resourceVersion)) delete metadata.resourceVersion;
     dropRepeatedOwners(object, write.warn, false);
     row.defaults?.(object);
     for (const field of serversOwn) if (metadata[field] !== undefined) delete metadata[field];
@@ -122,6 +117,9 @@ export class Creation {
         if ((await this.#parts.objects.current(row, key)) !== undefined) throw alreadyExists(row.handle, name);
         return dryRunResult(row, key, 0, object);
       }
+      // Upstream's storage refuses it, so every other refusal comes first.
+      if (isVersion(metadata.resourceVersion))
+        throw unexplained('resourceVersion should not be set on objects to be created');
       return this.#parts.objects.create(row, key, name, object, await this.#parts.eventLeases.leaseFor(row), write);
     });
   }

@@ -1,6 +1,7 @@
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { inPresentForm } from '../../apimachinery/codec/present-form.ts';
 import { parseExact, stringifyExact } from '../../apimachinery/exact-json.ts';
+import { goJson } from '../../apimachinery/go-value.ts';
 import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import { flatMapInTimeSlices, inTimeSlices } from '../../lib/time-slices.ts';
@@ -61,7 +62,7 @@ export function encodeForStore(row: ResourceDescriptor, object: KubernetesObject
   const ordered = typeFirst(row, object);
   if (ordered.metadata?.resourceVersion !== undefined)
     ordered.metadata = { ...ordered.metadata, resourceVersion: undefined };
-  return byteText(stringifyExact(ordered));
+  return byteText((row.escapesAsGo ? goJson : stringifyExact)(ordered));
 }
 
 /** Puts the revision into a text that begins with the row's prefix. */

@@ -23,7 +23,7 @@ const workload = { categories: ['all'], hasGeneration: true };
 
 /** The group apps, v1. */
 export const appsRows: readonly ResourceDescriptor[] = [
-  defineResource(controllerrevisions, { defaults: defaultControllerRevision }),
+  defineResource(controllerrevisions, { defaults: defaultControllerRevision, escapesAsGo: true }),
   defineResource(daemonsets, {
     ...workload,
     shortNames: ['ds'],

@@ -98,6 +98,8 @@ export interface ResourceDescriptor<T extends KubernetesObject = KubernetesObjec
   readonly defaults?: (object: T) => void;
   /** In place: brings an object as it is stored to what this row serves; absent, the stored bytes are what is served. */
   readonly normalizeStored?: (object: T) => void;
+  /** Clients compare the bytes of a field with what Go's JSON encoder writes, which escapes `<`, `>` and `&`. */
+  readonly escapesAsGo?: true;
   readonly prepareForCreate?: (object: T, context: WriteContext) => void;
   readonly validate?: (object: T, context: WriteContext) => FieldError[];
   readonly statusStrategy?: UpdateStrategy<T>;

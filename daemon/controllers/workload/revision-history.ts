@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { computeHash } from '../../apimachinery/hash.ts';
+import { computeHash, stableStringify } from '../../apimachinery/hash.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ControllerRevision } from '../../apimachinery/types/apps-v1.ts';
@@ -29,9 +29,9 @@ export interface HistoryOwner extends KubernetesObject {
   readonly status?: { readonly collisionCount?: number };
 }
 
-/** The patch that brings an owner's template back: what `kubectl rollout undo` applies. */
+/** The patch that brings an owner's template back: what `kubectl rollout undo` applies. kubectl compares its bytes, so the keys are sorted. */
 function templatePatch(template: PodTemplateSpec): Record<string, unknown> {
-  return { spec: { template: { ...structuredClone(template), $patch: 'replace' } } };
+  return JSON.parse(stableStringify({ spec: { template: { ...template, $patch: 'replace' } } }));
 }
 
 /** The template a revision holds. */

@@ -1,7 +1,6 @@
 import { CelCompileError } from '../../../apimachinery/cel/errors.ts';
 import { Program, tryCompile } from '../../../apimachinery/cel/program.ts';
 import { type CelType, dyn, typeText } from '../../../apimachinery/cel/types.ts';
-import { apiFacts, schemaNameOfKind } from '../../../apimachinery/codec/schema.ts';
 import { qualifiedName } from '../../../apimachinery/name-syntax.ts';
 import type {
   MatchCondition,
@@ -12,7 +11,7 @@ import type {
 import { own } from '../../../lib/own-keys.ts';
 import { duplicate, type Errors, invalid, required } from '../../validation/field-error.ts';
 import { admissionEnvironment, type Place } from './environment.ts';
-import { typeOfSchemaName } from './object-types.ts';
+import { type CrdLookup, typeOfResource } from './object-types.ts';
 
 const identifier = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
@@ -128,20 +127,22 @@ export function checkMutatingPolicy({ spec }: MutatingAdmissionPolicy, errors: E
  * What the types of the objects that a policy is for say about its expressions: no fault, for the same policy may be for
  * others too, but shown in its status.
  */
-export function typeWarnings({ spec }: ValidatingAdmissionPolicy): { fieldRef: string; warning: string }[] {
+export function typeWarnings(
+  { spec }: ValidatingAdmissionPolicy,
+  crdNamed: CrdLookup = () => undefined,
+): { fieldRef: string; warning: string }[] {
   const kinds = (spec.matchConstraints?.resourceRules ?? []).flatMap(({ apiGroups, apiVersions, resources }) =>
     (apiGroups ?? []).flatMap((group) =>
       (apiVersions ?? []).flatMap((version) =>
         (resources ?? []).flatMap((resource) => {
-          const kind = apiFacts.resources[`${group}/${version}/${resource}`]?.kind;
-          return kind === undefined ? [] : [{ group, version, kind }];
+          const type = typeOfResource(group, version, resource, crdNamed);
+          return type === undefined ? [] : [{ group, version, ...type }];
         }),
       ),
     ),
   );
   const warnings = new Map<string, string[]>();
-  for (const { group, version, kind } of kinds) {
-    const object = typeOfSchemaName(schemaNameOfKind(group, version, kind) ?? '');
+  for (const { group, version, kind, object } of kinds) {
     const types: Record<string, CelType> = {};
     const environment = admissionEnvironment({ ...seenBy(spec.paramKind, types), object });
     for (const { name, expression } of spec.variables ?? []) {

@@ -1,5 +1,8 @@
 import { type CelType, dyn, objectType, typeNamed } from '../../../apimachinery/cel/types.ts';
-import { apiFacts, type FieldType } from '../../../apimachinery/codec/schema.ts';
+import { apiFacts, type FieldType, schemaNameOfKind } from '../../../apimachinery/codec/schema.ts';
+import type { CustomResourceDefinition } from '../../../apimachinery/types/apiextensions-v1.ts';
+import type { JsonSchema } from '../../customresources/json-schema.ts';
+import { ruleType } from '../../customresources/rule-types.ts';
 
 const string = typeNamed('string');
 
@@ -79,3 +82,24 @@ export const namespaceType: CelType = objectType('kubernetes.Namespace', {
     ),
   }),
 });
+
+export type CrdLookup = (name: string) => CustomResourceDefinition | undefined;
+
+/** The kind and the CEL type of a built-in or custom resource's objects. */
+export function typeOfResource(
+  group: string,
+  version: string,
+  resource: string,
+  crdNamed: CrdLookup,
+): { kind: string; object: CelType } | undefined {
+  const kind = apiFacts.resources[`${group}/${version}/${resource}`]?.kind;
+  if (kind !== undefined) return { kind, object: typeOfSchemaName(schemaNameOfKind(group, version, kind) ?? '') };
+  const spec = crdNamed(`${resource}.${group}`)?.spec;
+  const schema = spec?.versions.find(({ name }) => name === version)?.schema?.openAPIV3Schema;
+  const type = schema && ruleType(schema as JsonSchema, resource, true);
+  if (spec === undefined || type === undefined) return undefined;
+  // A policy sees all of the metadata, which a CRD's own rules do not.
+  const metadata = typeOfSchemaName('io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta');
+  const object: CelType = { ...type, field: (name) => (name === 'metadata' ? metadata : type.field?.(name)) };
+  return { kind: spec.names.kind, object };
+}

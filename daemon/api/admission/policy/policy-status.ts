@@ -5,11 +5,14 @@ import type { Logger } from '../../../lib/logger.ts';
 
 import type { Registry } from '../../registry/registry.ts';
 import { typeWarnings } from './expression-checks.ts';
+import type { CrdLookup } from './object-types.ts';
 
 /** Keeps `status.observedGeneration` and `status.typeChecking` of policies. Returns how to stop. */
 export function keepPolicyStatus(registry: Registry, logger: Logger): () => void {
   const row = registry.require('admissionregistration.k8s.io', 'v1', 'validatingadmissionpolicies');
   const cache = registry.hub.cacheOf(row);
+  const crds = registry.require('apiextensions.k8s.io', 'v1', 'customresourcedefinitions');
+  const crdNamed: CrdLookup = (name) => registry.hub.cacheOf(crds).get(name)?.object as ReturnType<CrdLookup>;
   const update = (name: string): void => {
     const policy = cache.get(name)?.object as ValidatingAdmissionPolicy | undefined;
     if (policy === undefined || policy.status?.observedGeneration === policy.metadata.generation) return;
@@ -18,7 +21,7 @@ export function keepPolicyStatus(registry: Registry, logger: Logger): () => void
         { row, namespace: '', name, subresource: 'status' },
         (current) => {
           const next = copyJson(current) as ValidatingAdmissionPolicy;
-          const warnings = typeWarnings(policy);
+          const warnings = typeWarnings(policy, crdNamed);
           next.status = {
             ...next.status,
             observedGeneration: policy.metadata.generation!,

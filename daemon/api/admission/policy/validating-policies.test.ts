@@ -1,4 +1,5 @@
 import t from 'tap';
+import { eventually } from '../../../lib/testing/eventually.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
 
@@ -136,5 +137,46 @@ t.test('ValidatingAdmissionPolicy', async (t) => {
       t.equal(status.typeChecking?.expressionWarnings?.[0]?.fieldRef, 'spec.validations[0].expression');
       break;
     }
+  });
+
+  await t.test('a policy on a CRD is checked against its schema', async (t) => {
+    const spec = { type: 'object', properties: { replicas: { type: 'integer' } } };
+    const schema = { openAPIV3Schema: { type: 'object', properties: { spec } } };
+    await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+      metadata: { name: 'gadgets.example.com' },
+      spec: {
+        group: 'example.com',
+        scope: 'Cluster',
+        names: { kind: 'Gadget', plural: 'gadgets' },
+        versions: [{ name: 'v1', served: true, storage: true, schema }],
+      },
+    });
+    await eventually('the CRD is served', async () => (await http.get('/apis/example.com/v1/gadgets')).code === 200);
+    const rule = { apiGroups: ['example.com'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['gadgets'] };
+    const expressions = [
+      "object.spec.replicas > '1'",
+      'object.spec.nothing == 1',
+      'object.spec.replicas > size(object.metadata.labels)',
+    ];
+    await policy('custom', {
+      matchConstraints: { resourceRules: [rule] },
+      validations: expressions.map((expression) => ({ expression })),
+    });
+    const { expressionWarnings = [] } = await eventually(
+      'the policy is checked',
+      async () => (await http.get(`${base}/validatingadmissionpolicies/custom`)).body.status?.typeChecking,
+    );
+    t.equal(expressionWarnings.length, 2);
+    t.match(expressionWarnings, [{ warning: "applied to '(int, string)'" }, { warning: "undefined field 'nothing'" }]);
+  });
+
+  await t.test('a create with a resource version is refused only after admission', async (t) => {
+    await policy('named', { validations: [{ expression: "object.metadata.name != 'denied'" }] });
+    await bind('named', {});
+    const refusal = async (name: string) =>
+      (await http.post(collection, { metadata: { name, resourceVersion: '1' } })).body.message;
+    t.match(await refusal('denied'), /ValidatingAdmissionPolicy 'named'/);
+    t.match(await refusal('admitted'), /resourceVersion should not be set/);
+    await drop('named');
   });
 });

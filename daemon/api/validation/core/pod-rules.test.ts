@@ -323,7 +323,13 @@ t.test('resizing', (t) => {
     return withSpec({ initContainers: [own] });
   };
   t.same(resize(init('1', 'Always'), init('2', 'Always')), []);
-  t.same(resize(init('1'), init('2')), ['spec: Forbidden: resources for non-sidecar init containers are immutable']);
+  t.same(resize(init('1'), init('2')), []);
+  const restarting = (cpu: string) => {
+    const pod = init(cpu);
+    pod.spec.initContainers[0].resizePolicy = [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }];
+    return pod;
+  };
+  t.match(resize(restarting('1'), restarting('2')).join(), /initContainers\[0\]: Forbidden: non-sidecar init/);
   const whole = (resources?: object) => withSpec({ ...(resources && { resources }) });
   const one = { requests: { cpu: '1' } };
   t.same(resize(whole(one), whole({ requests: { cpu: '2' } })), []);

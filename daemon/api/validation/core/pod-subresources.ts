@@ -53,23 +53,25 @@ export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
   if (errors.length > before) return;
   for (const list of ['initContainers', 'containers'] as const) {
     for (const [index, container] of (pod.spec[list] ?? []).entries()) {
-      if (list === 'containers' || container.restartPolicy === 'Always') {
-        validateKept(container, old.spec[list]![index]!, `spec.${list}[${index}].resources`, errors);
-      }
+      validateKept(container, old.spec[list]![index]!, `spec.${list}[${index}].resources`, errors);
     }
   }
-  for (const list of ['containers', 'initContainers'] as const) {
-    for (const [index, container] of (pod.spec[list] ?? []).entries()) {
-      const was = old.spec[list]![index]!;
-      if (list === 'initContainers' && container.restartPolicy !== 'Always') {
-        if (!equalJson(container, was)) {
-          forbidden(errors, 'spec', 'resources for non-sidecar init containers are immutable');
-        }
-      } else if (!equalJson(beyondResize(container), beyondResize(was))) {
-        const whose = list === 'initContainers' ? ' for sidecar containers' : '';
-        forbidden(errors, 'spec', `only cpu and memory resources${whose} are mutable`);
-      }
-    }
+  for (const [index, container] of pod.spec.containers.entries())
+    if (!equalJson(beyondResize(container), beyondResize(old.spec.containers[index]!)))
+      forbidden(errors, 'spec', 'only cpu and memory resources are mutable');
+  for (const [index, container] of (pod.spec.initContainers ?? []).entries()) {
+    const [was, field] = [old.spec.initContainers![index]!, `spec.initContainers[${index}]`];
+    if (!equalJson(beyondResize(container), beyondResize(was)))
+      forbidden(errors, field, 'only cpu and memory resources for init or sidecar containers are mutable');
+    const restarts = [container, was].some((one) =>
+      one.resizePolicy?.some((policy) => policy.restartPolicy === 'RestartContainer'),
+    );
+    if (restarts && container.restartPolicy !== 'Always' && !equalJson(container, was))
+      forbidden(
+        errors,
+        field,
+        'non-sidecar init containers with a resize policy of RestartContainer cannot be resized',
+      );
   }
 }
 
