@@ -1,9 +1,23 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse, stringify } from 'smol-toml';
 import t from 'tap';
 
-import { renderContainerdConfig } from './containerd-config.ts';
+import { renderContainerdConfig, withoutDeprecatedKeys } from './containerd-config.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
+
+const settings = {
+  root: '/r',
+  state: '/s',
+  socket: '/s/containerd.sock',
+  sandboxImage: 'pause',
+  cniConfDir: '/c',
+  cniBinDir: '/b',
+  snapshotter: 'overlayfs',
+  systemdCgroup: true,
+  restrictOomScoreAdj: false,
+  registryConfigDirs: ['/own', '/etc/containerd/certs.d'],
+};
 
 t.test('runtimes that are installed become handlers of containerd', (t) => {
   const directory = t.testdir();
@@ -16,19 +30,7 @@ t.test('runtimes that are installed become handlers of containerd', (t) => {
     { name: 'crun', type: 'io.containerd.runc.v2', binary: join(directory, 'crun') },
     { name: 'runsc', type: 'io.containerd.runsc.v1' },
   ]);
-  const config = renderContainerdConfig({
-    root: '/r',
-    state: '/s',
-    socket: '/s/containerd.sock',
-    sandboxImage: 'pause',
-    cniConfDir: '/c',
-    cniBinDir: '/b',
-    snapshotter: 'overlayfs',
-    systemdCgroup: true,
-    restrictOomScoreAdj: false,
-    registryConfigDirs: ['/own', '/etc/containerd/certs.d'],
-    runtimeHandlers,
-  });
+  const config = renderContainerdConfig({ ...settings, runtimeHandlers });
   t.match(
     config,
     `containerd.runtimes."crun"]
@@ -42,4 +44,21 @@ t.test('runtimes that are installed become handlers of containerd', (t) => {
   t.match(config, 'containerd.runtimes."runsc"]\n      runtime_type = "io.containerd.runsc.v1"\n\n  [');
   t.match(config, 'config_path = "/own:/etc/containerd/certs.d"');
   t.end();
+});
+
+t.test('containerd gets no deprecated keys from 2.1 on', async (t) => {
+  const rendered = renderContainerdConfig({ ...settings, runtimeHandlers: [] });
+  // The second form is that of a merge with drop-ins.
+  for (const config of [rendered, stringify(parse(rendered))]) {
+    for (const version of [
+      '',
+      'containerd github.com/containerd/containerd 1.6.20~ds1',
+      'containerd/v2 v2.0.5 fb4c30d',
+    ])
+      t.equal(withoutDeprecatedKeys(config, version), config, version);
+    for (const version of ['containerd github.com/containerd/containerd/v2 2.1.9+unknown', 'containerd/v3 v3.0.0']) {
+      const { enable_cdi, cni } = parse(withoutDeprecatedKeys(config, version)).plugins['io.containerd.grpc.v1.cri'];
+      t.strictSame([enable_cdi, cni.bin_dir, cni.bin_dirs], [undefined, undefined, ['/b']], version);
+    }
+  }
 });

@@ -1,9 +1,6 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { isInUserNamespace } from '../lib/id-maps.ts';
 import { architecture } from './node/host-facts.ts';
-import { renderLogins } from './registries/containerd-registries.ts';
-import type { Registries } from './registries/registries-file.ts';
-
 import type { CgroupDriver } from './runtime.ts';
 import type { RuntimeHandler } from './runtime-handlers.ts';
 
@@ -30,8 +27,6 @@ export interface ContainerdConfig {
   readonly disableAppArmor?: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
   readonly registryConfigDirs: readonly string[];
-  /** Its logins become part of the file. */
-  readonly registries?: Registries | undefined;
   /** Besides runc. */
   readonly runtimeHandlers: readonly RuntimeHandler[];
 }
@@ -124,7 +119,7 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = ${text(config.registryConfigDirs.join(':'))}
-${config.registries === undefined ? '' : renderLogins(config.registries)}
+
 # containerd 2.1 would pull through its transfer service, which reads config_path as one directory.
 [plugins."io.containerd.cri.v1.images"]
   use_local_image_pull = true
@@ -133,4 +128,11 @@ ${config.registries === undefined ? '' : renderLogins(config.registries)}
 [plugins."io.containerd.nri.v1.nri"]
   disable = true
 ${config.snapshotter === 'overlayfs' ? '' : unpackSection(config.snapshotter)}`;
+}
+
+/** Replaces the keys that only containerd before 2.1 needs, and that 2.4 drops. `version`: the output of `containerd --version`. */
+export function withoutDeprecatedKeys(config: string, version: string): string {
+  const [, major = 0, minor = 0] = (/ v?(\d+)\.(\d+)\./.exec(version) ?? []).map(Number);
+  if (major < 2 || (major === 2 && minor < 1)) return config;
+  return config.replace(/^ *enable_cdi = true\n/m, '').replace(/^( *)bin_dir = (.*)$/m, '$1bin_dirs = [$2]');
 }

@@ -39,6 +39,21 @@ t.test('every version of the format gives the same configuration', async (t) => 
       t.strictSame(parse(await mergeDropIns(base, { 'a.toml': line + text })), expected, `${version}: ${line}`);
 });
 
+t.test("the server plugins of version 4 become version 2's tables", async (t) => {
+  const text = `version = 4
+[plugins]
+'io.containerd.server.v1.metrics'.address = "127.0.0.1:1338"
+'io.containerd.server.v1.grpc-tcp' = { tls_ca = "/ca", max_recv_message_size = 1 }
+'io.containerd.cri.v1.runtime'.enable_selinux = true`;
+  const same = `metrics.address = "127.0.0.1:1338"
+grpc = { tcp_tls_ca = "/ca", max_recv_message_size = 1 }
+${cri}.enable_selinux = true`;
+  t.strictSame(
+    parse(await mergeDropIns(base, { 'a.toml': text })),
+    parse(await mergeDropIns(base, { 'a.toml': same })),
+  );
+});
+
 t.test('keys that containerd has not understood are named', async (t) => {
   const defaults = `version = 3\n[plugins.'io.containerd.cri.v1.runtime']\nenable_selinux = false\n`;
   const printed = { defaults, dump: `${defaults}[plugins.'io.containerd.no.v1.such']\nkey = 1` };
@@ -62,7 +77,8 @@ t.test('a bad file is named, and the last good ones run', async (t) => {
   t.equal(await restart(), undefined);
   for (const [content, says] of [
     ['\npassword = "secret', /d: b\.toml: line 2: (?!.*secret)/s],
-    ['version = 9', /d: b\.toml: version must be 1, 2 or 3/],
+    ['version = 9', /d: b\.toml: version must be 1, 2, 3 or 4/],
+    ['plugins."io.containerd.server.v1.grpc".address = "/other"', /d: b\.toml: .*--run-dir/],
     ['plugins."io.containerd.cri.v1.images".pinned_images.sandbox = "other"', /d: b\.toml: sandbox_image/],
     ['plugins."io.containerd.cri.v1.runtime".cni.bin_dirs = ["/a", "/b"]', /d: b\.toml: .*--cni-bin-dir/],
     [`${cri}.containerd.snapshotter = "zfs"`, /d: b\.toml: .*--snapshotter/],

@@ -22,7 +22,7 @@ import {
 /** The text of each file by its name, in the order of merging. */
 export type DropIns = Readonly<Record<string, string>>;
 
-const versions: readonly unknown[] = [undefined, 1n, 2n, 3n];
+const versions: readonly unknown[] = [undefined, 1n, 2n, 3n, 4n];
 
 /** What balsad relies on, and a drop-in may only repeat. */
 const reserved: readonly (readonly [path: KeyPath, advice: string])[] = [
@@ -69,7 +69,7 @@ export async function parseDropIns(dropIns: DropIns): Promise<[name: string, set
   return Object.entries(dropIns).map(([name, text]) => {
     try {
       const table = parse(text, { integersAsBigInt: true });
-      if (!versions.includes(table['version'])) throw new DropInError(`${name}: version must be 1, 2 or 3`);
+      if (!versions.includes(table['version'])) throw new DropInError(`${name}: version must be 1, 2, 3 or 4`);
       return [name, toVersion2(table)];
     } catch (error) {
       if (!(error instanceof TomlError)) throw error;

@@ -76,6 +76,16 @@ const moves: readonly Move[] = [
     'image_pull_with_sync_fs',
     'stats_collect_period',
   ]),
+  // Version 4 has turned these tables into plugins.
+  ...['debug', 'grpc', 'ttrpc', 'metrics'].map((name): Move => [plugin(`server.v1.${name}`), [name]]),
+  [plugin('metrics.v1.grpc-prometheus'), ['metrics']],
+  ...['address', 'tls_ca', 'tls_cert', 'tls_key', 'tls_common_name'].map(
+    (key): Move => [
+      [...plugin('server.v1.grpc-tcp'), key],
+      ['grpc', `tcp_${key}`],
+    ],
+  ),
+  [plugin('server.v1.grpc-tcp'), ['grpc']],
 ];
 
 function move(table: Table, [from, to]: Move): Table {
@@ -83,7 +93,7 @@ function move(table: Table, [from, to]: Move): Table {
   return value === undefined ? table : (merge(without(table, from), tableWith(to, value)) as Table);
 }
 
-/** Moves the keys of versions 1 and 3 to their places in version 2. Goes by the keys, because drop-ins often state no version. */
+/** Moves the keys of versions 1, 3 and 4 to their places in version 2. Goes by the keys, because drop-ins often state no version. */
 export function toVersion2(config: Table): Table {
   let table = moves.reduce(move, without(config, ['version']));
   for (const name of Object.keys(valueAt(table, runtimesPath) ?? {}))

@@ -6,10 +6,17 @@ import { isInUserNamespace } from '../lib/id-maps.ts';
 import type { Logger } from '../lib/logger.ts';
 import { environmentOf } from '../lib/processes.ts';
 import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
+import { runProgram } from '../lib/run-program.ts';
 import { recordedPid, type Service } from '../lib/supervisor/service.ts';
 import { Supervisor } from '../lib/supervisor/supervisor.ts';
 import { removePodCgroup, removeTiers } from './container/cgroups.ts';
-import { cgroupHost, lacksCapSysResource, renderContainerdConfig, usesSystemdCgroups } from './containerd-config.ts';
+import {
+  cgroupHost,
+  lacksCapSysResource,
+  renderContainerdConfig,
+  usesSystemdCgroups,
+  withoutDeprecatedKeys,
+} from './containerd-config.ts';
 import { type DropIns, mergeDropIns, startWithDropIns, unknownRuntime } from './containerd-drop-ins.ts';
 import {
   hostNetnsDirectory,
@@ -99,6 +106,10 @@ async function writeConfig(
   socket: string,
   dropIns: DropIns,
 ): Promise<{ hasChanged: boolean; base: string }> {
+  const version = runProgram(options.binary ?? 'containerd', ['--version']).then(
+    ({ stdout }) => stdout,
+    () => '', // Its start says why it does not run.
+  );
   const directory = dirname(configFile);
   const state = dirname(socket);
   const registryConfigDir = join(directory, 'certs.d');
@@ -131,11 +142,10 @@ async function writeConfig(
     restrictOomScoreAdj: lacksCapSysResource(),
     disableAppArmor: isInUserNamespace(),
     registryConfigDirs: [...usersHostsDirectories(options.dataDir), ...(registrySettings ? [writtenHostsDir] : [])],
-    registries: registrySettings?.registries,
     runtimeHandlers,
     defaultRuntime,
   });
-  const config = hasDropIns ? await mergeDropIns(base, dropIns) : base;
+  const config = withoutDeprecatedKeys(hasDropIns ? await mergeDropIns(base, dropIns) : base, await version);
   try {
     // It may hold a registry's password.
     return { hasChanged: replaceFile(configFile, config, 0o600), base };

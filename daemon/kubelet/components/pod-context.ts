@@ -113,7 +113,7 @@ function createImageParts(
     sources,
     events,
     join(pathsOf(options).root, 'image-pulls'),
-    createNodeCredentials(settings.credentials, options.logger, privateRegistry.loginFor),
+    createNodeCredentials(settings.credentials, options.logger, privateRegistry.loginsFor),
     (name) => importedImages.idOf(name),
     runtimeName,
     privateRegistry.advice,

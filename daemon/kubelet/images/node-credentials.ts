@@ -51,7 +51,7 @@ function readAuthFile(path: string, logger: Logger): Entries {
 export function createNodeCredentials(
   paths: CredentialPaths,
   logger: Logger,
-  lastLoginFor?: (image: string) => RegistryAuth | undefined,
+  lastLoginsFor?: (image: string) => RegistryAuth[],
 ): NodeCredentials {
   const { authFile, providerConfig, providerBinDir } = paths;
   const sources: Source[] = [];
@@ -81,6 +81,6 @@ export function createNodeCredentials(
       }
     }
     const auths = found.sort((a, b) => b.rank - a.rank).map(({ auth }) => auth);
-    return { auths: auths.concat(lastLoginFor?.(image) ?? []), problems };
+    return { auths: auths.concat(lastLoginsFor?.(image) ?? []), problems };
   };
 }

@@ -1,8 +1,8 @@
-// registries.yaml as containerd takes it: a hosts.toml for each registry, and the logins in its configuration.
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+// registries.yaml as containerd takes it: a hosts.toml for each registry.
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/replace-file.ts';
-import { type Endpoint, hostsOf, parseEndpoint, wildcard } from './endpoint.ts';
+import { type Endpoint, parseEndpoint, wildcard } from './endpoint.ts';
 import type { Mirror, Registries, RegistryTls } from './registries-file.ts';
 
 export interface RegistrySettings {
@@ -87,19 +87,23 @@ export function writeHostsFiles(directory: string, settings: RegistrySettings): 
 /** Returns the folders in `directories` that containerd takes instead of those from the file. */
 export function overridingFolders(directories: readonly string[], { mirrors, tls }: Registries): string[] {
   const names = [...mirrors.keys(), ...[...tls].filter(([, one]) => one !== undefined).map(([name]) => name)];
-  const folders = names.flatMap((name) => [folderOf(name), name.replace(/:(\d+)$/, '_$1_'), '_default']);
+  return foldersIn(directories, names);
+}
+
+function foldersIn(directories: readonly string[], registries: readonly string[]): string[] {
+  const folders = registries.flatMap((name) => [folderOf(name), name.replace(/:(\d+)$/, '_$1_'), '_default']);
   return directories
     .flatMap((directory) => [...new Set(folders)].map((one) => join(directory, one)))
     .filter(existsSync);
 }
 
-/** containerd gives each of these to the host of its name only, and only to pulls that bring no login. */
-export const renderLogins = ({ logins }: Registries): string =>
-  [...logins]
-    .flatMap(([registry, login]) =>
-      hostsOf(registry).flatMap((host) => [
-        `\n[plugins."io.containerd.grpc.v1.cri".registry.configs.${text(host)}.auth]\n`,
-        ...Object.entries(login).map(([key, value]) => `  ${key.toLowerCase()} = ${text(value)}\n`),
-      ]),
-    )
-    .join('');
+/** The hosts of a registry's mirrors, in containerd's order: from the user's hosts.toml in `directories`, or from the file. */
+export function mirrorHostsOf(registry: string, registries: Registries, directories: readonly string[]): string[] {
+  const own = foldersIn(directories, [registry])
+    .map((folder) => join(folder, 'hosts.toml'))
+    .find(existsSync);
+  const hosts = own ? readFileSync(own, 'utf8') : renderHosts(registry, { registries, withoutDefaultEndpoint: false });
+  return [/^\s*\[host\.["'](?:https?:\/\/)?([^/"']+)/gm, /^\s*server\s*=\s*["'](?:https?:\/\/)?([^/"']+)/gm].flatMap(
+    (key) => [...hosts.matchAll(key)].map(([, host = '']) => host),
+  );
+}

@@ -1,19 +1,19 @@
-// The kubelet's side of --private-registry. balsad's own containerd gets the whole file; any other runtime gets its logins with each pull.
-import { existsSync } from 'node:fs';
+// The kubelet's side of --private-registry. Every runtime gets its logins with each pull, and balsad's own containerd the rest of the file too.
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { registryOf } from '../images/reference.ts';
 import type { RegistryAuth } from '../runtime.ts';
-import { overridingFolders } from './containerd-registries.ts';
+import { mirrorHostsOf, overridingFolders } from './containerd-registries.ts';
 import { hostsOf, registryNameOf } from './endpoint.ts';
 import { type Registries, readRegistriesFile } from './registries-file.ts';
 
 const problemsShown = 3;
 
 export interface PrivateRegistry {
-  /** The login to send with a pull. */
-  loginFor(image: string): RegistryAuth | undefined;
+  /** The logins to try for a pull: those of the mirrors, then the registry's. */
+  loginsFor(image: string): RegistryAuth[];
   /** Returns sentences to append to the error of a pull, or ''. */
   advice(): string;
 }
@@ -24,6 +24,13 @@ export const usersHostsDirectories = (dataDir: string): string[] => [
   '/etc/containerd/certs.d',
 ];
 
+/** A drop-in of containerd may name other directories. */
+function hostsDirectoriesInUse(dataDir: string): string[] {
+  const file = join(dataDir, 'containerd/config.toml');
+  const config = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  return /^ *config_path = "(.*)"$/m.exec(config)?.[1]?.split(':') ?? usersHostsDirectories(dataDir);
+}
+
 export function readPrivateRegistry(file: string): Registries {
   try {
     return readRegistriesFile(file);
@@ -33,7 +40,7 @@ export function readPrivateRegistry(file: string): Registries {
 }
 
 export const withoutPrivateRegistry = (k3sFile = '/etc/rancher/k3s/registries.yaml'): PrivateRegistry => ({
-  loginFor: () => undefined,
+  loginsFor: () => [],
   advice: () => (existsSync(k3sFile) ? `. Balsa reads ${k3sFile} only if --private-registry names it` : ''),
 });
 
@@ -64,11 +71,15 @@ export function createPrivateRegistry(
   ];
   for (const problem of problems()) logger.warn(`--private-registry: ${problem}`);
   return {
-    loginFor(image) {
+    loginsFor(image) {
       const registry = registryNameOf(registryOf(image)) ?? '';
-      const login = isOwnContainerd ? undefined : registries.logins.get(registry);
-      // With the address, containerd keeps the login from mirrors.
-      return login && { ...login, serverAddress: `https://${hostsOf(registry)[0]}` };
+      const mirrors = isOwnContainerd ? mirrorHostsOf(registry, registries, hostsDirectoriesInUse(dataDir)) : [];
+      // With the address, containerd gives a login to that host alone.
+      return [...new Set([...mirrors, hostsOf(registry)[0] ?? ''])].flatMap((host) =>
+        [...registries.logins]
+          .filter(([name]) => hostsOf(name).includes(host))
+          .map(([, login]) => ({ ...login, serverAddress: `https://${host}` })),
+      );
     },
     advice() {
       const found = problems().slice(0, problemsShown);

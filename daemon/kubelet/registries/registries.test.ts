@@ -1,9 +1,9 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { hostsFilesOf, renderLogins, writeHostsFiles } from './containerd-registries.ts';
+import { hostsFilesOf, writeHostsFiles } from './containerd-registries.ts';
 import { prefixRewriteOf } from './prefix-rewrite.ts';
 import { createPrivateRegistry, withoutPrivateRegistry } from './private-registry.ts';
 import { readRegistriesFile } from './registries-file.ts';
@@ -15,6 +15,9 @@ function read(text: string) {
   writeFileSync(file, text);
   return readRegistriesFile(file);
 }
+
+const loginsFor = (image: string, isOwnContainerd = true) =>
+  createPrivateRegistry({ file, isOwnContainerd }, directory, createLogger('test', 'silent')).loginsFor(image);
 
 /** By folder: the URLs in containerd's order, with `!` where the certificate is not verified. */
 function endpoints(text: string, withoutDefaultEndpoint = false) {
@@ -79,15 +82,44 @@ t.test('a login is the text that was written, and is for its host alone', async 
   c.example: {auth: {identity_token: token, password: }}
   d.example/team: {auth: *login}
   "*": {auth: *login}`);
-  const hub = { auth: { username: '007', password: '1e3' } };
-  t.same(parse(renderLogins(registries)).plugins['io.containerd.grpc.v1.cri'].registry.configs, {
-    'registry-1.docker.io': hub,
-    'index.docker.io': hub,
-    'a.example:5000': { auth: { username: '007', password: '"\n[x]' } },
-    'b.example': { auth: { username: 'user', password: 'a:b' } },
-    'c.example': { auth: { identitytoken: 'token' } },
-  });
+  const images = [
+    'nginx',
+    'a.example:5000/app',
+    'a.example/app',
+    'b.example/app',
+    'c.example/app',
+    'd.example/team/app',
+  ];
+  t.same(
+    images.flatMap((image) => loginsFor(image)),
+    [
+      { serverAddress: 'https://registry-1.docker.io', username: '007', password: '1e3' },
+      { serverAddress: 'https://a.example:5000', username: '007', password: '"\n[x]' },
+      { serverAddress: 'https://b.example', username: 'user', password: 'a:b' },
+      { serverAddress: 'https://c.example', identityToken: 'token' },
+    ],
+  );
   t.match(registries.problems, [/:6: this entry has no effect/, /:7: the login of "\*"/]);
+});
+
+t.test("a pull gets the logins of its mirrors in their order, and then its registry's", async (t) => {
+  read(`mirrors:
+  r.example: {endpoint: ["http://z.example:5000/v2/r", open.example, m.example]}
+  "*": {endpoint: [m.example]}
+configs:
+  r.example: {auth: {username: r, password: p}}
+  m.example: {auth: {username: m, password: p}}
+  z.example:5000: {auth: {username: z, password: p}}`);
+  const users = (...args: Parameters<typeof loginsFor>) =>
+    loginsFor(...args).map(({ username, serverAddress }) => `${username} ${serverAddress}`);
+  const [z, m, r] = ['z https://z.example:5000', 'm https://m.example', 'r https://r.example'];
+  t.strictSame(users('r.example/app'), [z, m, r]);
+  t.strictSame(users('other.example/app'), [m]);
+  t.strictSame(users('r.example/app', false), [r], 'another runtime does not have these mirrors');
+  const folder = join(directory, 'containerd/certs.d/r.example');
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'hosts.toml'), 'server = "http://z.example:5000"\n[host."https://m.example"]\n');
+  t.strictSame(users('r.example/app'), [m, z, r], "from the user's hosts.toml");
 });
 
 t.test('mistakes are named by their line, without a password', async (t) => {
@@ -123,7 +155,7 @@ t.test('another runtime gets the logins with its pulls, and its user is told abo
   read('mirrors: {a.example: {endpoint: [m]}}\nconfigs: {docker.io: {auth: {username: u, password: p}}}');
   const other = createPrivateRegistry({ file, isOwnContainerd: false }, directory, createLogger('test', 'silent'));
   const login = { username: 'u', password: 'p', serverAddress: 'https://registry-1.docker.io' };
-  t.strictSame([other.loginFor('nginx'), other.loginFor('a.example/app')], [login, undefined]);
+  t.strictSame([other.loginsFor('nginx'), other.loginsFor('a.example/app')], [[login], []]);
   t.match(other.advice(), /mirrors cannot be given to/);
   t.match(withoutPrivateRegistry(file).advice(), /only if --private-registry names it/);
   t.equal(withoutPrivateRegistry(join(directory, 'absent.yaml')).advice(), '');
