@@ -9,6 +9,7 @@ import {
 } from '../../../proto/generated/csi/v1/csi.ts';
 import { customaryRoot, fromCustomary, toCustomary } from '../customary-root.ts';
 import type { KubeletPaths } from '../paths.ts';
+import { isRuntimeError, RuntimeError } from '../runtime.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
 const timeoutMs = 120_000;
@@ -16,6 +17,12 @@ const timeoutMs = 120_000;
 const statsTimeoutMs = 5000;
 
 export { Capability };
+
+/** After these, the driver may still be working on the call. */
+const uncertainCodes = ['Canceled', 'DeadlineExceeded', 'Unavailable', 'ResourceExhausted', 'Aborted'] as const;
+
+export const isFinalError = (error: unknown): boolean =>
+  error instanceof RuntimeError && !uncertainCodes.some((code) => isRuntimeError(error, code));
 
 /** A storage driver's process on this node. Paths that go in are the kubelet's; the driver is told them by its own names. */
 export class CsiDriver {

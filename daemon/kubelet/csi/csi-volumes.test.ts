@@ -5,6 +5,7 @@ import { csidrivers, csinodes, nodes, persistentvolumeclaims } from '../../apima
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { RuntimeError } from '../runtime.ts';
 import { Capability, CsiDriver } from './csi-driver.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';
@@ -222,3 +223,20 @@ t.test('files that lie in the staging path without a mount outlive the release o
   t.ok(existsSync(join(staged, 'table')));
   t.notOk(existsSync(join(staged, '../vol_data.json')));
 });
+
+for (const [codes, unstages] of [
+  [['InvalidArgument', 'Internal'], 0],
+  [['DeadlineExceeded'], 1],
+  [['Aborted', 'InvalidArgument'], 1],
+])
+  t.test(`a volume whose staging has failed with ${codes} is unstaged ${unstages} times`, async (t) => {
+    const { setUp, volumes, driver } = await started(t, {});
+    let count = 0;
+    driver.unstage = async () => void count++;
+    for (const code of codes) {
+      driver.stage = () => Promise.reject(new RuntimeError(code, 'no'));
+      await t.rejects(setUp(bound()), /MountDevice failed/);
+    }
+    await volumes.releaseUnused();
+    t.equal(count, unstages);
+  });

@@ -28,7 +28,7 @@ import {
   type VolumeUsage,
 } from '../volumes/plugin.ts';
 import { statsTimeoutMs } from '../volumes/volume-usage.ts';
-import { Capability, type CsiDriver } from './csi-driver.ts';
+import { Capability, type CsiDriver, isFinalError } from './csi-driver.ts';
 import type { CsiDrivers } from './csi-drivers.ts';
 import { type CsiSource, capabilityOf, checkLifecycleMode, sourceOf, withSeLinuxContext } from './csi-source.ts';
 import { NodeExpansion } from './node-expansion.ts';
@@ -196,6 +196,7 @@ export class CsiVolumes implements VolumePlugin {
     if (!(await driver.can(Capability.STAGE_UNSTAGE_VOLUME))) return '';
     const path = stagingPath(this.#options.paths, source.driver, source.handle);
     if (this.#staged.has(path)) return path;
+    const wasBegun = (await readVolumeData(dirname(path)).catch(ifDamaged(true))) !== undefined;
     await writeVolumeData(dirname(path), {
       driverName: source.driver,
       volumeHandle: source.handle,
@@ -204,14 +205,20 @@ export class CsiVolumes implements VolumePlugin {
     await mkdir(path, { recursive: true, mode: 0o750 });
     const ownsFiles = await driver.can(Capability.VOLUME_MOUNT_GROUP);
     const mountGroup = ownsFiles ? request.pod.spec.securityContext?.fsGroup : undefined;
-    await driver.stage({
-      volumeId: source.handle,
-      publishContext,
-      stagingTargetPath: path,
-      volumeCapability: await this.#capability(driver, source, mountGroup),
-      secrets: await secretData(request.sources, source.stageSecret),
-      volumeContext: { ...source.attributes },
-    });
+    await driver
+      .stage({
+        volumeId: source.handle,
+        publishContext,
+        stagingTargetPath: path,
+        volumeCapability: await this.#capability(driver, source, mountGroup),
+        secrets: await secretData(request.sources, source.stageSecret),
+        volumeContext: { ...source.attributes },
+      })
+      .catch(async (error: unknown) => {
+        // A driver that has refused a volume may also refuse to unstage it, which would keep the volume attached for ever.
+        if (!wasBegun && isFinalError(error) && !(await isMountPoint(path))) await this.#removeStaging(dirname(path));
+        throw error;
+      });
     this.#staged.add(path);
     return path;
   }
@@ -344,6 +351,11 @@ export class CsiVolumes implements VolumePlugin {
       data.volumeHandle,
       path,
     );
+    await this.#removeStaging(directory);
+  }
+
+  async #removeStaging(directory: string): Promise<void> {
+    const path = join(directory, 'globalmount');
     await refuseMountsBelow(directory);
     const hasFiles = await rmdir(path).then(
       () => false,
@@ -351,7 +363,7 @@ export class CsiVolumes implements VolumePlugin {
     );
     if (!hasFiles) return removeTree(directory);
     this.#options.logger.warn(
-      { path, volume: keyOf(data) },
+      { path },
       "files in the staging path of a released CSI volume are kept: pods may have written them to the node's disk",
     );
     await removeVolumeData(directory);
