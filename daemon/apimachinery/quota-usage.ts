@@ -131,7 +131,11 @@ export function specAmounts(spec: Pod['spec'], kind: 'requests' | 'limits'): Usa
 }
 
 function podAmounts(pod: Pod, kind: 'requests' | 'limits'): Usage {
-  const total = specAmounts(heldResources(pod), kind);
+  return withOverhead(specAmounts(heldResources(pod), kind), pod, kind);
+}
+
+/** Adds the overhead of the pod's RuntimeClass to `total`. */
+export function withOverhead(total: Usage, pod: Pod, kind: 'requests' | 'limits'): Usage {
   const overhead = Object.entries(pod.spec.overhead ?? {});
   for (const [name, text] of overhead) {
     if (kind === 'requests' || total.has(name)) addTo(total, name, parseQuantity(text));

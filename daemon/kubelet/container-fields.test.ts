@@ -51,3 +51,27 @@ t.test("a TCP probe goes to its host, and a hook's tcpSocket fails", async (t) =
   await node.create('hooked', {}, { lifecycle: { postStart: { tcpSocket } } });
   t.ok(await node.warning('hooked', 'FailedPostStartHook'));
 });
+
+t.test(
+  'RestartAllContainers restarts a pod with restartPolicy Never, and keeps how its containers ended',
+  async (t) => {
+    const { run, runtime, until } = await startHollowNode(t);
+    const restartPolicyRules = [{ action: 'RestartAllContainers', exitCodes: { operator: 'In', values: [42] } }];
+    const initContainers = [{ name: 'sidecar', image: 'app:v1', restartPolicy: 'Always', restartPolicyRules }];
+    await run('p', { restartPolicy: 'Never', initContainers });
+    const restarting = ({ status }) => status.conditions.find(({ type }) => type === 'AllContainersRestarting')?.status;
+    const stopped = until('p', ({ status }) => status.containerStatuses[0].state.terminated);
+    const remove = runtime.removeContainer.bind(runtime);
+    runtime.removeContainer = (id) => stopped.then(() => remove(id));
+    runtime.exit(runtime.running('sidecar').id, 42);
+    t.strictSame([restarting(await stopped), (await stopped).status.phase], ['True', 'Running']);
+
+    const pod = await until('p', ({ status }) => status.containerStatuses[0].state.running);
+    t.equal(restarting(pod), 'False');
+    const statuses = [...pod.status.initContainerStatuses, ...pod.status.containerStatuses];
+    t.strictSame(
+      statuses.map(({ lastState }) => lastState.terminated?.exitCode),
+      [42, 137],
+    );
+  },
+);

@@ -14,6 +14,8 @@ import { featuresOf, hostHasSeLinux } from './runtime-features.ts';
 import { connectUnary, type Method } from './unary-client.ts';
 
 const defaultTimeoutMs = 120_000;
+/** Time for a busy runtime to start and kill a command. containerd does not answer while a child of the killed command holds its output open. */
+const execOverheadMs = 10_000;
 /** A runtime that cannot say within this time how it is counts as down. */
 const statusTimeoutMs = 10_000;
 /** Sandboxes wait for CNI plugins, which may be slow. */
@@ -202,7 +204,7 @@ function streamingCalls(call: Call) {
       call(
         Runtime.execSync,
         { containerId, cmd: [...command], timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) },
-        timeoutSeconds === 0 ? 0 : timeoutSeconds * 1000 + defaultTimeoutMs,
+        timeoutSeconds === 0 ? 0 : timeoutSeconds * 1000 + execOverheadMs,
         signal,
       ),
     async exec({ command, ...options }) {

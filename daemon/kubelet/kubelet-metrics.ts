@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { Pod, PodStatus } from '../apimachinery/types/core-v1.ts';
 import type { RequestObserver } from '../client/measured-client.ts';
 import { VolumeMetrics } from './volumes/volume-metrics.ts';
 
@@ -15,7 +16,12 @@ export interface KubeletMetrics {
   /** By `operation_type`: create, sync, kill. */
   readonly podWorkerDuration: Histogram;
   readonly podStartDuration: Histogram;
-  readonly startedPods: Counter;
+  /** Counts a new sandbox. */
+  podStarted(pod: Pod): void;
+  /** Counts a sandbox that could not be created or, with `labels`, a container that could not be started. */
+  startFailed(pod: Pod, labels?: { container_type: string; code: string }): void;
+  /** Counts the containers that have ended between two statuses of a pod. */
+  statusChanged(old: PodStatus, status: PodStatus): void;
   readonly startedContainers: Counter;
   readonly relistDuration: Histogram;
   readonly relistInterval: Histogram;
@@ -58,6 +64,54 @@ function restClientMetrics(registers: Registry[]): RequestObserver {
   };
 }
 
+const statusLists = [
+  ['containerStatuses', 'container'],
+  ['initContainerStatuses', 'init_container'],
+  ['ephemeralContainerStatuses', 'ephemeral_container'],
+] as const;
+
+function lifecycleCounters(
+  counter: (name: string, help: string, labelNames?: string[]) => Counter,
+): Pick<KubeletMetrics, 'podStarted' | 'startFailed' | 'statusChanged'> {
+  const pods = counter('started_pods_total', 'Pods that have been started');
+  const podErrors = counter('started_pods_errors_total', 'Sandboxes that could not be created');
+  const containerErrors = counter('started_containers_errors_total', 'Failed starts of containers', [
+    'container_type',
+    'code',
+  ]);
+  const userPods = counter('started_user_namespaced_pods_total', 'Started pods that have a user namespace');
+  const userErrors = counter(
+    'started_user_namespaced_pods_errors_total',
+    'Failed starts in pods with a user namespace',
+  );
+  const ended = counter('terminated_containers_total', 'Containers that have ended', [
+    'container_type',
+    'exit_code',
+    'reason',
+  ]);
+  return {
+    podStarted({ spec }) {
+      pods.inc();
+      if (spec.hostUsers === false) userPods.inc();
+    },
+    startFailed({ spec }, labels) {
+      if (labels === undefined) podErrors.inc();
+      else containerErrors.inc(labels);
+      if (spec.hostUsers === false) userErrors.inc();
+    },
+    statusChanged(old, status) {
+      for (const [list, container_type] of statusLists)
+        for (const { name, state: { terminated } = {} } of status[list] ?? []) {
+          if (terminated === undefined) continue;
+          const before = old[list]?.find((one) => one.name === name);
+          const known = before?.state?.terminated ?? before?.lastState?.terminated;
+          if (known === undefined || known.containerID !== terminated.containerID)
+            ended.inc({ container_type, exit_code: terminated.exitCode, reason: terminated.reason ?? '' });
+        }
+    },
+  };
+}
+
 export function createKubeletMetrics(): KubeletMetrics {
   const registry = new Registry();
   const registers = [registry];
@@ -92,7 +146,7 @@ export function createKubeletMetrics(): KubeletMetrics {
       [],
       startLatencies,
     ),
-    startedPods: counter('started_pods_total', 'Pods that have been started'),
+    ...lifecycleCounters(counter),
     startedContainers: counter('started_containers_total', 'Containers that have been started', ['container_type']),
     relistDuration: histogram('pleg_relist_duration_seconds', 'Duration in seconds for listing what the runtime has.'),
     relistInterval: histogram('pleg_relist_interval_seconds', 'Interval in seconds between two such lists.'),

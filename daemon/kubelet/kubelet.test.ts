@@ -546,7 +546,8 @@ t.test('a resize of a pod as a whole changes its containers without limits of th
   const pod = await node.get('p');
   const resources = { requests: { cpu: '20m' }, limits: { cpu: '200m' } };
   await node.client.update(pods, { ...pod, spec: { ...pod.spec, resources } });
-  const resized = await node.until('p', ({ status }) => status?.allocatedResources?.['cpu'] === '20m');
+  const resized = await node.until('p', ({ status }) => status?.resources?.requests?.['cpu'] === '20m');
+  t.same(resized.status?.allocatedResources, { cpu: '20m' });
   t.same(resized.status?.resources, resources);
   await node.stop();
   t.strictSame(told, [20_000n]);

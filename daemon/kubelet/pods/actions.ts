@@ -170,6 +170,13 @@ function planNewSandbox(pod: Pod, runtime: PodRuntime, attempt: number): PodActi
   };
 }
 
+/** The container that has exited with a rule of `RestartAllContainers`. */
+export const causeOfRestartAll = ({ spec }: Pod, runtime: PodRuntime): Container | undefined =>
+  [...(spec.initContainers ?? []), ...spec.containers].find((container) => {
+    const current = container.restartPolicyRules && newestContainer(runtime, container.name);
+    return current !== undefined && isExited(current) && restartsAll(container, current.status.exitCode);
+  });
+
 /** Compares a pod's spec with what the runtime has of it. Pure: the order of work is in `sync-pod.ts`. */
 export function computeActions(
   pod: Pod,
@@ -180,10 +187,7 @@ export function computeActions(
   const { changed, attempt } = sandboxChange(pod, runtime);
   if (changed) return planNewSandbox(pod, runtime, attempt);
   if (hasLostAddress && pod.spec.hostNetwork !== true) return planNewSandbox(pod, runtime, attempt + 1);
-  const restartAllAfter = [...(pod.spec.initContainers ?? []), ...pod.spec.containers].find((container) => {
-    const current = newestContainer(runtime, container.name);
-    return current !== undefined && isExited(current) && restartsAll(container, current.status.exitCode);
-  });
+  const restartAllAfter = causeOfRestartAll(pod, runtime);
   if (restartAllAfter !== undefined) return { ...nothing, attempt, restartAllAfter };
 
   const ephemeralToStart = ((pod.spec?.ephemeralContainers ?? []) as Container[]).filter(

@@ -1,9 +1,16 @@
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
-import type { Container, Pod, PodCondition, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
+import type {
+  Container,
+  ContainerStatus,
+  Pod,
+  PodCondition,
+  ResourceRequirements,
+} from '../../apimachinery/types/core-v1.ts';
 import { podRequirements } from '../container/resources.ts';
 import { refusal } from './admission.ts';
+import { findContainer } from './restart-policy.ts';
 
 /** Why a pod does not have the resources that its spec asks for. */
 export type PendingResize = Pick<PodCondition, 'reason' | 'message'>;
@@ -49,6 +56,18 @@ export function asReported(pod: Pod): Pod {
   const { resources } = pod.status;
   const spec = { containers: had(containers), initContainers: had(initContainers), ...(resources && { resources }) };
   return withResourcesOf(pod, { ...pod, spec });
+}
+
+const amountsOf = ({ limits = {}, requests = {} }: ResourceRequirements = {}): string =>
+  stableStringify({ limits, requests });
+
+/** The statuses of containers that have not ended, and report other resources than the spec. */
+export function unappliedResizes(pod: Pod): ContainerStatus[] {
+  const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
+  return [...containerStatuses, ...initContainerStatuses].filter(
+    ({ name, state, resources }) =>
+      state?.terminated === undefined && amountsOf(resources) !== amountsOf(findContainer(pod, name)?.resources),
+  );
 }
 
 const asked = ({ spec }: Pod): string =>

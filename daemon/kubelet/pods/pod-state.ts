@@ -1,10 +1,11 @@
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';
 import type { StartFailure } from '../status/container-status.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
-import { asReported, type PendingResize } from './allocation.ts';
+import { asReported, type PendingResize, unappliedResizes } from './allocation.ts';
 import { emptyPodRuntime, isExited, type PodRuntime, type RuntimeContainer } from './pod-runtime.ts';
 import { readTerminationMessage } from './termination-message.ts';
 
@@ -62,11 +63,13 @@ export interface PodState {
 }
 
 export function newPodState(pod: Pod): PodState {
+  const allocated = asReported(pod);
   return {
-    pod: asReported(pod),
+    pod: allocated,
     wanted: pod,
     pendingResize: undefined,
-    resizing: false,
+    // After a resize while no kubelet ran, the first status must keep the old resources: only they show what is to be applied.
+    resizing: isConditionTrue(pod.status?.conditions, 'PodResizeInProgress') || unappliedResizes(allocated).length > 0,
     resizeError: undefined,
     seen: new Date().toISOString(),
     runtime: emptyPodRuntime,

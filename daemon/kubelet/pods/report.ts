@@ -53,6 +53,7 @@ export async function reportStatus(
     ...(verdict === undefined ? {} : { verdict }),
     resize: resizeFindings(state),
   });
+  context.metrics.statusChanged(old, status);
   status.conditions?.push(...diagnoses.conditions);
   context.status.set(pod, terminated ? status : beforeTheEnd(status, old), delayMs);
   return status;

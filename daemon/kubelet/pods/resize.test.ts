@@ -1,4 +1,7 @@
-import t from 'tap';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { mock } from 'node:test';
+import t, { type Test } from 'tap';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
@@ -19,3 +22,74 @@ t.test('a resize is in progress until the runtime has applied it', async (t) => 
   apply();
   await node.until('p', (one) => !inProgress(one));
 });
+
+/** Gives a pod and its container cgroups that use this much memory. */
+function fakeMemoryUsage(t: Test, containerId: string, bytes: number): void {
+  const { readdir, readFile } = fs;
+  const isCgroup = (path: unknown) => /^\/sys\/fs\/cgroup\/memory\/kubepods.*pod/.test(`${path}`);
+  const isUsage = (path: unknown) => isCgroup(path) && `${path}`.endsWith('/memory.usage_in_bytes');
+  mock.method(fs, 'readdir', async (path, options) => (isCgroup(path) ? [containerId] : readdir(path, options)));
+  mock.method(fs, 'readFile', async (path, options) => (isUsage(path) ? `${bytes}` : readFile(path, options)));
+  syncBuiltinESMExports();
+  t.teardown(() => {
+    mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+}
+
+t.test('a memory limit below the usage is not applied, and a revert ends the resize', async (t) => {
+  const node = await startHollowNode(t);
+  const limited = (memory: string) => ({ requests: { memory: '1M' }, limits: { memory } });
+  const { pod } = await node.run('p', {}, { resources: limited('100M') });
+  fakeMemoryUsage(t, node.runtime.running('p').id, 50e6);
+  const applied: bigint[] = [];
+  node.runtime.updateContainerResources = async (_id, wanted) => void applied.push(wanted.memoryLimitInBytes);
+  const resize = (memory: string) => {
+    const containers = [{ ...pod.spec.containers[0], resources: limited(memory) }];
+    return node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: { containers } }, { type: 'merge' });
+  };
+  const limitOf = ({ status }: Pod) => status.containerStatuses[0].resources.limits.memory;
+  const errorOf = ({ status }: Pod) => status.conditions.find(({ reason }) => reason === 'Error');
+
+  await resize('10M');
+  const refused = await node.until('p', errorOf);
+  t.match(errorOf(refused), {
+    type: 'PodResizeInProgress',
+    message: '"p" memory limit (10000000) below current usage',
+  });
+  t.equal(limitOf(refused), '100M');
+  await node.restart();
+  await resize('20M');
+  t.equal(
+    limitOf(await node.until('p', (one) => errorOf(one)?.message.includes('(20000000)'))),
+    '100M',
+    'after a restart too',
+  );
+  await resize('100M');
+  await node.until('p', (one) => !inProgress(one));
+  await resize('60M');
+  await node.until('p', (one) => limitOf(one) === '60M');
+  t.strictSame(applied, [60_000_000n]);
+});
+
+t.test(
+  "an init container is resized while the kubelet is down, and counts in the pod's allocatedResources",
+  async (t) => {
+    const node = await startHollowNode(t);
+    const init = (cpu: string) => ({
+      initContainers: [{ name: 'init', image: 'app:v1', resources: { requests: { cpu } } }],
+    });
+    await node.create('p', { ...init('125m'), overhead: { cpu: '5m' } }, { resources: { requests: { cpu: '10m' } } });
+    const pod = await node.until('p', ({ status }) => status?.initContainerStatuses?.[0].state.running);
+    t.same(pod.status.allocatedResources, { cpu: '130m' });
+    let shares: bigint | undefined;
+    node.runtime.updateContainerResources = async (_id, { cpuShares }) => {
+      shares = cpuShares;
+    };
+    await node.restart(() =>
+      node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: init('250m') }, { type: 'merge' }),
+    );
+    await node.until('p', ({ status }) => shares && status.allocatedResources.cpu === '255m');
+    t.equal(shares, 256n);
+  },
+);

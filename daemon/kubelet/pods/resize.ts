@@ -1,10 +1,12 @@
-import { stableStringify } from '../../apimachinery/hash.ts';
-import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { cgroupUsage, findContainerCgroup, findPodCgroup } from '../container/cgroup-usage.ts';
 import { ensurePodCgroup } from '../container/cgroups.ts';
+import { uidOf } from '../container/labels.ts';
 import { linuxResources, podLinuxResources } from '../container/resources.ts';
 import type { KubeletContext } from '../context.ts';
 import type { LinuxContainerResources } from '../runtime.ts';
 import { restartsToResize } from './actions.ts';
+import { unappliedResizes } from './allocation.ts';
 import { isRunning } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 import { resizeMessage } from './resize-events.ts';
@@ -12,15 +14,6 @@ import { findContainer } from './restart-policy.ts';
 
 const textOf = (value: unknown): string =>
   JSON.stringify(value, (_, one: unknown) => (typeof one === 'bigint' ? String(one) : one));
-
-/** Whether an earlier kubelet reported other resources for this very container than the spec has now. */
-function differsFromReported(pod: Pod, { name, resources }: Container, id: string): boolean {
-  const status = pod.status?.containerStatuses?.find((one) => one.name === name);
-  if (status?.containerID?.endsWith(`//${id}`) !== true) return false;
-  const { limits = {}, requests = {} } = resources ?? {};
-  const reported = { limits: status.resources?.limits ?? {}, requests: status.resources?.requests ?? {} };
-  return stableStringify(reported) !== stableStringify({ limits, requests });
-}
 
 /** Makes the cgroup for a new sandbox. A first one is empty and takes any limit, so it need not be set again when containers run. */
 export async function preparePodCgroup(context: KubeletContext, state: PodState): Promise<void> {
@@ -49,18 +42,15 @@ export async function resizeContainers(context: KubeletContext, state: PodState)
     const text = textOf(wanted);
     const told = resources.get(id);
     if (told === text) continue;
-    if (told !== undefined || differsFromReported(pod, container, id)) changes.push({ id, wanted, text });
+    if (told !== undefined || unappliedResizes(pod).some(({ containerID }) => containerID?.endsWith(`//${id}`)))
+      changes.push({ id, name, wanted, text });
     else resources.set(id, text);
   }
-  const wholePod = textOf(podLinuxResources(pod));
-  if (running.length > 0 && (changes.length > 0 || wholePod !== state.podResources)) {
-    // No container may have more than its pod: when growing the pod comes first, when shrinking it comes last.
-    await ensurePodCgroup(pod, context.cgroups);
-    await updateContainers(context, state, changes);
-    if (changes.length > 0) await ensurePodCgroup(pod, context.cgroups);
-    // A container that has yet to restart keeps the pod from shrinking.
-    state.podResources = restarts ? undefined : wholePod;
-  }
+  const { resizeError: before } = state;
+  const isDue = running.length > 0 && (changes.length > 0 || textOf(podLinuxResources(pod)) !== state.podResources);
+  state.resizeError = isDue ? await applyChanges(context, state, changes, restarts) : undefined;
+  if (state.resizeError !== undefined && state.resizeError !== before)
+    context.events.pod(pod, 'Warning', 'ResizeError', resizeMessage('error', pod, state.resizeError));
   if (!state.resizing || state.resizeError !== undefined || restarts) return;
   state.resizing = false;
   context.events.pod(pod, 'Normal', 'ResizeCompleted', resizeMessage('completed', pod));
@@ -68,25 +58,55 @@ export async function resizeContainers(context: KubeletContext, state: PodState)
 
 interface Change {
   readonly id: string;
+  readonly name: string;
   readonly wanted: LinuxContainerResources;
   readonly text: string;
 }
 
-async function updateContainers(context: KubeletContext, state: PodState, changes: readonly Change[]): Promise<void> {
-  const { pod, resources, resizeError: before } = state;
-  state.resizeError = undefined;
+/** Under cgroup v2 the kernel takes such a limit, and kills the container. */
+async function limitBelowUsage(
+  { cgroups, simulation }: KubeletContext,
+  pod: Pod,
+  changes: readonly Change[],
+): Promise<string | undefined> {
+  const podCgroup = simulation === undefined ? await findPodCgroup(uidOf(pod), cgroups) : undefined;
+  if (podCgroup === undefined) return undefined;
+  for (const change of [...changes, undefined]) {
+    const limit = Number((change?.wanted ?? podLinuxResources(pod)).memoryLimitInBytes);
+    const cgroup = change === undefined ? podCgroup : await findContainerCgroup(podCgroup, change.id, cgroups);
+    if (limit === 0 || cgroup === undefined) continue;
+    const { workingSetBytes } = await cgroupUsage(cgroup, cgroups);
+    const whose = change === undefined ? 'pod' : `container "${change.name}"`;
+    if (workingSetBytes > limit)
+      return `cannot decrease memory limits: attempting to set ${whose} memory limit (${limit}) below current usage (${workingSetBytes})`;
+  }
+  return undefined;
+}
+
+/** Returns why the pod runs on with what it has. The next step tries again. */
+async function applyChanges(
+  context: KubeletContext,
+  state: PodState,
+  changes: readonly Change[],
+  restarts: boolean,
+): Promise<string | undefined> {
+  const { pod, resources } = state;
+  let problem = await limitBelowUsage(context, pod, changes);
+  // The restart of a container frees its memory.
+  if (problem !== undefined) return restarts ? undefined : problem;
+  // No container may have more than its pod: when growing the pod comes first, when shrinking it comes last.
+  await ensurePodCgroup(pod, context.cgroups);
   for (const { id, wanted, text } of changes) {
     try {
       await context.runtime.updateContainerResources(id, wanted);
       resources.set(id, text);
     } catch (err) {
-      const { message } = err as Error;
-      state.resizeError = message;
-      // Tried again at the next step; the container runs on with what it has.
+      problem = (err as Error).message;
       context.logger.warn({ err, pod: pod.metadata?.name, container: id }, 'cannot resize a container');
-      if (message !== before) {
-        context.events.pod(pod, 'Warning', 'ResizeError', resizeMessage('error', pod, message));
-      }
     }
   }
+  if (changes.length > 0) await ensurePodCgroup(pod, context.cgroups);
+  // A container that has yet to restart keeps the pod from shrinking.
+  state.podResources = restarts ? undefined : textOf(podLinuxResources(pod));
+  return problem;
 }

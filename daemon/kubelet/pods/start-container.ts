@@ -242,7 +242,7 @@ async function reportArchitecture(
   }
 }
 
-function containerType({ spec }: Pod, { name }: Container): string {
+export function containerType({ spec }: Pod, { name }: Container): string {
   if (spec?.initContainers?.some((one) => one.name === name)) return 'init_container';
   return spec?.containers.some((one) => one.name === name) ? 'container' : 'ephemeral_container';
 }

@@ -39,7 +39,7 @@ import { isExited, newestContainer, type PodRuntime, readPodRuntime, readySandbo
 import { type PodState, podVersion } from './pod-state.ts';
 import { reportDuring, reportStatus } from './report.ts';
 import { preparePodCgroup, resizeContainers } from './resize.ts';
-import { StartError, startContainer } from './start-container.ts';
+import { containerType, StartError, startContainer } from './start-container.ts';
 import { reportIgnoredFields, requireUserNamespace } from './unsupported-fields.ts';
 import { withUsedVolumes } from './used-volumes.ts';
 
@@ -201,9 +201,10 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
         throw diagnosed(error, await diagnoseSandbox(context.runtime, pod, handler, error));
       });
     state.diagnoses.clear('SetUpFailed');
-    context.metrics.startedPods.inc();
+    context.metrics.podStarted(pod);
   } catch (error) {
     state.ending.signal.throwIfAborted();
+    context.metrics.startFailed(pod);
     const message = `Failed to create pod sandbox: ${errorMessage(error)}${unmappedIdAdvice(pod)}`;
     throw await setUpFailure(context, state, 'FailedCreatePodSandBox', message, diagnosisIn(error));
   }
@@ -326,6 +327,10 @@ async function startAll(
       started++;
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
+      context.metrics.startFailed(state.pod, {
+        container_type: containerType(state.pod, container),
+        code: error.reason,
+      });
       state.failures.set(container.name, { reason: error.reason, message: error.message });
       await reportDuring(context, state, noteFailedStart(context, state, container, error));
       if (error.retryMs === undefined) failed = true;
@@ -342,7 +347,10 @@ async function restartAll(context: KubeletContext, state: PodState, after: Conta
   const retryMs = crashDelay(context, state, after);
   await reportStatus(context, state, false);
   if (retryMs > 0) return { finished: false, acted: false, retryMs };
-  for (const container of state.runtime.containers) await removeContainer(context, state.pod, container);
+  // The cause goes last, so that a restart that is interrupted here is taken up again.
+  const cause = newestContainer(state.runtime, after.name);
+  const containers = state.runtime.containers.toSorted((a, b) => Number(a === cause) - Number(b === cause));
+  for (const container of containers) await removeContainer(context, state.pod, container);
   state.failures.clear();
   return { finished: false, acted: true };
 }

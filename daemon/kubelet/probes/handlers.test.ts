@@ -1,7 +1,13 @@
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
+import { connectRuntime } from '../cri.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { RuntimeError } from '../runtime.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
@@ -134,4 +140,20 @@ t.test('grpc', async (t) => {
     outcome: 'failure',
     output: /^timeout: failed to connect service/,
   });
+});
+
+t.test('an exec probe waits for the runtime only a little longer than its timeout', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'balsa-exec-'));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  let deadline: unknown;
+  const server = createHttp2Server().on('stream', (stream, headers) => {
+    deadline = headers['grpc-timeout'];
+    stream.resume().respond({ 'content-type': 'application/grpc', 'grpc-status': '4' }, { endStream: true });
+  });
+  await once(server.listen(join(directory, 's')), 'listening');
+  t.teardown(() => server.close());
+  const runtime = connectRuntime(`unix://${directory}/s`);
+  t.teardown(() => runtime.close());
+  t.has(await probeExec(runtime, 'id', ['hang'], 3), { outcome: 'failure', failure: { kind: 'timeout' } });
+  t.equal(deadline, '13000m');
 });

@@ -21,6 +21,8 @@ export interface Finding {
   readonly outcome: 'success' | 'failure' | 'unknown';
   readonly output: string;
   readonly failure?: ProbeFailure;
+  /** Why a success may not mean what its user thinks. */
+  readonly warning?: string;
 }
 
 class UnknownPortError extends Error {}
@@ -187,7 +189,10 @@ export async function httpGet(
 export async function probeHttp(action: HTTPGetAction, container: Container, podIp: string, timeoutMs: number) {
   try {
     const { status, body } = await httpGet(action, container, podIp, timeoutMs);
-    if (status >= 200 && status < 400) return success(body);
+    if (status >= 200 && status < 300) return success(body);
+    // A probe that names a host may ask the node's loopback address, whose answers are not for the pod's user.
+    if (status >= 300 && status < 400)
+      return { ...success(body), warning: `Probe terminated redirects, Response body: ${action.host ? '' : body}` };
     return failure(`HTTP probe failed with statuscode: ${status}`, { kind: 'status', code: status });
   } catch (error) {
     return failure(errorMessage(error), failureOf(error));

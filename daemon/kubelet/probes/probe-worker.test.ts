@@ -42,7 +42,7 @@ t.test('a stall that outlasts the timeout fails no probe', async (t) => {
   );
 });
 
-async function firstResult(probe: Probe, freezes = new PodFreezes()) {
+async function firstResult(probe: Probe, freezes = new PodFreezes(), events: string[] = []) {
   const worker = new ProbeWorker({
     kind: 'liveness',
     probe: { ...probe, failureThreshold: 1 },
@@ -54,7 +54,7 @@ async function firstResult(probe: Probe, freezes = new PodFreezes()) {
       podIp: '127.0.0.1',
     } as never,
     runtime: new HollowRuntime(),
-    events: { container() {} } as never,
+    events: { container: (_pod, _container, ...words) => events.push(words.join(' ')) } as never,
     freezes,
     started: () => true,
     onChange() {},
@@ -72,6 +72,17 @@ t.test('a server that hangs up during a stall is asked again; one that hangs fai
   t.equal(await firstResult({ httpGet: { port: await listen(impatient) } }), 'success');
   const hung = createServer(() => {});
   t.equal(await firstResult({ httpGet: { port: await listen(hung) }, timeoutSeconds: 0.1 }), 'failure');
+});
+
+t.test('a redirect to another host succeeds with a warning', async (t) => {
+  const port = await listen(
+    createServer((_, response) => response.writeHead(302, { location: `http://localhost:${port}/` }).end('moved')),
+  );
+  const events: string[] = [];
+  for (const httpGet of [{ port }, { port, host: '127.0.0.1' }])
+    t.equal(await firstResult({ httpGet }, undefined, events), 'success');
+  const warning = 'Warning ProbeWarning Liveness probe warning: Probe terminated redirects, Response body: ';
+  t.strictSame([...new Set(events)], [`${warning}moved`, warning], 'the answer of a named host is not shown');
 });
 
 t.test('a probe that a freeze interrupts is repeated after the thaw', async (t) => {

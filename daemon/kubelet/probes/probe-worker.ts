@@ -181,6 +181,14 @@ export class ProbeWorker {
     }
     if (this.#stopped) return finding;
     this.counts[finding.outcome]++;
+    if (finding.warning !== undefined)
+      events.container(
+        target.pod,
+        target.container,
+        'Warning',
+        'ProbeWarning',
+        `${title(kind)} probe warning: ${finding.warning}`,
+      );
     if (finding.outcome === 'success') return finding;
     const message =
       finding.outcome === 'failure'

@@ -48,7 +48,7 @@ export async function kubeletMetrics(context: KubeletContext, nodeName: string):
   await addVolumeMetrics(context, nodeName, registry);
   const known = processMetrics.filter((name) => metrics.getSingleMetric(name) !== undefined);
   const ofProcess = await Promise.all(known.map((name) => metrics.getSingleMetricAsString(name)));
-  return [own, await registry.metrics(), await nodeMetrics.metrics(), ...ofProcess].join('\n');
+  return [own, await registry.metrics(), await nodeMetrics.metrics(), ...ofProcess, ''].join('\n');
 }
 
 /** What operators watch to enlarge a claim in time. */
@@ -117,6 +117,7 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
     '[STABLE] Memory of a container without idle cached files',
     [...perContainer],
   );
+  const containerStart = metric('container_start_time_seconds', '[STABLE] When a container started', [...perContainer]);
   const podCpu = metric('pod_cpu_usage_seconds_total', '[STABLE] Seconds of processor time that a pod has had', [
     'namespace',
     'pod',
@@ -130,6 +131,8 @@ export async function resourceMetrics(context: KubeletContext): Promise<string> 
     podCpu.set(pod, cpu.usageCoreNanoSeconds / 1e9);
     podMemory.set(pod, memory.workingSetBytes);
     for (const container of containers) {
+      if (container.startTime !== undefined)
+        containerStart.set({ ...pod, container: container.name }, Date.parse(container.startTime) / 1000);
       containerCpu.set({ ...pod, container: container.name }, container.cpu.usageCoreNanoSeconds / 1e9);
       containerMemory.set({ ...pod, container: container.name }, container.memory.workingSetBytes);
     }

@@ -113,13 +113,17 @@ export async function podSummaries(context: KubeletContext, rates: UsageRates): 
     const label = (name: string): string => stats.attributes?.labels[name] ?? '';
     const uid = label(labels.podUid);
     if (uid === '') continue;
-    const container = containerSummary(stats, rates);
+    const summary = containerSummary(stats, rates);
+    const { containerStatuses = [], initContainerStatuses = [], startTime } = context.status.current(uid) ?? {};
+    const startedAt = [...containerStatuses, ...initContainerStatuses].find(({ containerID }) =>
+      containerID?.endsWith(summary.id),
+    )?.state?.running?.startedAt;
+    const container = { ...summary, ...(startedAt && { startTime: startedAt }) };
     const pod = pods.get(uid);
     if (pod !== undefined) {
       pod.containers.push(container);
       continue;
     }
-    const startTime = context.status.current(uid)?.startTime;
     pods.set(uid, {
       podRef: { name: label(labels.podName), namespace: label(labels.podNamespace), uid },
       ...(startTime === undefined ? {} : { startTime }),

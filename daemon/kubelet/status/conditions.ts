@@ -3,15 +3,6 @@ import { type PodRuntime, readySandbox, sandboxIps } from '../pods/pod-runtime.t
 import { isSidecar } from '../pods/restart-policy.ts';
 import type { PodPhase } from './phase.ts';
 
-/** The conditions that are the kubelet's to write. */
-export const kubeletConditions = [
-  'PodReadyToStartContainers',
-  'Initialized',
-  'Ready',
-  'ContainersReady',
-  'PodScheduled',
-] as const;
-
 type Finding = Pick<PodCondition, 'status' | 'reason' | 'message'>;
 
 const yes: Finding = { status: 'True' };
@@ -25,6 +16,7 @@ interface ConditionInput {
   readonly pod: Pod;
   readonly phase: PodPhase;
   readonly runtime: PodRuntime;
+  readonly isRestartingAll?: boolean;
   readonly containers: readonly ContainerStatus[];
   readonly initContainers: readonly ContainerStatus[];
 }
@@ -99,19 +91,32 @@ function readyToStart({ pod, runtime }: ConditionInput): Finding {
   return sandbox !== undefined && hasNetwork ? yes : { status: 'False' };
 }
 
+const mayRestartAll = ({ spec }: Pod): boolean =>
+  [...(spec.initContainers ?? []), ...spec.containers].some(({ restartPolicyRules }) =>
+    restartPolicyRules?.some(({ action }) => action === 'RestartAllContainers'),
+  );
+
+function restartingAll({ phase, isRestartingAll }: ConditionInput): Finding {
+  if (phase === 'Succeeded') return no('PodCompleted');
+  if (phase === 'Failed') return no('PodFailed');
+  return isRestartingAll
+    ? { ...yes, reason: 'RestartAllContainersStarted', message: 'container exited with restart policy rule' }
+    : { status: 'False' };
+}
+
 /** The kubelet's conditions; each keeps its transition time unless its status changed since `old`. */
 export function podConditions(input: ConditionInput, old: readonly PodCondition[], now: string): PodCondition[] {
   const containers = containersReady(input);
-  const findings: Record<(typeof kubeletConditions)[number], Finding> = {
+  const findings: Record<string, Finding> = {
     PodReadyToStartContainers: readyToStart(input),
     Initialized: initialized(input),
     Ready: ready(input.pod, containers),
     ContainersReady: containers,
     PodScheduled: yes,
+    ...(mayRestartAll(input.pod) && { AllContainersRestarting: restartingAll(input) }),
   };
   const { generation } = input.pod.metadata ?? {};
-  return kubeletConditions.map((type) => {
-    const finding = findings[type];
+  return Object.entries(findings).map(([type, finding]) => {
     const before = old.find((condition) => condition.type === type);
     const lastTransitionTime = before?.status === finding.status ? before.lastTransitionTime : undefined;
     return {

@@ -31,6 +31,10 @@ export interface StatusInput {
   readonly terminated: boolean;
   /** The pod ended before its init containers were through: those that never ran stay waiting. */
   readonly endedInInit?: boolean;
+  /** Containers that the runtime no longer has were removed by `RestartAllContainers`. */
+  readonly wasRestartingAll?: boolean;
+  /** Running containers do not have the resources of the spec yet. */
+  readonly isResizing?: boolean;
 }
 
 /** Nanoseconds since the epoch as RFC 3339, in whole seconds. What never happened shows as the epoch itself. */
@@ -107,10 +111,20 @@ function mountStatuses(
   };
 }
 
+const lastEndOf = (old: ContainerStatus | undefined): ContainerState =>
+  old?.state?.terminated === undefined ? (old?.lastState ?? {}) : old.state;
+
 /** What is carried over from the status the API has when the runtime no longer has the container. */
 function lost(container: Container, old: ContainerStatus | undefined, input: StatusInput, state: ContainerState) {
   const fresh = { state, lastState: {}, restartCount: 0, imageID: '', image: container.image ?? '' };
   if (old === undefined) return fresh;
+  if (input.wasRestartingAll && old.containerID !== undefined)
+    return {
+      ...fresh,
+      state: waiting('RestartingAllContainers'),
+      restartCount: old.restartCount,
+      lastState: lastEndOf(old),
+    };
   if (old.state?.terminated !== undefined) return { ...fresh, ...old };
   const lastState = old.lastState ?? {};
   if (old.state?.running === undefined) return { ...fresh, restartCount: old.restartCount, lastState };
@@ -157,7 +171,7 @@ export function containerStatus(
         previous === undefined
           ? old?.containerID?.endsWith(runtime.id)
             ? (old.lastState ?? {})
-            : {}
+            : lastEndOf(old)
           : stateOf(previous, input),
       ready,
       started,
@@ -184,7 +198,8 @@ export function containerStatus(
   }
   const { resources = {} } = container;
   if (current !== undefined || (resources.requests ?? resources.limits) !== undefined) {
-    status.resources = resources;
+    const keepsResources = input.isResizing && status.state?.running && status.containerID === old?.containerID;
+    status.resources = keepsResources ? (old?.resources ?? resources) : resources;
     if (resources.requests !== undefined) status.allocatedResources = resources.requests;
   }
   Object.assign(status, mountStatuses(container, current, old));

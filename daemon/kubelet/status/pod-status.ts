@@ -1,7 +1,9 @@
-import { specAmounts } from '../../apimachinery/quota-usage.ts';
+import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import { specAmounts, withOverhead } from '../../apimachinery/quota-usage.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from '../container/qos.ts';
+import { causeOfRestartAll } from '../pods/actions.ts';
 import { sandboxIps } from '../pods/pod-runtime.ts';
 import type { Verdict } from '../pods/pod-state.ts';
 import { isSidecar } from '../pods/restart-policy.ts';
@@ -34,7 +36,12 @@ const byName = (left: { name: string }, right: { name: string }): number => (lef
 
 /** A pod's status from what the runtime has, the probes found and the kubelet decided. */
 export function podStatus(given: PodStatusInput): PodStatus {
-  const input = { ...given, endedInInit: given.terminated && !hasInitialized(given) };
+  const input = {
+    ...given,
+    endedInInit: given.terminated && !hasInitialized(given),
+    wasRestartingAll: isConditionTrue(given.old.conditions, 'AllContainersRestarting'),
+    isResizing: given.resize?.PodResizeInProgress !== undefined,
+  };
   const { pod, old, runtime } = input;
   const now = formatTime(input.now ?? new Date());
   const init = pod.spec?.initContainers ?? [];
@@ -69,6 +76,8 @@ export function podStatus(given: PodStatusInput): PodStatus {
   });
 
   let phase: PodPhase = podPhase(pod, containerStatuses, initContainerStatuses, input.terminated);
+  const isRestartingAll = !input.terminated && causeOfRestartAll(pod, runtime) !== undefined;
+  if (isRestartingAll && isFinal(phase)) phase = hasInitialized(input) ? 'Running' : 'Pending';
   // A pod that has ended never runs again.
   if (isFinal(old.phase)) phase = old.phase as PodPhase;
   else if (input.verdict !== undefined || input.endedInInit) phase = 'Failed';
@@ -76,7 +85,7 @@ export function podStatus(given: PodStatusInput): PodStatus {
   const ips = pod.spec?.hostNetwork === true ? input.hostIps : sandboxIps(runtime);
   const podIps = ips.length > 0 ? ips : (old.podIPs ?? []).map(({ ip }) => ip);
   const conditions = podConditions(
-    { pod, phase, runtime, containers: containerStatuses, initContainers: initContainerStatuses },
+    { pod, phase, runtime, isRestartingAll, containers: containerStatuses, initContainers: initContainerStatuses },
     old.conditions ?? [],
     now,
   );
@@ -110,7 +119,7 @@ export function podStatus(given: PodStatusInput): PodStatus {
     containerStatuses,
     ...(ephemeral.length > 0 ? { ephemeralContainerStatuses } : {}),
     qosClass: qosClass(pod),
-    ...wholePodResources(pod),
+    ...wholePodResources(pod, input.isResizing ? old : undefined),
   };
 }
 
@@ -125,10 +134,10 @@ export function beforeTheEnd(status: PodStatus, old: PodStatus): PodStatus {
   return { ...rest, phase, conditions: conditions.filter(({ type }) => type !== 'DisruptionTarget') };
 }
 
-/** What the pod has as a whole, if its spec asks for that. */
-function wholePodResources(pod: Pod): Pick<PodStatus, 'resources' | 'allocatedResources'> {
-  const { resources } = pod.spec;
-  if (resources === undefined) return {};
-  const requests = [...specAmounts(pod.spec, 'requests')].map(([name, amount]) => [name, amount.toString()]);
-  return { resources, allocatedResources: Object.fromEntries(requests) };
+/** The pod's requests in total, and its pod-level resources. `inForce`: the status from before a resize that is in progress. */
+function wholePodResources(pod: Pod, inForce?: PodStatus): Pick<PodStatus, 'resources' | 'allocatedResources'> {
+  const { resources } = inForce ?? pod.spec;
+  const requests = [...withOverhead(specAmounts(pod.spec, 'requests'), pod, 'requests')];
+  const allocatedResources = Object.fromEntries(requests.map(([name, amount]) => [name, amount.toString()]));
+  return { ...(resources && { resources }), ...(requests.length > 0 && { allocatedResources }) };
 }

@@ -59,8 +59,9 @@ export async function startHollowNode(
     containerOf,
     problem: () => kubelet.problem(),
     inPhase: (name: string, phase: string) => until(name, ({ status }) => status?.phase === phase),
-    async restart(): Promise<void> {
+    async restart(meanwhile?: () => Promise<unknown>): Promise<void> {
       await kubelet.stop();
+      await meanwhile?.();
       kubelet = await startHollowKubelet(runtime, options);
     },
     /** Creates a pod, waits until it runs, and returns what the runtime was told. */

@@ -224,6 +224,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(own, /^rest_client_request_duration_seconds_count\{verb="GET"\} [1-9]/m);
     t.match(own, /^kubelet_cgroup_manager_duration_seconds_count\{operation_type="update"\} [1-9]/m);
     t.match(own, /^kubelet_pod_start_duration_seconds_count [1-9]/m);
+    t.match(
+      own,
+      /^kubelet_terminated_containers_total\{container_type="container",exit_code="[1-9]\d*",reason="Error"\} [1-9]/m,
+    );
     await lab.delete('crasher');
     await lab.delete('shell', 1);
   });
