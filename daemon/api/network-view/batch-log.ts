@@ -1,10 +1,12 @@
+import { cacheBytes } from '../../lib/bounded-cache.ts';
+
 /** The encoded changes of a range of revisions, which ends at `revision` and begins after the batch before. */
 export interface Batch {
   readonly revision: number;
   readonly frames: readonly Buffer[];
 }
 
-const maxLogBytes = 4 * 2 ** 20;
+const maxLogBytes = Math.min(4 * 2 ** 20, cacheBytes.medium);
 const frameOverheadBytes = 256;
 
 export function bytesOf(batches: readonly Batch[]): number {
