@@ -1,7 +1,14 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { csidrivers, csinodes, nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
+import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
+import {
+  csidrivers,
+  csinodes,
+  nodes,
+  persistentvolumeclaims,
+  volumeattachments,
+} from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
@@ -240,3 +247,23 @@ for (const [codes, unstages] of [
     await volumes.releaseUnused();
     t.equal(count, unstages);
   });
+
+t.test('a volume that the node has no slot for says so, if its driver corrects the limit', async (t) => {
+  for (const [period, errorCode, isAtAttachLimit] of [
+    [60, 8, true],
+    [60, 13, false],
+    [undefined, 8, false],
+  ])
+    await t.test(`period ${period}, code ${errorCode}`, async (t) => {
+      const { client, setUp } = await started(t, { attachRequired: true, nodeAllocatableUpdatePeriodSeconds: period });
+      const status = { volumesInUse: [attachedVolumeName('disk', 'h')] };
+      await client.patch(nodes, { name: 'n' }, { status }, { type: 'merge', subresource: 'status' });
+      await t.rejects(setUp(bound()), { message: 'Volume not attached', isAtAttachLimit: false });
+      client.seed(volumeattachments, {
+        metadata: { name: volumeAttachmentName('disk', 'h', 'n') },
+        spec: {},
+        status: { attached: false, attachError: { errorCode } },
+      });
+      await t.rejects(setUp(bound()), { isAtAttachLimit });
+    });
+});

@@ -11,6 +11,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import { isResponding } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
@@ -154,7 +155,8 @@ export class CsiVolumes implements VolumePlugin {
     record: ((publication: VolumeData['publication']) => Promise<void>) | undefined,
   ): Promise<void> {
     const path = join(request.directory, 'mount');
-    const context = source.ephemeral || object?.spec.attachRequired === false ? {} : await this.#attachment(source);
+    const context =
+      source.ephemeral || object?.spec.attachRequired === false ? {} : await this.#attachment(source, object);
     let stagingTargetPath = '';
     if (!source.ephemeral) {
       try {
@@ -272,7 +274,7 @@ export class CsiVolumes implements VolumePlugin {
    * What the driver's controller said when it attached the volume to this node. First the node says that it uses the volume, then it
    * checks whether it has it; the controller takes it off the list first, and then checks whether it is in use: so one of the two sees the other.
    */
-  async #attachment({ driver, handle }: CsiSource): Promise<Record<string, string>> {
+  async #attachment({ driver, handle }: CsiSource, object: CSIDriver | undefined): Promise<Record<string, string>> {
     const { client, nodeName, reportNode } = this.#options;
     const volume = attachedVolumeName(driver, handle);
     let { status } = await client.get(nodes, { name: nodeName });
@@ -282,10 +284,13 @@ export class CsiVolumes implements VolumePlugin {
       if (status?.volumesInUse?.includes(volume) !== true)
         throw new VolumePending("Volume has not been added to the list of VolumesInUse in the node's volume status");
     }
-    if (status.volumesAttached?.some(({ name }) => name === volume) !== true)
-      throw new VolumePending('Volume not attached according to node status');
-    const attachment = await client.get(volumeattachments, { name: volumeAttachmentName(driver, handle, nodeName) });
-    return { ...attachment.status?.attachmentMetadata };
+    const read = () => client.get(volumeattachments, { name: volumeAttachmentName(driver, handle, nodeName) });
+    if (status.volumesAttached?.some(({ name }) => name === volume))
+      return { ...(await read()).status?.attachmentMetadata };
+    // Only a driver that corrects the node's limit keeps the next pod from being scheduled here again.
+    const attachment = object?.spec.nodeAllocatableUpdatePeriodSeconds ? await read().catch(unlessAbsent) : undefined;
+    const isAtLimit = attachment?.status?.attachError?.errorCode === grpcStatus.resourceExhausted;
+    throw new VolumePending('Volume not attached according to node status', [], isAtLimit);
   }
 
   async tearDown(directory: string): Promise<void> {
@@ -394,6 +399,11 @@ export class CsiVolumes implements VolumePlugin {
       return directories.includes(dirname(stagingPath(paths, driver, handle)));
     });
   }
+}
+
+/** A node may not read a VolumeAttachment that does not exist yet. */
+function unlessAbsent(error: unknown): undefined {
+  if (!isApiError(error, 'NotFound') && !isApiError(error, 'Forbidden')) throw error;
 }
 
 /** Whether the kubelet gives the volume's files to the pod's `fsGroup`, by the driver's policy. */

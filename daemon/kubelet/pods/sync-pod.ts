@@ -134,12 +134,21 @@ async function withoutImage(context: KubeletContext, state: PodState, { reason, 
   return new SyncError(message, retryMs);
 }
 
-function stillPending(context: KubeletContext, state: PodState, { message, volumes }: VolumePending): SyncError {
+function stillPending(
+  context: KubeletContext,
+  state: PodState,
+  { message, volumes, isAtAttachLimit }: VolumePending,
+): SyncError {
   state.volumesPending ??= performance.now();
   if (performance.now() - state.volumesPending >= pendingVolume.timeoutMs) {
     const names = `unmounted volumes=[${volumes.join(' ')}], unattached volumes=[], failed to process volumes=[]`;
     const text = `Unable to attach or mount volumes: ${names}: context deadline exceeded`;
     context.events.pod(state.pod, 'Warning', 'FailedMount', text);
+    // Its controller then makes a pod for another node.
+    if (isAtAttachLimit && state.runtime.containers.length === 0) {
+      const why = `Pod was rejected: Node has reached its volume attachment limit: ${names}`;
+      state.verdict ??= { reason: 'VolumeAttachmentLimitExceeded', message: why };
+    }
     state.volumesPending = undefined;
   }
   return new SyncError(message, pendingVolume.retryMs);

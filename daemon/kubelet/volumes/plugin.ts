@@ -49,9 +49,12 @@ export class VolumePending extends Error {
   override readonly name = 'VolumePending';
   /** Names, in the pod, of the volumes that are not there yet. */
   readonly volumes: readonly string[];
+  /** The driver says that this node can attach no more volumes. */
+  readonly isAtAttachLimit: boolean;
 
-  constructor(message: string, volumes: readonly string[] = []) {
+  constructor(message: string, volumes: readonly string[] = [], isAtAttachLimit = false) {
     super(message);
+    this.isAtAttachLimit = isAtAttachLimit;
     this.volumes = volumes;
   }
 }

@@ -102,7 +102,8 @@ function requireAllMounted(
   });
   for (const [volume, problem] of missing) if (problem instanceof VolumeError) throw Object.assign(problem, { volume });
   const [waiting] = missing.values();
-  if (waiting !== undefined) throw new VolumePending(waiting.message, [...missing.keys()]);
+  const isAtAttachLimit = [...missing.values()].some((one) => one instanceof VolumePending && one.isAtAttachLimit);
+  if (waiting !== undefined) throw new VolumePending(waiting.message, [...missing.keys()], isAtAttachLimit);
   return mounted;
 }
 
