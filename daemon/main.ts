@@ -25,7 +25,7 @@ import { type RunningNode, startFollowingAddress } from './node/follow-address.t
 import { releaseIdleMemory, releaseScarceMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
 import { checkOptionsAtStart } from './node/option-warnings.ts';
-import { raiseLimits, resetEnvironment } from './node/process-settings.ts';
+import { lowerOomScore, raiseLimits, resetEnvironment } from './node/process-settings.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { recordRun } from './node/support/last-run.ts';
@@ -192,7 +192,10 @@ async function run(): Promise<void> {
   const logger = createLogger(undefined, config.logLevel);
   for (const warning of warnings) logger.warn(warning);
   // Under systemd, the limits are the administrator's choice.
-  if (process.env['NOTIFY_SOCKET'] === undefined) await raiseLimits(logger);
+  if (process.env['NOTIFY_SOCKET'] === undefined) {
+    lowerOomScore(logger);
+    await raiseLimits(logger);
+  }
   const manager = connectServiceManager(process.env, logger);
   if (flags['clean'] === true) {
     await clean(config, logger, flags);

@@ -49,6 +49,9 @@ t.test('a bad value names its source and the rule', async (t) => {
     [['--node-eviction-rate=-1'], {}, /^--node-eviction-rate: "-1" is not a number from 0 up$/],
     [['--pod-cidr', '10.244.0.0/16,10.245.0.0/16'], {}, /^--pod-cidr: .* nor one of each family/],
     [['--pod-cidr', '10.244.0.0/16,fd00::/56'], {}, /either both have an IPv6 range, or none has/],
+    [['--nodeport-addresses=primary,10.0.0.1'], {}, /"10.0.0.1" is neither a CIDR/],
+    [['--nodeport-addresses=10.0.0.0/0008'], {}, /is neither a CIDR/],
+    [['--ingress-bind-address=10.0.0.0/8'], {}, /^--ingress-bind-address: .* is not an IP address/],
     [['--node-cidr-mask-size', '8'], {}, /must lie between 17 and 30/],
   ];
   for (const [args, environment, message] of cases)

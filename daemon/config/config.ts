@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { AddressPool } from '../lib/address-pool.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { IpRange, nthAddress, parsePrefix } from '../lib/ip.ts';
+import { IpRange, nthAddress, parseCidr, parseIp, parsePrefix } from '../lib/ip.ts';
 import { validateAcmeOptions } from './acme-options.ts';
 import { defaultCniBinDir } from './cni-bin-dir.ts';
 import { defaultNodeIp, defaultNodeName, defaultPodLogsDir } from './host-facts.ts';
@@ -135,6 +135,12 @@ export function validateConfig(config: Config): Config {
   } catch (error) {
     throw new ConfigError(errorMessage(error));
   }
+  for (const cidr of config.nodeportAddresses)
+    if (cidr !== 'primary' && (parsePrefix(cidr) === undefined || parseCidr(cidr) === undefined))
+      throw new ConfigError(`--nodeport-addresses: "${cidr}" is neither a CIDR, such as 10.0.0.0/8, nor primary`);
+  for (const address of config.ingressBindAddress)
+    if (parseIp(address) === undefined)
+      throw new ConfigError(`--ingress-bind-address: "${address}" is not an IP address`);
   for (const range of config.ingressTrustedProxies)
     if (!/^[\da-f:.]+(\/\d+)?$/i.test(range) || parsePrefix(range) === undefined)
       throw new ConfigError(`--ingress-trusted-proxies: "${range}" is not an IP address or a CIDR`);

@@ -77,7 +77,8 @@ const dependencies: readonly Dependency[] = [
     isMet: (config) => config.role.includes('agent'),
   },
   {
-    options: /^(nodeLabel|nodeTaint|proxyMode|resolvConf|ingress(TrustedProxies|ProxyProtocol|AccessLog))$/,
+    options:
+      /^(nodeLabel|nodeTaint|proxyMode|nodeportAddresses|resolvConf|ingress(BindAddress|TrustedProxies|ProxyProtocol|AccessLog))$/,
     needs: '--role agent',
     isMet: (config) => config.role.includes('agent'),
   },
@@ -99,7 +100,7 @@ const dependencies: readonly Dependency[] = [
   },
   { options: /^nodeIpv6$/, needs: 'an IPv6 range in --pod-cidr', isMet: (config) => config.podCidr.includes(',') },
   {
-    options: /^proxyMode$/,
+    options: /^(proxyMode|nodeportAddresses)$/,
     needs: 'the part proxy, which is disabled',
     isMet: (config) => !isDisabled(config, 'proxy'),
   },

@@ -19,6 +19,8 @@ export interface HaproxySettings {
   readonly user?: UserIds;
   /** PEM of certificate and key for clients that ask for no known name. */
   readonly defaultCertificate: string;
+  /** For listeners without an address of their own. None: all of the host's. */
+  readonly bindAddresses?: readonly string[] | undefined;
   readonly trustedProxies: readonly string[];
   readonly proxyProtocol: boolean;
   /** Whether requests are logged to standard output. */

@@ -19,6 +19,8 @@ export interface HaproxyOptions {
   readonly dataDir: string;
   /** The stats socket, the pid and the log are in `ingress` in it. */
   readonly runDir: string;
+  /** For listeners without an address of their own. None: all of the host's. */
+  readonly bindAddresses?: readonly string[] | undefined;
   readonly trustedProxies: readonly string[];
   readonly proxyProtocol: boolean;
   /** The file that requests are logged to. */
@@ -114,12 +116,13 @@ export class Haproxy {
    * else by a new process that takes over without a lost connection. If this rejects, the configuration before stays in force.
    */
   async apply(routing: Routing, environment: Environment): Promise<void> {
-    const { trustedProxies, proxyProtocol, accessLog } = this.#options;
+    const { bindAddresses, trustedProxies, proxyProtocol, accessLog } = this.#options;
     const settings: HaproxySettings = {
       ...environment,
       socket: this.#socket,
       ipv6: existsSync('/proc/net/if_inet6'),
       ...(process.getuid?.() === 0 && { user: unprivilegedUser('haproxy') }),
+      bindAddresses,
       trustedProxies,
       proxyProtocol,
       accessLog: accessLog !== undefined,

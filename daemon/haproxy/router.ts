@@ -223,6 +223,7 @@ export class Router {
       ports: Object.fromEntries([...routings].map(([name, own]) => [name, served(own)])),
       ...(http + https > 0 && (http !== 80 || https !== 443) && { ingressPorts: { http, https } }),
       ...(sockets.length > 0 && { sockets: [...new Set(sockets)].sort() }),
+      ...(this.#options.bindAddresses?.length && { bindAddresses: this.#options.bindAddresses }),
       unavailable: portsOf(closed.flatMap(({ source, listener }) => (source === 'gateway' ? listener : []))),
       rejected: this.#haproxy.rejections.owners.slice(0, maxReportedRejections),
       ...(conflicts.length > 0 && { conflicts: conflicts.slice(0, maxReportedRejections) }),
@@ -284,7 +285,11 @@ export class Router {
   async #portError(port: number, isHeld: boolean, source: SourceName): Promise<string | undefined> {
     const conflict = await this.#portUsers.conflict(port, isHeld);
     if (conflict !== undefined || isHeld) return conflict;
-    const error = await listenError(port);
+    const { bindAddresses = [] } = this.#options;
+    let error: string | undefined;
+    for (const address of bindAddresses.length > 0 ? bindAddresses : [undefined])
+      error ??= await listenError(port, address);
+    if (error?.includes('EADDRNOTAVAIL')) return `${error}; name an address of this host in --ingress-bind-address`;
     const setting = source === 'gateway' ? "the listener's port" : '--ingress-http-port or --ingress-https-port';
     return error && `${error}; stop the program that ss -ltnp names there, or change ${setting}`;
   }

@@ -17,3 +17,18 @@ t.test("a node's report yields only ports, because they go into an EndpointSlice
   const node = { metadata, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
   t.strictSame(servingNodes([node])[0].report.ports, { ingress: [80] });
 });
+
+t.test('a node is published with the addresses that its HAProxy is bound to', async (t) => {
+  const addresses = [
+    { type: 'InternalIP', address: '10.0.0.1' },
+    { type: 'InternalIP', address: 'fd00::1' },
+    { type: 'ExternalIP', address: '192.0.2.1' },
+  ];
+  const published = (...bindAddresses: string[]) => {
+    const metadata = { name: 'a', annotations: { [reportAnnotation]: JSON.stringify({ ports: {}, bindAddresses }) } };
+    return servingNodes([{ metadata, status: { addresses, conditions: [{ type: 'Ready', status: 'True' }] } }])[0]
+      .addresses;
+  };
+  t.strictSame(published('10.0.0.1', '198.51.100.1'), ['10.0.0.1']);
+  t.strictSame(published('0.0.0.0'), ['192.0.2.1']);
+});

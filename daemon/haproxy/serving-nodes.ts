@@ -2,6 +2,7 @@ import { isConditionTrue } from '../apimachinery/conditions.ts';
 import { validPort } from '../apimachinery/name-syntax.ts';
 import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 
 export type SourceName = 'ingress' | 'gateway';
 
@@ -24,6 +25,8 @@ export interface NodeReport {
   readonly ports: Partial<Record<SourceName, readonly number[]>>;
   /** The node's ports for Ingresses, unless they are 80 and 443. */
   readonly ingressPorts?: { readonly http: number; readonly https: number };
+  /** From --ingress-bind-address. */
+  readonly bindAddresses?: readonly string[];
   /** The names of the sockets that are served at Gateways' own addresses. */
   readonly sockets?: readonly string[];
   /** The ports that a Gateway asks for and cannot have. */
@@ -45,7 +48,7 @@ export interface ServingNode {
 function reportOf(text: string): NodeReport {
   const list = <T>(value: readonly T[] | undefined): readonly T[] => (Array.isArray(value) ? value : []);
   try {
-    const { ports, ingressPorts, sockets, unavailable, rejected, conflicts, challenges } = JSON.parse(
+    const { ports, ingressPorts, bindAddresses, sockets, unavailable, rejected, conflicts, challenges } = JSON.parse(
       text,
     ) as NodeReport;
     return {
@@ -53,6 +56,7 @@ function reportOf(text: string): NodeReport {
         Object.entries(ports).map(([source, served]) => [source, list(served).filter(validPort)]),
       ),
       ...(ingressPorts && { ingressPorts }),
+      ...(bindAddresses && { bindAddresses: list(bindAddresses) }),
       ...(sockets && { sockets: list(sockets) }),
       unavailable: list(unavailable),
       rejected: list(rejected),
@@ -73,13 +77,25 @@ export function reportedPorts({ metadata }: Node): number[] {
 /** Each change of a Node has all Nodes looked at again. */
 const servingByNode = new WeakMap<Node, ServingNode>();
 
+/** Whether the node's HAProxy takes connections to `ip`, which is an address of that node. */
+export function listensOn(report: NodeReport | undefined, ip: string): boolean {
+  const names = [canonicalIp(ip), isIpv6(ip) ? '::' : '0.0.0.0'];
+  return report?.bindAddresses?.some((address) => names.includes(address)) ?? true;
+}
+
+/** The node's public addresses, or those of its own that HAProxy is bound to. */
+function addressesOf(node: Node, report: NodeReport | undefined): readonly string[] {
+  const own = (node.status?.addresses ?? []).filter(({ address }) => listensOn(report, address));
+  const bound = publicIpsOf({ ...node, status: { addresses: own } });
+  return bound.length > 0 ? bound : publicIpsOf(node);
+}
+
 function servingNodeOf(node: Node): ServingNode {
+  const known = servingByNode.get(node);
+  if (known !== undefined) return known;
   const text = node.metadata.annotations?.[reportAnnotation];
-  const serving = servingByNode.get(node) ?? {
-    name: node.metadata.name ?? '',
-    addresses: publicIpsOf(node),
-    ...(text !== undefined && { report: reportOf(text) }),
-  };
+  const report = text === undefined ? undefined : reportOf(text);
+  const serving = { name: node.metadata.name ?? '', addresses: addressesOf(node, report), ...(report && { report }) };
   servingByNode.set(node, serving);
   return serving;
 }

@@ -56,12 +56,13 @@ export class Sockets {
 
   #listen(listener: Listener, routing: Routing): void {
     const { port, address, tls } = listener;
-    const { ipv6, defaultCertificate, trustedProxies, proxyProtocol } = this.#settings;
+    const { ipv6, bindAddresses = [], defaultCertificate, trustedProxies, proxyProtocol } = this.#settings;
     const { files } = this.#backends;
     const name = socketName(listener);
     const isHere = (other: Socket): boolean => other.port === port && other.address === address;
+    const named = (address ? [address] : bindAddresses).map((one) => hostPort(one, port)).join();
     // `transparent` binds an address that another node holds, so this one is ready when it moves.
-    const place = address ? `${hostPort(address, port)} transparent` : ipv6 ? `:::${port} v4v6` : `*:${port}`;
+    const place = named ? `${named} transparent` : ipv6 ? `:::${port} v4v6` : `*:${port}`;
     const bind = `bind ${place} name ${name}`;
     const list = `certificates-${name}.list`;
     if (tls) files.set(list, certificateList(routing.certificates.filter(isHere), defaultCertificate, files));

@@ -14,7 +14,7 @@ import { endpointslices, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { LazyWatches } from '../haproxy/lazy-watches.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
-import { type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
+import { listensOn, type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
 import { isGlobalUnicast } from '../lib/global-unicast.ts';
 import { groupBy } from '../lib/group-by.ts';
 import { isIpv6 } from '../lib/ip.ts';
@@ -48,9 +48,10 @@ function servedPorts(report: NodeReport | undefined): { name: string; port: numb
 /** One slice for each IP family and pair of ports. The hints keep a pod with the proxy of its own node. */
 function proxySlices(service: Service, nodes: readonly Node[]): EndpointSlice[] {
   const endpoints = nodes.flatMap((node) => {
-    const ports = servedPorts(servingNodes([node])[0]?.report);
+    const report = servingNodes([node])[0]?.report;
+    const ports = servedPorts(report);
     return (ports.length === 0 ? [] : (service.spec.ipFamilies ?? [])).flatMap((family) => {
-      const ip = internalIpsOf(node).find((one) => isIpv6(one) === (family === 'IPv6'));
+      const ip = internalIpsOf(node).find((one) => isIpv6(one) === (family === 'IPv6') && listensOn(report, one));
       const slice = [name, family.toLowerCase(), ...ports.map((one) => `${one.name}-${one.port}`)].join('-');
       // The API would refuse the whole slice for one node's loopback or link-local address.
       return ip === undefined || !isGlobalUnicast(ip)

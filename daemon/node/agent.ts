@@ -28,9 +28,11 @@ import { readPrivateRegistry } from '../kubelet/registries/private-registry.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { hostOf } from '../lib/host-port.ts';
+import { cidrOfAddress } from '../lib/ip.ts';
 import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
 import { NodeBalancer } from '../loadbalancer/node-balancer.ts';
+import { memorySettings, replaceKernelDefaults } from '../netlink/kernel-defaults.ts';
 import { limitPodBandwidth } from '../network/bandwidth.ts';
 import { type CniAddOns, startCniAddOns } from '../network/cni-add-ons.ts';
 import { configuredPodCidrs, ipamDirOf, ownCniConfDir } from '../network/cni-config.ts';
@@ -166,6 +168,7 @@ export async function startNodeKubelet(
   const hostProblems = async (): Promise<string[]> => [await checkHost(), needs['cri-dockerd']?.problem ?? []].flat();
   // First, so that the log has the remedy even if the same problem fails the start.
   await hostProblems();
+  replaceKernelDefaults(memorySettings, logger);
   return startKubelet({
     ...(await kubeletOptions(needs, context)),
     nodeAnnotations: await networkAnnotations(context.config),
@@ -256,6 +259,7 @@ export function startServiceProxy(
     nodeIps,
     clusterPodCidr: config.podCidr,
     backend: config.proxyMode,
+    nodePortCidrs: config.nodeportAddresses.flatMap((cidr) => (cidr === 'primary' ? nodeIps.map(cidrOfAddress) : cidr)),
     reserved,
     // From the file, which is also there while the node runs from its checkpoint.
     dialledServers: () => readMembership(config.dataDir)?.apiServers.map(hostOf) ?? [],

@@ -1,5 +1,5 @@
 // Gives a balsad that a shell has started what the systemd unit would. containerd and every pod inherit it.
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Logger } from '../lib/logger.ts';
 import { programDirectories } from '../lib/program-path.ts';
 import { runProgram } from '../lib/run-program.ts';
@@ -42,5 +42,14 @@ export async function raiseLimits(logger: Logger): Promise<void> {
       logger.warn(
         `cannot raise the limit of ${soft} on ${label}, which pods inherit: raise it where balsad is started`,
       );
+  }
+}
+
+/** Has the kernel kill pods before balsad when the host runs out of memory. That needs CAP_SYS_RESOURCE. */
+export function lowerOomScore(logger: Logger): void {
+  try {
+    writeFileSync('/proc/self/oom_score_adj', '-999');
+  } catch (err) {
+    logger.debug({ err }, 'cannot lower the OOM score');
   }
 }

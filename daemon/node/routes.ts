@@ -7,6 +7,7 @@ import { Router } from '../haproxy/router.ts';
 import type { Listener } from '../haproxy/routing.ts';
 import { startIngress } from '../ingress/ingress.ts';
 import type { Stoppable } from '../lib/components/component.ts';
+import { canonicalIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Clients } from './agent.ts';
 
@@ -46,6 +47,7 @@ export function startRouter({ access }: Pick<Needs, 'access'>, { config, logger 
       ...(servesIngress(config) ? (['ingress'] as const) : []),
       ...(servesGateway(config) ? (['gateway'] as const) : []),
     ],
+    bindAddresses: config.ingressBindAddress.map(canonicalIp),
     metricsPort: config.ingressMetricsPort,
     trustedProxies: config.ingressTrustedProxies,
     proxyProtocol: config.ingressProxyProtocol,

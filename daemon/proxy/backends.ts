@@ -4,11 +4,12 @@ import { IptablesBackend } from './iptables/iptables-backend.ts';
 import { IpvsBackend } from './ipvs/ipvs-backend.ts';
 import { nftablesRefusal } from './nftables/kernel-support.ts';
 import { NftablesBackend } from './nftables/nftables-backend.ts';
+import type { NodePortOptions } from './node-port-addresses.ts';
 import type { RuleBackend } from './service-rules.ts';
 
 export type ProxyMode = 'auto' | RuleBackend['name'];
 
-export interface BackendOptions {
+export interface BackendOptions extends NodePortOptions {
   readonly netlink: Netlink;
   readonly logger: Logger;
   readonly clusterPodCidrs: readonly string[];

@@ -1,7 +1,9 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import { unmappedIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
+import { hasNodePorts, type NodePortOptions } from './node-port-addresses.ts';
 import type { HealthCheck } from './service-rules.ts';
 
 /** How old the state of the kernel may get before the proxy calls itself unhealthy, in milliseconds. */
@@ -62,10 +64,12 @@ export function healthzListener(health: ProxyHealth, isEligible: () => boolean):
 /** Answers each Service's health check node port: 200 while there are endpoints on this node. */
 export class HealthCheckServers {
   readonly #logger: Logger;
+  readonly #options: NodePortOptions;
   readonly #health: ProxyHealth;
   readonly #servers = new Map<number, { server: Server; check: HealthCheck }>();
 
-  constructor(logger: Logger, health: ProxyHealth) {
+  constructor(logger: Logger, health: ProxyHealth, options: NodePortOptions = {}) {
+    this.#options = options;
     this.#logger = logger;
     this.#health = health;
   }
@@ -104,6 +108,10 @@ export class HealthCheckServers {
       );
       // The next sync tries again.
       this.#servers.delete(port);
+    });
+    entry.server.on('connection', (socket) => {
+      const address = socket.localAddress?.split('%')[0];
+      if (address === undefined || !hasNodePorts(this.#options, unmappedIp(address))) socket.destroy();
     });
     entry.server.listen(port);
     entry.server.unref();

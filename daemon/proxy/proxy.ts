@@ -14,6 +14,7 @@ import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
+import { conntrackSettings, replaceKernelDefaults } from '../netlink/kernel-defaults.ts';
 import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../netlink/sysctls.ts';
@@ -21,6 +22,7 @@ import { apiEndpointTranslator } from './api-endpoints.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
 import { createProxyMetrics, type ProxyMetrics } from './metrics.ts';
+import type { NodePortOptions } from './node-port-addresses.ts';
 import type { Reserved } from './reserved-addresses.ts';
 import type { NodeFrontends } from './service-port-rules.ts';
 import { ServiceRoutes } from './service-routes.ts';
@@ -28,7 +30,7 @@ import { internalEndpoints, type RuleBackend, type ServiceRules } from './servic
 import { ServiceTable } from './service-table.ts';
 import { forgetStaleConnections } from './stale-connections.ts';
 
-export interface ProxyOptions {
+export interface ProxyOptions extends NodePortOptions {
   readonly client: ApiClient;
   /** Shared with the other parts of this process; absent: informers of its own. */
   readonly informers?: SharedInformers;
@@ -88,9 +90,12 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     logger: options.logger,
     clusterPodCidrs: options.clusterPodCidr.split(','),
     nodeIps: options.nodeIps,
+    nodePortCidrs: options.nodePortCidrs,
   });
   const proxy = new ServiceProxy(options, netlink, backend, metrics);
   await proxy.start();
+  // The first rules load the kernel's conntrack module.
+  void proxy.synced.then(() => replaceKernelDefaults(conntrackSettings(), options.logger));
   return proxy;
 }
 
@@ -144,7 +149,7 @@ class ServiceProxy implements Proxy {
     this.#metrics = metrics;
     this.#sysctls = allowLoopbackNodePorts(logger);
     this.#routes = new ServiceRoutes(netlink, nodeIps);
-    this.#healthChecks = new HealthCheckServers(logger, this.#health);
+    this.#healthChecks = new HealthCheckServers(logger, this.#health, options);
     this.#table = createServiceTable(options);
     this.#verifyIntervalMs = maxInterval;
     this.#loop = new SyncLoop({ sync: () => this.#sync(), failure, minInterval, maxInterval, logger });

@@ -368,6 +368,7 @@ const storageRows: readonly Row[] = [
   }),
   honoured(unit('kubelet/csi/csi-volumes'), {
     Volume: 'csi',
+    VolumeError: 'errorCode',
     CSIVolumeSource: 'driver fsType nodePublishSecretRef readOnly volumeAttributes',
     PersistentVolumeSpec: 'csi',
     CSIPersistentVolumeSource:
@@ -431,7 +432,6 @@ const storageRows: readonly Row[] = [
     CSIPersistentVolumeSource: 'controllerExpandSecretRef controllerPublishSecretRef readOnly',
     VolumeAttachmentSource: 'inlineVolumeSpec',
     VolumeAttachmentStatus: 'detachError',
-    VolumeError: 'errorCode',
     VolumeAttributesClass: 'driverName parameters',
   }),
 ];
@@ -569,7 +569,9 @@ const optionRows: readonly Row[] = [
   options(integration('ingress/ingress'), 'ingressTraefikClass ingressDefaultCertificate ingressRedirectHttps'),
   options(unit('traefik/traefik-switch'), 'ingressController'),
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
+  options(integration('ingress/connections'), 'ingressBindAddress'),
   options(integration('network/network-host'), 'proxyMode'),
+  options(integration('network/proxy'), 'nodeportAddresses'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
   options(unit('kubelet/docker/docker'), 'docker'),
   options(unit('api/k3s-names'), 'k3sNames'),

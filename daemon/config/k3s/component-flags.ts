@@ -102,13 +102,7 @@ export const proxyFlags: ComponentFlags = {
     /^127\.0\.0\.1(:10249)?$/,
     'its metrics are at 127.0.0.1:10249, and on a server also at /metrics of the API port',
   ),
-  'nodeport-addresses': {
-    ...always(
-      /^(0\.0\.0\.0\/0|::\/0|,)+$/,
-      "node ports are open on all of a node's addresses: close the others in a firewall, and remove the flag",
-    ),
-    isVital: true,
-  },
+  ...same(['nodeportAddresses'], { isVital: true }),
 };
 
 export const etcdFlags: ComponentFlags = {

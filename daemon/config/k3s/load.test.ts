@@ -121,7 +121,7 @@ t.test("the flags of components, and the kubelet's file", async (t) => {
   "node-labels=a=b", read-only-port=0, cloud-provider=external, "eviction-minimum-reclaim=nodefs.available=1Gi"]
 kube-apiserver-arg: ["enable-admission-plugins=AlwaysPullImages,PodSecurityPolicy", oidc-client-id=id, made-up=hunter2]
 kube-controller-manager-arg: node-monitor-grace-period=20s
-kube-proxy-arg: proxy-mode=iptables
+kube-proxy-arg: [proxy-mode=iptables, 'nodeport-addresses=10.0.0.0/8,primary']
 etcd-arg: quota-backend-bytes=1`,
     {
       files: {
@@ -138,6 +138,7 @@ registerWithTaints: [{key: k, effect: NoSchedule}]\nauthentication: {anonymous: 
     nodeLabel: ['a=b'],
   });
   t.has(config, { cloudProvider: 'none', oidcClientId: 'id', nodeMonitorGracePeriod: 20_000, proxyMode: 'iptables' });
+  t.same(config.nodeportAddresses, ['10.0.0.0/8', 'primary']);
   t.same([config.evictionHard, config.enableAdmissionPlugins], [{ 'memory.available': '1Gi' }, ['AlwaysPullImages']]);
   t.same(config.notes, [
     'kubelet.yaml:8: cpuManagerPolicy: not honoured: Balsa has no such setting',
@@ -181,7 +182,6 @@ t.test('a key stops the start only if ignoring it would be unsafe', async (t) =>
     'flannel-backend: wiregaurd',
     'kube-apiserver-arg: authorization-mode=ABAC',
     'kube-apiserver-arg: enable-admission-plugins=ImagePolicyWebhook',
-    'kube-proxy-arg: nodeport-addresses=10.0.0.0/8',
   ])
     t.throws(() => start(text), { message: /^(?!.*hunter2).*config.yaml:1: .*cannot be ignored/ }, text);
   t.doesNotThrow(() =>

@@ -48,6 +48,20 @@ export const listenerOptions = {
       help: "port of the service proxy's health check",
     },
     {
+      name: 'nodeportAddresses',
+      scope: 'node',
+      kind: 'list',
+      fallback: [],
+      help: "CIDRs of this host's addresses that have the node ports, or primary for the node's own (default: all)",
+    },
+    {
+      name: 'ingressBindAddress',
+      scope: 'node',
+      kind: 'list',
+      fallback: [],
+      help: 'addresses of this host that Ingresses and Gateways listen on (default: all)',
+    },
+    {
       name: 'ingressHttpPort',
       scope: 'node',
       kind: 'port',

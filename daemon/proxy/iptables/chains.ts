@@ -2,12 +2,13 @@ import { createHash } from 'node:crypto';
 import { hostPort } from '../../lib/host-port.ts';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
+import { type NodePortOptions, nodePortCidrsOf } from '../node-port-addresses.ts';
 import { externalEndpoints, internalEndpoints, type RuleEndpoint, type ServicePortRule } from '../service-rules.ts';
 
 /** Chains of one table with their rules, as `iptables-restore` reads them. */
 export type TableRules = Map<string, string[]>;
 
-export interface ChainOptions {
+export interface ChainOptions extends NodePortOptions {
   readonly family: IpFamily;
   readonly clusterCidr: string | undefined;
   readonly nodeIps: readonly string[];
@@ -149,8 +150,8 @@ class ChainWriter {
     if (rule.nodePort !== 0) {
       const match = `-p ${protocol} -m ${protocol} --dport ${rule.nodePort}`;
       if (reachable) this.#push(this.#nat, 'KUBE-NODEPORTS', `${comment(name)} ${match} -j ${chains.external}`);
-      if (externalEndpoints(rule).length === 0) {
-        const local = `${this.#toNode} ${match}`;
+      for (const toNode of externalEndpoints(rule).length === 0 ? this.#toNode : []) {
+        const local = `${toNode} ${match}`;
         this.#push(
           this.#filter,
           'KUBE-EXTERNAL-SERVICES',
@@ -161,13 +162,17 @@ class ChainWriter {
   }
 
   finish(): IptablesRules {
-    this.#push(this.#nat, 'KUBE-SERVICES', `${this.#toNode} -j KUBE-NODEPORTS`);
+    for (const toNode of this.#toNode) this.#push(this.#nat, 'KUBE-SERVICES', `${toNode} -j KUBE-NODEPORTS`);
     return { filter: this.#filter, nat: this.#nat };
   }
 
   /** Matches the addresses that have node ports. IPv6 cannot route from loopback to a pod. */
-  get #toNode(): string {
-    return `${this.#options.family === 'ip6' ? '! -d ::1/128 ' : ''}-m addrtype --dst-type LOCAL`;
+  get #toNode(): string[] {
+    const { family } = this.#options;
+    const cidrs = nodePortCidrsOf(this.#options, family);
+    const isOnAll = cidrs.length === 0 || cidrs.some((cidr) => cidr.endsWith('/0'));
+    const ranges = isOnAll ? [family === 'ip6' ? '! -d ::1/128 ' : ''] : cidrs.map((cidr) => `-d ${cidr} `);
+    return ranges.map((range) => `${range}-m addrtype --dst-type LOCAL`);
   }
 
   #externalRules(rule: ServicePortRule, chains: { cluster: string; local: string }): string[] {

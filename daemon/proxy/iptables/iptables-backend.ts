@@ -7,10 +7,11 @@ import { pollLegacyTables } from '../../netlink/iptables/legacy-tables.ts';
 import { hasJump, parseSavedTable } from '../../netlink/iptables/saved-table.ts';
 import { touchesTable } from '../../netlink/kernel-watch.ts';
 import { type KernelEvent, loadNetlink, type Netlink } from '../../netlink/netlink.ts';
+import type { NodePortOptions } from '../node-port-addresses.ts';
 import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { type IptablesRules, iptablesRules, jumps, type TableRules } from './chains.ts';
 
-export interface IptablesOptions {
+export interface IptablesOptions extends NodePortOptions {
   readonly netlink?: Netlink;
   readonly logger: Logger;
   readonly clusterPodCidrs: readonly string[];
@@ -107,7 +108,7 @@ export class IptablesBackend implements RuleBackend {
     rules: readonly ServicePortRule[],
   ): Promise<{ added: number; removed: number; full: boolean }> {
     const { commands, clusterCidr, written } = family;
-    const desired = iptablesRules(rules, { family: family.family, clusterCidr, nodeIps: this.#options.nodeIps });
+    const desired = iptablesRules(rules, { ...this.#options, family: family.family, clusterCidr });
     for (const table of tables) desired[table].set(canary, []);
     family.written = undefined;
     let input = '';

@@ -17,11 +17,12 @@ import { protocolNumbers } from '../../netlink/protocols.ts';
 import { ensureDummyLink } from '../../netlink/service-address.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../../netlink/sysctls.ts';
 import { NftablesBackend } from '../nftables/nftables-backend.ts';
+import { hasNodePorts, type NodePortOptions } from '../node-port-addresses.ts';
 import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { CompanionTable, tableName } from './companion-table.ts';
 import { beyondIpvs, type IpvsRules, ipvsRules, type VirtualService } from './virtual-services.ts';
 
-export interface IpvsOptions {
+export interface IpvsOptions extends NodePortOptions {
   readonly netlink: Netlink;
   readonly logger: Logger;
   readonly clusterPodCidrs: readonly string[];
@@ -58,6 +59,7 @@ export class IpvsBackend implements RuleBackend {
   readonly name = 'ipvs';
   readonly #netlink: Netlink;
   readonly #scheduler: string;
+  readonly #hasNodePorts: (address: string) => boolean;
   readonly #tables: readonly CompanionTable[];
   readonly #external: NftablesBackend;
   /** Kept, because that backend finds changes by identity. */
@@ -68,6 +70,7 @@ export class IpvsBackend implements RuleBackend {
   constructor(options: IpvsOptions) {
     this.#netlink = options.netlink;
     this.#scheduler = options.scheduler ?? 'rr';
+    this.#hasNodePorts = (address) => hasNodePorts(options, address);
     this.#external = new NftablesBackend(options);
     const prefixes = options.clusterPodCidrs.flatMap((cidr) => parsePrefix(cidr) ?? []);
     this.#tables = (options.families ?? ipFamilies()).map((family) => {
@@ -84,7 +87,7 @@ export class IpvsBackend implements RuleBackend {
       throw new Error('this kernel has no IPVS: load the module ip_vs, or choose another --proxy-mode');
     applySysctls(settings);
     const index = await ensureDummyLink(this.#netlink, linkName);
-    const rules = ipvsRules(desired.ports.values(), await this.#nodeAddresses(index));
+    const rules = ipvsRules(desired.ports.values(), await this.#nodeAddresses(index), this.#hasNodePorts);
     const external = await this.#syncExternal(desired);
     // The table first: a connection that gets through before it would not be masqueraded.
     for (const table of this.#tables) await table.sync(rules);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { hasNodePorts } from '../node-port-addresses.ts';
 import type { ServicePortRule } from '../service-rules.ts';
 import { connReuseMode } from './ipvs-backend.ts';
 import { beyondIpvs, ipvsRules } from './virtual-services.ts';
@@ -64,4 +65,11 @@ t.test('an address of the host stays where it is; the first Service keeps an add
 
 t.test('reused source ports are scheduled again from Linux 5.9', async (t) => {
   t.same(['4.18.0-553.el8', '5.8.18', '5.9-rc1', '5.10.0', '6.1.0'].map(connReuseMode), ['0', '0', '1', '1', '1']);
+});
+
+t.test('node ports are only on the addresses of --nodeport-addresses', async (t) => {
+  const isChosen = (address: string) => hasNodePorts({ nodePortCidrs: ['10.0.0.0/8'] }, address);
+  const { services } = ipvsRules([rule], ['192.0.2.1', '10.0.0.1'], isChosen);
+  t.strictSame([...services.keys()], ['6 10.96.0.1 80', '6 10.0.0.1 30080']);
+  t.ok(isChosen('fd00::1'), 'a family without a CIDR has them on all');
 });

@@ -45,7 +45,12 @@ export function beyondIpvs(rule: ServicePortRule): ServicePortRule | undefined {
 }
 
 /** The virtual services of cluster IPs and node ports. Node ports answer on the addresses given, not on localhost. */
-export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: readonly string[]): IpvsRules {
+export function ipvsRules(
+  rules: Iterable<ServicePortRule>,
+  nodeAddresses: readonly string[],
+  hasNodePorts: (address: string) => boolean = () => true,
+): IpvsRules {
+  const nodePortAddresses = nodeAddresses.filter(hasNodePorts);
   const services = new Map<string, VirtualService>();
   const frontends: FrontendPolicy[] = [];
   const addresses = new Set<string>();
@@ -74,7 +79,7 @@ export function ipvsRules(rules: Iterable<ServicePortRule>, nodeAddresses: reado
     add(rule.clusterIp, rule.port, internalEndpoints(rule), 'outside');
     addresses.add(rule.clusterIp);
     if (rule.nodePort !== 0 && !rule.externalLocal) {
-      for (const address of nodeAddresses) {
+      for (const address of nodePortAddresses) {
         if (isIpv6(address) === (rule.family === 'ip6')) add(address, rule.nodePort, rule.clusterEndpoints, 'always');
       }
     }

@@ -65,10 +65,12 @@ export class Layout {
   /** The chains that elements lead to. */
   readonly chains: ServiceChains;
   readonly #fields: PacketFields;
+  readonly #nodePortCidrs: readonly Prefix[];
   readonly #definitions: NftablesOperation[] = [];
 
   /** `clusterCidr`: where pods live; without it, only traffic from outside by policy is masqueraded. */
-  constructor(family: IpFamily, clusterCidr: Prefix | undefined) {
+  constructor(family: IpFamily, clusterCidr: Prefix | undefined, nodePortCidrs: readonly Prefix[] = []) {
+    this.#nodePortCidrs = nodePortCidrs;
     this.family = family;
     this.chains = new ServiceChains(family, clusterCidr);
     this.#fields = new PacketFields(family);
@@ -148,6 +150,9 @@ export class Layout {
     // IPv6 cannot route from loopback to a pod. Refused at once, a client of `localhost` goes on to IPv4.
     const routable = family === 'ip6' ? this.#fields.destinationWithin('notEqual', parsePrefix('::1')!) : [];
     const nodePort = [...routable, ...isLocal('destination', r), ...this.#fields.nodePort(r)];
+    const ranges = this.#nodePortCidrs.map((cidr) => this.#fields.destinationWithin('equal', cidr));
+    const nodePortsIn = (set: SetName): NftablesExpression[][] =>
+      (ranges.length > 0 ? ranges : [[]]).map((range) => [...range, ...nodePort, lookUpVerdict(set, r)]);
     // The kernel skips the second pass for a connection that the first has translated.
     const translate = (hook: keyof typeof hooks): NftablesOperation[] =>
       withSecondPass(`nat-${hook}`, priorities.destinationNat).flatMap(({ name, priority }) =>
@@ -160,12 +165,12 @@ export class Layout {
       ...chain(
         'services',
         [...this.#fields.service(r), lookUpVerdict('service-ips', r)],
-        [...nodePort, lookUpVerdict('service-nodeports', r)],
+        ...nodePortsIn('service-nodeports'),
       ),
       ...chain(
         'endpoint-check',
         [...this.#fields.service(r), lookUpVerdict('no-endpoint-services', r)],
-        [...nodePort, lookUpVerdict('no-endpoint-nodeports', r)],
+        ...nodePortsIn('no-endpoint-nodeports'),
       ),
       ...chain('cluster-ip-check', [this.#fields.destination(r), inSet('cluster-ips', r), verdict(goTo('reject'))]),
       ...chain('firewall-check', [

@@ -10,13 +10,14 @@ import {
   type NftablesElements,
   type NftablesOperation,
 } from '../../netlink/netlink.ts';
+import { type NodePortOptions, nodePortCidrsOf } from '../node-port-addresses.ts';
 import type { Applied, RuleBackend, ServicePortRule, ServiceRules } from '../service-rules.ts';
 import { affinityTargets } from './elements.ts';
 import { Layout } from './layout.ts';
 import { type SetName, tableName } from './table.ts';
 import { TableState } from './table-state.ts';
 
-export interface NftablesOptions {
+export interface NftablesOptions extends NodePortOptions {
   readonly netlink: Netlink;
   readonly logger: Logger;
   /** CIDRs of the cluster's pods, at most one for each family. */
@@ -55,6 +56,7 @@ export class NftablesBackend implements RuleBackend {
         new Layout(
           family,
           prefixes.find((prefix) => prefix.first.length === (family === 'ip' ? 4 : 16)),
+          nodePortCidrsOf(options, family).flatMap((cidr) => parsePrefix(cidr) ?? []),
         ),
     );
   }

@@ -108,4 +108,34 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const session = connect(t);
     for (let round = 0; round < 4; round++) t.match(await post(session, 'http'), { status: 200 });
   });
+
+  await t.test('HAProxy moves to the addresses of --ingress-bind-address', async (t) => {
+    const answer = (host: string, tls = false) =>
+      ask('h2c', { host, tls }).then(
+        ({ by }) => by,
+        ({ code }) => code,
+      );
+    const hasEndpoint = async () => {
+      const { items } = await lab.admin.list(endpointslices, {
+        labelSelector: 'kubernetes.io/service-name=balsa-ingress',
+      });
+      return items.length > 0;
+    };
+    const [second, third] = ['10.9.0.20', '10.9.0.30'];
+    t.equal(await answer(third), 'h2c');
+    await lab.start({ sources: ['ingress'], bindAddresses: [nodeAddress, second] });
+    await until('other addresses refuse', async () => (await answer(third)) === 'ECONNREFUSED');
+    for (const tls of [false, true])
+      t.strictSame(await Promise.all([nodeAddress, second, third].map((host) => answer(host, tls))), [
+        'h2c',
+        'h2c',
+        'ECONNREFUSED',
+      ]);
+    await until("the proxy's Service has the node's address", hasEndpoint);
+
+    await lab.start({ sources: ['ingress'], bindAddresses: [third] });
+    await until("the node's address refuses", async () => (await answer(nodeAddress)) === 'ECONNREFUSED');
+    t.equal(await answer(third), 'h2c');
+    await until("the proxy's Service loses the node's address", async () => !(await hasEndpoint()));
+  });
 }

@@ -9,7 +9,7 @@ import { differencesFromKubeProxy } from '../../differential/proxy/compare.ts';
 import { prepareLab } from '../../differential/proxy/probes.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { rulesOf, type ServiceFixture } from './lab/fixtures.ts';
-import { Lab, nodeIp, podCidr, podCidr6, run } from './lab/lab.ts';
+import { Lab, nodeIp, nodeIp6, podCidr, podCidr6, run } from './lab/lab.ts';
 import { proxyContract } from './lab/proxy-contract.ts';
 
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
@@ -175,6 +175,33 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const backend of [new NftablesBackend(options), new IptablesBackend(options)])
       t.same(await differencesFromKubeProxy(lab, backend), [], backend.name);
   });
+
+  for (const Backend of [NftablesBackend, IptablesBackend])
+    await t.test(`${Backend.name}: node ports follow the --nodeport-addresses of each start`, async (t) => {
+      const ports = [{ port: 80, protocol: 'TCP', nodePort: 30_080 }];
+      const rules = rulesOf(
+        { name: 'four', spec: { clusterIP: '10.96.1.1', ports }, pods: [0] },
+        { name: 'six', spec: { clusterIP: 'fd00:10:96::1', ports }, pods: [0] },
+      );
+      const [gateway, gateway6] = ['10.244.0.1', 'fd00:10:244::1'];
+      const all = [nodeIp, gateway, nodeIp6, gateway6];
+      for (const [nodePortCidrs, open] of [
+        [[], all],
+        [['192.0.2.0/24'], [nodeIp, nodeIp6, gateway6]],
+        [
+          ['198.51.100.0/24', `${gateway}/32`, `${nodeIp6}/64`],
+          [gateway, nodeIp6],
+        ],
+        [['0.0.0.0/0', '::/0'], all],
+      ]) {
+        await new Backend({ ...options, nodePortCidrs }).sync(rules);
+        for (const address of all) {
+          const expected = open.includes(address) ? 'pod0' : 'ECONNREFUSED';
+          t.same(await lab.pods[1]!.whoAnswers(address, 30_080, 1), [expected], `${address} with [${nodePortCidrs}]`);
+        }
+      }
+      await new Backend(options).cleanup();
+    });
 
   for (const variant of ['legacy', 'nft'] as const) {
     await t.test(`iptables-${variant}`, async (t) => {

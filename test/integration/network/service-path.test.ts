@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -66,6 +66,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     nodeIps: [nodeIp],
     clusterPodCidr: podCidr,
     backend: 'auto',
+    nodePortCidrs: ['127.0.0.0/8', `${nodeIp}/32`],
     health: { host: '127.0.0.1', port: 10_256 },
     logger,
   });
@@ -94,6 +95,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
       (answer) => answer.join() === 'pod2',
     );
     t.same(names, ['pod2']);
+  });
+
+  await t.test('conntrack accepts a stray segment, and remembers a half-closed connection for an hour', async (t) => {
+    const read = (name: string) => Number(readFileSync(`/proc/sys/net/netfilter/nf_conntrack_tcp_${name}`, 'utf8'));
+    t.strictSame(['be_liberal', 'timeout_close_wait', 'timeout_established'].map(read), [1, 3600, 86_400]);
+  });
+
+  await t.test('an address outside --nodeport-addresses has neither node ports nor health checks', async (t) => {
+    t.same(await lab.node.request('10.244.0.1', 30_080), { error: 'ECONNREFUSED' });
+    t.equal((await get(`http://${nodeIp}:31999/`)).status, 200);
+    await t.rejects(get('http://10.244.0.1:31999/'));
   });
 
   await t.test('health: the proxy on 10256, the Service on its own port', async (t) => {

@@ -1,0 +1,47 @@
+// The kernel's defaults that kube-proxy and the kubelet replace. docs/reference/host-settings.md lists them, and those that Balsa leaves.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { join } from 'node:path';
+import type { Logger } from '../lib/logger.ts';
+
+interface KernelSetting {
+  /** The path below /proc/sys. */
+  readonly name: string;
+  readonly value: number;
+  /** The kernel's default: any other value is the administrator's, and stays. Absent: any lower value is raised. */
+  readonly replaces?: number;
+  /** It holds for all network namespaces. */
+  readonly isGlobal?: true;
+}
+
+export function conntrackSettings(cores: number = cpus().length): KernelSetting[] {
+  const entries = Math.min(Math.max(32_768 * cores, 131_072), 1_048_576);
+  return [
+    // A segment outside the window is otherwise not translated back, and its receiver resets the connection.
+    { name: 'net/netfilter/nf_conntrack_tcp_be_liberal', replaces: 0, value: 1 },
+    { name: 'net/netfilter/nf_conntrack_tcp_timeout_close_wait', replaces: 60, value: 3600 },
+    { name: 'net/netfilter/nf_conntrack_tcp_timeout_established', replaces: 432_000, value: 86_400 },
+    { name: 'net/netfilter/nf_conntrack_max', value: entries, isGlobal: true },
+    { name: 'net/netfilter/nf_conntrack_buckets', value: entries / 4, isGlobal: true },
+  ];
+}
+
+export const memorySettings: readonly KernelSetting[] = [
+  { name: 'vm/overcommit_memory', replaces: 0, value: 1, isGlobal: true },
+];
+
+/** A node in a container shares its kernel, and changes only what belongs to its network namespace. Failures are logged. */
+export function replaceKernelDefaults(settings: readonly KernelSetting[], logger: Logger, root = '/proc/sys'): void {
+  // Only the host's own network namespace has this file.
+  const ownsKernel = existsSync(join(root, 'net/core/netdev_max_backlog'));
+  for (const { name, value, replaces } of settings.filter(({ isGlobal }) => ownsKernel || !isGlobal)) {
+    try {
+      const current = Number(readFileSync(join(root, name), 'utf8'));
+      // A limit of 0 is no limit.
+      const isDefault = replaces === undefined ? current > 0 && current < value : current === replaces;
+      if (isDefault) writeFileSync(join(root, name), `${value}`);
+    } catch (err) {
+      logger.warn({ err }, `cannot set the sysctl ${name.replaceAll('/', '.')} to ${value}: set it on the host`);
+    }
+  }
+}
