@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { newCa, servingCertificate } from '../../daemon/api/testing/certificates.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import type { Namespace } from '../harness/namespace.ts';
-import { inCgroups, makeCgroups, removeCgroup } from '../harness/own-cgroups.ts';
+import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from '../harness/own-cgroups.ts';
 import { createTestCluster, eventually, type TestNode } from '../harness/test-node.ts';
 import { helmDirectory } from '../integration/helm/charts.ts';
 import { gatewayCrds } from '../integration/ingress/gateway-crds.ts';
@@ -69,6 +69,7 @@ export async function startCluster(
   { dist = here('../../dist'), smallCaches = false } = {},
 ): Promise<Cluster> {
   const cgroups = [1, 2].map((i) => makeCgroups(`balsa-ageing-${process.pid}-${i}`));
+  cgroups.forEach(weighAsHost);
   // The last to run.
   t.teardown(async () => {
     for (const path of cgroups.flat()) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);

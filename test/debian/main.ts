@@ -3,19 +3,16 @@
 // need two idle cores for a long time, so this is no part of `npm test`. Needs root, debootstrap, qemu-system-x86, vagrant and
 // kubectl, and Debian's mirror when it runs for the first time. `--shell` starts the cluster alone, and says how to look around;
 // `--hold` does so after a failure.
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import t from 'tap';
-import { buildImage } from '../harness/machines/qemu-image.ts';
 import { Cluster } from './cluster.ts';
 import { lifeOfNode } from './life-of-node.ts';
+import { buildPackage, imageFor } from './package.ts';
 import { progress } from './progress.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const { values } = parseArgs({
   options: {
     nodes: { type: 'string', default: '2' },
@@ -26,15 +23,8 @@ const { values } = parseArgs({
 t.setTimeout(4 * 3_600_000);
 t.jobs = 1;
 
-const archive = execFileSync(process.execPath, [join(root, 'scripts/package.mjs'), '--with-node'], { encoding: 'utf8' })
-  .trim()
-  .split('\n')
-  .at(-1) as string;
-const depends = execFileSync('dpkg-deb', ['-f', archive, 'Depends'], { encoding: 'utf8' })
-  .trim()
-  .split(/, */)
-  .map((dependency) => dependency.replace(/ .*/, ''));
-const image = buildImage(join(root, 'node_modules/.cache/balsa-debian'), [...depends, 'nfs-kernel-server']);
+const archive = buildPackage();
+const image = imageFor(archive);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-debian-'));
 const cluster = new Cluster(image, directory);
 t.teardown(() => cluster.destroy());

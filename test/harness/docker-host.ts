@@ -8,12 +8,13 @@ import { lacksCapSysResource } from '../../daemon/kubelet/containerd-config.ts';
 import { isInstalled } from '../../daemon/lib/program-path.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { type CommandResult, runCommand } from './commands.ts';
-import { Switch } from './namespace.ts';
-import { inCgroups, makeCgroups, removeCgroup } from './own-cgroups.ts';
+import { type Namespace, Switch } from './namespace.ts';
+import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from './own-cgroups.ts';
 
 export interface DockerHost {
   /** For the test's files. */
   readonly directory: string;
+  readonly namespace: Namespace;
   /** Runs a program on the host, with `DOCKER_HOST` and `KUBECONFIG` set. Never throws. */
   try(...command: string[]): Promise<CommandResult>;
   /** Returns the trimmed output. A failure throws. */
@@ -44,6 +45,7 @@ export async function startDockerHost(prefix: string): Promise<DockerHost> {
   const wires = new Switch(`balsa-sw-do-${process.pid}`, prefix);
   const namespace = wires.plug(name);
   const cgroups = makeCgroups(name);
+  weighAsHost(cgroups);
   const socket = `unix://${directory}/docker.sock`;
   const settings = {
     hosts: [socket],
@@ -67,6 +69,7 @@ export async function startDockerHost(prefix: string): Promise<DockerHost> {
   const env = { ...process.env, HOME: directory, DOCKER_HOST: socket, KUBECONFIG: join(directory, 'admin.kubeconfig') };
   const host: DockerHost = {
     directory,
+    namespace,
     try: (...command) => runCommand(...namespace.enter(command), { env, timeout: 1_800_000 }),
     async run(...command) {
       const { code, stdout, stderr } = await host.try(...command);

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Makes a cgroup in every hierarchy: a system or a node takes them for its roots, and so stays out of this host's. */
@@ -15,6 +15,12 @@ export function makeCgroups(name: string): readonly string[] {
           writeFileSync(join(point, name, file), readFileSync(join(point, file)));
       return join(point, name);
     });
+}
+
+/** A cgroup otherwise gets as much CPU time as one thread. */
+export function weighAsHost(cgroups: readonly string[]): void {
+  for (const path of cgroups.map((cgroup) => join(cgroup, 'cpu.shares')))
+    if (existsSync(path)) writeFileSync(path, '4096');
 }
 
 export function removeCgroup(path: string): void {

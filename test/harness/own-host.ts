@@ -1,11 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { inCgroups, makeCgroups, removeCgroup } from './own-cgroups.ts';
+import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from './own-cgroups.ts';
 
 const marker = 'BALSA_OWN_HOST';
 const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
@@ -58,9 +58,7 @@ export async function enterOwnHost(file: string): Promise<void> {
   }
   const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
   const cgroups = makeCgroups(basename(directory));
-  // A cgroup weighs as much as one thread, and this one holds a whole host.
-  for (const path of cgroups.map((cgroup) => join(cgroup, 'cpu.shares')))
-    if (existsSync(path)) writeFileSync(path, '4096');
+  weighAsHost(cgroups);
   const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
   const [program, ...args] = inCgroups(cgroups, ['unshare', ...unshare, ...init, ...command]);
   // The child gets a terminal's interrupt too, and this process cleans up after it.

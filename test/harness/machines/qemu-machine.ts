@@ -54,6 +54,9 @@ export class QemuMachine extends Machine {
   #powerOn(moreKernelOptions: readonly string[]): ChildProcess {
     const [name, image, directory, link] = [this.name, this.#image, this.#directory, this.#link];
     const forwards = `hostfwd=tcp:127.0.0.1:${this.sshPort}-:22,hostfwd=tcp:127.0.0.1:${this.apiPort}-:6443`;
+    const cable = link.includes(':')
+      ? `socket,mcast=${link},localaddr=127.0.0.1`
+      : `tap,ifname=${link},script=no,downscript=no`;
     const number = Number(/\d+$/.exec(name)?.[0] ?? 0);
     return spawn(
       'nice',
@@ -67,7 +70,7 @@ export class QemuMachine extends Machine {
         ...['-append', [...kernelOptions, ...withoutUnits, ...moreKernelOptions].join(' ')],
         ...['-drive', `file=${this.#disk},format=raw,if=virtio,cache=unsafe`],
         ...['-netdev', `user,id=host,restrict=on,${forwards}`, '-device', 'virtio-net-pci,netdev=host'],
-        ...['-netdev', `socket,id=link,mcast=${link},localaddr=127.0.0.1`],
+        ...['-netdev', `${cable},id=link`],
         ...['-device', `virtio-net-pci,netdev=link,mac=52:54:00:00:38:${number.toString(16).padStart(2, '0')}`],
         ...['-device', 'virtio-rng-pci'],
       ],
@@ -75,7 +78,7 @@ export class QemuMachine extends Machine {
     );
   }
 
-  /** `link`: a multicast address and port of the loopback interface that stands for a cable. */
+  /** `link`: a multicast address and port of the loopback interface that stands for a cable, or the name for a new tap device. */
   static async start(name: string, image: Image, directory: string, link: string): Promise<QemuMachine> {
     mkdirSync(directory, { recursive: true });
     return new QemuMachine(name, image, directory, (await freePorts(2)) as [number, number], link);

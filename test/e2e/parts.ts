@@ -1,0 +1,62 @@
+// The parts of Kubernetes' e2e suite, and the cluster that each runs on.
+import { networkPrefix } from './hosts/hosts.ts';
+
+export interface Part {
+  /** A label filter of Ginkgo. */
+  readonly labels: string;
+  /** Patterns of the tests' names. */
+  readonly focus?: RegExp;
+  readonly skip?: RegExp;
+  /** Default: namespaces. */
+  readonly hosts?: 'namespaces' | 'containers' | 'debian';
+  /** Servers run pods too. Default: a server and an agent. */
+  readonly roles?: readonly ('server' | 'agent')[];
+  readonly nodeFlags?: readonly string[];
+  readonly serverFlags?: readonly string[];
+  /** The parameters of a local-path StorageClass for the storage suites. */
+  readonly storageParameters?: Readonly<Record<string, string>>;
+}
+
+const feature = (...names: string[]): string => `Feature: containsAny {${names}} && Feature: isSubsetOf {${names}}`;
+/** Tests without a feature's label, or with that of a feature that every cluster has. */
+const onByDefault = `Feature: isSubsetOf {${[
+  'ComprehensiveNamespaceDraining, ContainerRestartRules, EnvFiles, HostAccess, Ingress, InPlacePodVerticalScaling',
+  'NodeAuthorizer, PodLevelResources, PodPriority, SchedulerAsyncPreemption, SupplementalGroupsPolicy, UserNamespacesSupport',
+]}}`;
+const network = 'Conformance && sig-network';
+const storage = { labels: 'Feature: isEmpty', focus: /External Storage/ };
+
+export const parts: Readonly<Record<string, Part>> = {
+  conformance: { labels: 'Conformance' },
+  'conformance-three-servers': { labels: 'Conformance', roles: ['server', 'server', 'server', 'agent'] },
+  'conformance-container': { labels: 'Conformance', hosts: 'containers' },
+  iptables: { labels: network, nodeFlags: ['--proxy-mode=iptables'] },
+  ipvs: { labels: network, nodeFlags: ['--proxy-mode=ipvs'], hosts: 'debian' },
+  default: { labels: `!Conformance && ${onByDefault}`, skip: /CSI Mock|\[Driver: / },
+  'in-tree-volumes': { labels: 'Feature: isEmpty', focus: /In-tree Volumes/ },
+  'network-policy': { labels: feature('NetworkPolicy') },
+  'dual-stack': {
+    labels: feature('IPv6DualStack'),
+    serverFlags: ['--pod-cidr=10.244.0.0/16,fd00:10:244::/56', '--service-cidr=10.96.0.0/12,fd00:10:96::/112'],
+  },
+  hpa: { labels: feature('HPA', 'HPAConfigurableTolerance') },
+  dra: { labels: feature('DynamicResourceAllocation') },
+  'csi-mock': { labels: 'Feature: isEmpty', focus: /CSI Mock/ },
+  'load-balancer': {
+    labels: feature('LoadBalancer'),
+    serverFlags: [`--load-balancer-pool=${networkPrefix}.200-${networkPrefix}.249`],
+  },
+  'local-path': { ...storage, storageParameters: {} },
+  'local-path-sized': { ...storage, storageParameters: { enforceSize: 'true' } },
+  'cgroup-v2': {
+    labels: onByDefault,
+    focus: /NodeConformance|InPlace Resize|Pod Level Resources|\[sig-node\].*evicted/,
+    hosts: 'debian',
+    roles: ['server'],
+  },
+};
+
+/** No part runs these. Disruptive tests outside conformance stop a kubelet or reboot its host over SSH. */
+export const neverLabels = 'Alpha || Flaky || sig-windows || sig-cloud-provider-gcp || (Disruptive && !Conformance)';
+/** These send packets to public addresses. */
+export const neverNames = /Internet connection|\[Provider:GCE\]|configMap nameserver/;
