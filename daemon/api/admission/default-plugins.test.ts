@@ -277,3 +277,22 @@ t.test('a kubelet speaks for its own node alone', async (t) => {
     /can only create ResourceSlice with the same NodeName/,
   );
 });
+
+t.test('a resize beyond all that the node has is refused', async (t) => {
+  await http.post('/api/v1/nodes', {
+    metadata: { name: 'small' },
+    status: { allocatable: { cpu: '2', memory: '1Gi' } },
+  });
+  const spec = { nodeName: 'small', containers: [{ ...containers[0], resources: { requests: { cpu: '1' } } }] };
+  const { body } = await http.post(pods, { metadata: { name: 'growing' }, spec });
+  const resize = (cpu) => {
+    body.spec.containers[0].resources.requests.cpu = cpu;
+    return http.put(`${pods}/growing/resize`, body);
+  };
+  t.match((await resize('2001m')).body, {
+    code: 403,
+    message: "node didn't have enough allocatable resources: cpu, requested: 2001, allocatable: 2000",
+    details: { causes: [{ reason: 'NodeCapacity' }] },
+  });
+  t.equal((await resize('2')).code, 200);
+});

@@ -27,6 +27,7 @@ import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeAddressRestriction } from './node-address-restriction.ts';
 import { nodeRestriction } from './node-restriction.ts';
 import { ownerReferencesPermission } from './owner-references.ts';
+import { podResizeValidator } from './pod-resize.ts';
 import { noPodSecurityConfig } from './pod-security/configuration.ts';
 import { podSecurity } from './pod-security/pod-security.ts';
 import { policyParamsAccess } from './policy-params-access.ts';
@@ -111,6 +112,7 @@ export function defaultPlugins({
     defaultIngressClass(registry),
     ...optional(denyServiceExternalIps),
     topologyLabels(registry),
+    podResizeValidator(registry),
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),
     policyParamsAccess(registry, authorizer),

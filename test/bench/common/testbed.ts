@@ -92,11 +92,12 @@ export class Testbed {
   }
 
   /** Starts balsad without the agent role. Balsa's agent and its peers all talk to such a server. */
-  async startServer(): Promise<Server> {
+  async startServer(flags: readonly string[] = []): Promise<Server> {
     const host = this.host('server');
     const [program, args] = host.namespace.enter([
       ...host.programs.balsad,
       '--role=server',
+      ...flags,
       `--node-name=${host.name}`,
       `--node-ip=${host.namespace.address}`,
       `--data-dir=${host.dataDir}`,

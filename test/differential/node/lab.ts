@@ -85,7 +85,8 @@ export async function startLab(scope: Scope, side: Side, { prepare }: LabOptions
   if (side === 'kubelet') createCgroupRoot(scope);
   const testbed = new Testbed(scope);
   const probes = await startProbeTarget(scope);
-  const server = await testbed.startServer();
+  // An infeasible resize must reach the kubelet.
+  const server = await testbed.startServer(['--disable-admission-plugins=PodResizeValidator']);
   const { client } = server;
   const host = testbed.host('node');
   // The root of a user namespace must reach its container's files.
