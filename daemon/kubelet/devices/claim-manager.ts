@@ -98,6 +98,14 @@ export class ClaimManager {
 
   /** The API frees devices as soon as their pod has ended or is deleted by force, which may be before they are unprepared. */
   #refuseConflict({ claim, allocated }: PreparedClaim): void {
+    const namesake = this.#prepared.all.find(
+      ({ claim: { namespace, name, uid } }) =>
+        namespace === claim.namespace && name === claim.name && uid !== claim.uid,
+    );
+    if (namesake !== undefined)
+      throw new Error(
+        `old ResourceClaim with same name ${claim.name} and different UID ${namesake.claim.uid} still exists: the pod waits until that is unprepared`,
+      );
     const exclusive = new Set(allocated.filter(({ isExclusive }) => isExclusive).map(({ id }) => id));
     const conflicts = this.#prepared.all.some((other) =>
       other.claim.uid === claim.uid

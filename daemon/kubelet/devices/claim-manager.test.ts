@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import t from 'tap';
+import { createLogger } from '../../lib/logger.ts';
+import { ClaimManager } from './claim-manager.ts';
+import { PreparedClaims } from './prepared-claims.ts';
+
+t.test('a claim that is made again waits until its namesake is unprepared', async (t) => {
+  let uid = 'old';
+  const get = async () => ({
+    metadata: { uid },
+    status: { allocation: {}, reservedFor: [{ resource: 'pods', name: 'p', uid }] },
+  });
+  const pod = () => ({
+    metadata: { namespace: 'x', name: 'p', uid },
+    spec: { resourceClaims: [{ name: 'c', resourceClaimName: 'gpu' }] },
+  });
+  const prepared = new PreparedClaims(join(t.testdir(), 'claims.json'), createLogger('test', 'silent'));
+  const claims = new ClaimManager({ get }, {}, prepared);
+  await claims.prepare(pod());
+  uid = 'new';
+  await t.rejects(claims.prepare(pod()), /old ResourceClaim with same name gpu and different UID old still exists/);
+  await claims.release('old');
+  await t.resolves(claims.prepare(pod()));
+});
