@@ -71,7 +71,7 @@ const suites: readonly Suite[] = [
     precompiled: true,
   },
   { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 3, precompiled: true },
-  { name: 'docs', match: /^test\/(bench|docs|fields)\//, groups: ['quick'], jobs: 2 },
+  { name: 'docs', match: /^test\/(bench|docs|e2e|fields)\//, groups: ['quick'], jobs: 2 },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   {
     name: 'tour',

@@ -2,10 +2,13 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually, type Teardown } from '../harness/test-node.ts';
-import { type Hosts, type NodeHost, registriesFile } from './hosts/hosts.ts';
-import type { Part } from './parts.ts';
+import type { Hosts, NodeHost } from './hosts/hosts.ts';
+import { type Part, rolesOf } from './parts.ts';
 
 const startTimeoutMs = 600_000;
+const registriesFile = '/etc/registries.yaml';
+/** The tests of RuntimeClasses expect this handler. */
+const testHandler = '[plugins.cri.containerd.runtimes.test-handler]\nruntime_type = "io.containerd.runc.v2"';
 
 /** Starts the part's nodes, and returns the administrator's kubeconfig. The nodes' logs go to `out` at the end. */
 export async function startCluster(
@@ -15,10 +18,13 @@ export async function startCluster(
   mirror: string,
   out: string,
 ): Promise<string> {
-  const { roles = ['server', 'agent'], nodeFlags = [], serverFlags = [] } = part;
-  const registries = JSON.stringify({ mirrors: { '*': { endpoint: [mirror] } } });
+  const { nodeFlags = [], serverFlags = [] } = part;
+  const files = {
+    [registriesFile]: JSON.stringify({ mirrors: { '*': { endpoint: [mirror] } } }),
+    '/var/lib/balsa/containerd/config.toml.d/e2e.toml': testHandler,
+  };
   let first: NodeHost | undefined;
-  for (const [i, role] of roles.entries()) {
+  for (const [i, role] of rolesOf(part).entries()) {
     const name = `node-${i + 1}`;
     const flags = [`--private-registry=${registriesFile}`, ...nodeFlags];
     if (role === 'server') flags.push('--role=server,agent', ...serverFlags);
@@ -27,7 +33,7 @@ export async function startCluster(
         `--join=${first.address}`,
         `--token=${await first.sh(`balsactl token create --role=${role} 2>/dev/null`)}`,
       );
-    const host = await hosts.start(name, flags, registries);
+    const host = await hosts.start(name, flags, files);
     scope.teardown(async () => writeFileSync(join(out, `${name}.log`), await host.log().catch(String)));
     await eventually(
       `${name} is Ready`,

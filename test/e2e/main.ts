@@ -12,7 +12,7 @@ import { expectedFailures } from './expected-failures.ts';
 import { containerHosts } from './hosts/containers.ts';
 import { debianHosts } from './hosts/debian-machines.ts';
 import { namespaceHosts } from './hosts/namespaces.ts';
-import { neverLabels, neverNames, parts } from './parts.ts';
+import { neverLabels, neverNames, parts, rolesOf } from './parts.ts';
 import { relayRegistry } from './registry-relay.ts';
 import { storageDriverFlags } from './storage-driver.ts';
 import { judge } from './verdict.ts';
@@ -54,6 +54,7 @@ function suiteCommand(): string[] {
     ...[...skipped.map((pattern) => `--skip=${pattern}`), `--output-dir=${out}`, '--json-report=report.json'],
     ...[execFileSync('which', ['e2e.test'], { encoding: 'utf8' }).trim(), '--'],
     ...['--provider=skeleton', `--kubeconfig=${kubeconfig}`, `--report-dir=${out}`, '--disable-log-dump'],
+    `--num-nodes=${rolesOf(part).length}`,
     ...(part.storageParameters ? storageDriverFlags(scratch, part.storageParameters) : []),
   ];
 }
@@ -93,7 +94,7 @@ try {
 }
 const [suiteReport] = existsSync(report) ? JSON.parse(readFileSync(report, 'utf8')) : [];
 if (suiteReport === undefined) throw new Error(`the suite has left no report: see ${join(out, 'e2e.log')}`);
-const expectedHere = expectedFailures.filter((row) => row.parts?.test(name) ?? true);
+const expectedHere = expectedFailures.filter((row) => (row.parts?.test(name) ?? true) && (row.isLacking?.() ?? true));
 const { passed, expected, skipped, problems } = judge(suiteReport, expectedHere);
 for (const problem of problems) console.log(problem);
 console.log(

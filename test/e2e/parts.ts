@@ -17,6 +17,8 @@ export interface Part {
   readonly storageParameters?: Readonly<Record<string, string>>;
 }
 
+export const rolesOf = ({ roles = ['server', 'agent'] }: Part): Part['roles'] => roles;
+
 const feature = (...names: string[]): string => `Feature: containsAny {${names}} && Feature: isSubsetOf {${names}}`;
 /** Tests without a feature's label, or with that of a feature that every cluster has. */
 const onByDefault = `Feature: isSubsetOf {${[
@@ -44,6 +46,8 @@ export const parts: Readonly<Record<string, Part>> = {
   'csi-mock': { labels: 'Feature: isEmpty', focus: /CSI Mock/ },
   'load-balancer': {
     labels: feature('LoadBalancer'),
+    // One node holds an address, so this passes only if that node happens to have two of the three pods.
+    skip: /switch session affinity for LoadBalancer service with Local/,
     serverFlags: [`--load-balancer-pool=${networkPrefix}.200-${networkPrefix}.249`],
   },
   'local-path': { ...storage, storageParameters: {} },

@@ -11,6 +11,7 @@ export function storageDriverFlags(scratch: string, parameters: Readonly<Record<
       Name: 'local-path',
       SupportedSizeRange: { Min: '512Mi' },
       TopologyKeys: ['kubernetes.io/hostname'],
+      // Not pvcDataSource: the tests of clones read a volume's CSI fields.
       Capabilities: Object.fromEntries(
         [
           'persistence',
@@ -19,7 +20,6 @@ export function storageDriverFlags(scratch: string, parameters: Readonly<Record<
           'singleNodeVolume',
           'topology',
           'fsGroup',
-          'pvcDataSource',
           'readWriteOncePod',
           'controllerExpansion',
           'onlineExpansion',

@@ -27,8 +27,10 @@ export function judge(report: SuiteReport, expected: readonly ExpectedFailure[])
     } else if (State !== 'passed') {
       if (isExpected && State !== 'interrupted') counts.expected++;
       else problems.push(`FAILED ${name}: ${Failure?.Message.replace(/\s+/g, ' ').slice(0, 300)}`);
-    } else if (isExpected) problems.push(`PASSED, so take it out of test/e2e/expected-failures.ts: ${name}`);
-    else if (LeafNodeType === 'It') counts.passed++;
+    } else if (LeafNodeType === 'It') {
+      if (isExpected) problems.push(`PASSED, so take it out of test/e2e/expected-failures.ts: ${name}`);
+      else counts.passed++;
+    }
   }
   if (counts.passed + counts.expected + problems.length === 0) problems.push('no test has run');
   return { ...counts, problems };

@@ -1,11 +1,11 @@
 // The container image, under the dockerd of the PATH.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { startDockerHost } from '../../harness/docker-host.ts';
 import { buildArchive } from '../../stacks/build-archive.ts';
-import { type CreateHosts, networkPrefix, registriesFile } from './hosts.ts';
+import { type CreateHosts, networkPrefix } from './hosts.ts';
 
 export const containerHosts: CreateHosts = async (scope, scratch, archive) => {
   const host = await startDockerHost(networkPrefix);
@@ -16,10 +16,13 @@ export const containerHosts: CreateHosts = async (scope, scratch, archive) => {
   await docker('load', '--input', execFileSync(process.execPath, build, { cwd: projectRoot, encoding: 'utf8' }).trim());
   return {
     client: host.namespace,
-    async start(name, flags, registries) {
-      const file = join(scratch, `${name}.yaml`);
-      writeFileSync(file, registries);
-      const options = [`--name=${name}`, `--hostname=${name}`, `--volume=${file}:${registriesFile}`];
+    async start(name, flags, files) {
+      const options = [`--name=${name}`, `--hostname=${name}`];
+      for (const [path, text] of Object.entries(files)) {
+        const file = join(scratch, `${name}-${basename(path)}`);
+        writeFileSync(file, text);
+        options.push(`--volume=${file}:${path}`);
+      }
       await docker('run', '--detach', '--privileged', ...options, 'balsa.local/balsa', ...flags);
       return {
         address: await docker('inspect', '--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', name),

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { installOnHost } from '../../../scripts/lib/debian.ts';
 import { buildPackage, imageFor } from '../../debian/package.ts';
 import { QemuMachine } from '../../harness/machines/qemu-machine.ts';
-import { type CreateHosts, networkPrefix, registriesFile } from './hosts.ts';
+import { type CreateHosts, networkPrefix } from './hosts.ts';
 import { createNetwork } from './network.ts';
 
 export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPackage()) => {
@@ -14,7 +14,7 @@ export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPa
   let count = 0;
   return {
     client: await plug('client'),
-    async start(name, flags, registries) {
+    async start(name, flags, files) {
       const [tap, address] = [`e2e${process.pid}-${++count}`, `${networkPrefix}.${10 + count}`];
       const machine = await QemuMachine.start(name, image, scratch, tap);
       scope.teardown(async () => machine.destroy());
@@ -22,12 +22,13 @@ export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPa
       execFileSync('ip', ['link', 'set', tap, 'netns', wires.name]);
       execFileSync('ip', ['-n', wires.name, 'link', 'set', tap, 'master', 'br0', 'up']);
       await machine.upload(readFileSync(archive), '/tmp/balsa.deb');
+      for (const [path, text] of Object.entries(files))
+        await machine.sh(`echo '${text}' | install -D /dev/stdin ${path}`);
       await machine.sh(
         `set -e
         hostname ${name}
         echo '127.0.1.1 ${name}' >> /etc/hosts
         echo 'nameserver ${networkPrefix}.1' > /etc/resolv.conf
-        echo '${registries}' > ${registriesFile}
         ip address add ${address}/24 dev eth1
         ip link set eth1 up
         ip route replace default via ${networkPrefix}.1

@@ -12,12 +12,11 @@ export interface NodeHost extends Pick<Machine, 'sh'> {
 export interface Hosts {
   /** Where the suite runs. */
   readonly client: Namespace;
-  /** Starts balsad with the default directories on a new host. `registries` is the text of the file `registriesFile` there. */
-  start(name: string, flags: readonly string[], registries: string): Promise<NodeHost>;
+  /** Starts balsad with the default directories on a new host. It gets `files`, which are texts by their paths. */
+  start(name: string, flags: readonly string[], files: Readonly<Record<string, string>>): Promise<NodeHost>;
 }
 
 /** `build`: the dist directory, archive or Debian package to use instead of this checkout's. */
 export type CreateHosts = (scope: Teardown, scratch: string, build: string | undefined) => Promise<Hosts>;
 
-export const registriesFile = '/etc/registries.yaml';
 export const networkPrefix = '10.79.9';

@@ -3,13 +3,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { NamespaceMachine } from '../../harness/machines/machine.ts';
 import { makeCgroups, removeCgroup, weighAsHost } from '../../harness/own-cgroups.ts';
 import { eventually, programsIn } from '../../harness/test-node.ts';
-import { type CreateHosts, networkPrefix, registriesFile } from './hosts.ts';
+import { type CreateHosts, networkPrefix } from './hosts.ts';
 import { createNetwork } from './network.ts';
 
 /** Runs in the host's directory. The shell stays as process 1, to reap orphans. */
@@ -45,10 +45,10 @@ export const namespaceHosts: CreateHosts = async (scope, scratch, dist = join(pr
   const { plug } = createNetwork(scope);
   return {
     client: await plug('client'),
-    async start(name, flags, registries) {
+    async start(name, flags, given) {
       const cwd = join(scratch, name);
       const files = {
-        [registriesFile]: registries,
+        ...given,
         '/etc/machine-id': '',
         '/etc/hostname': `${name}\n`,
         '/etc/hosts': `127.0.0.1 localhost\n127.0.1.1 ${name}\n`,
@@ -56,8 +56,11 @@ export const namespaceHosts: CreateHosts = async (scope, scratch, dist = join(pr
       };
       for (const [program, words] of Object.entries(programsIn(dist, join(shippedBin, 'node'))))
         files[`/usr/local/bin/${program}`] = `#!/bin/sh\nexec '${words.join("' '")}' "$@"\n`;
-      for (const folder of ['etc', 'usr/local/bin']) mkdirSync(join(cwd, 'upper', folder), { recursive: true });
-      for (const [path, text] of Object.entries(files)) writeFileSync(join(cwd, 'upper', path), text, { mode: 0o755 });
+      for (const [path, text] of Object.entries(files)) {
+        const file = join(cwd, path.startsWith('/var/') ? 'disk' : 'upper', path);
+        mkdirSync(dirname(file), { recursive: true });
+        writeFileSync(file, text, { mode: 0o755 });
+      }
       const network = await plug(name);
       const cgroups = makeCgroups(network.name);
       weighAsHost(cgroups);
