@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net';
+import { cacheBytes } from '../../lib/bounded-cache.ts';
 import { frameFlag, frameHeaderBytes, frameType, maxFrameBytes } from './frames.ts';
 
 const smallestBuffer = 2048;
 const largestKeptBuffer = 512 * 1024;
-/** Of each size: this many buffers, or more up to this many bytes. A write to every node borrows hundreds in one turn. */
-const kept = { buffers: 16, bytes: 4 * 2 ** 20 };
+/** How many bytes of spare buffers of one size are kept. A write to every node borrows hundreds in one turn. */
+const keptBytes = (size: number): number => Math.min(Math.max(16 * size, 4 * 2 ** 20), cacheBytes.medium);
 /** Bytes that may wait for the socket before data has to wait in its streams. */
 const maxGatheredBytes = largestKeptBuffer - 2 * maxFrameBytes;
 const nothing = Buffer.alloc(0);
@@ -23,7 +24,7 @@ function borrow(bytes: number): Buffer {
 
 function giveBack(buffer: Buffer): void {
   const same = spare.get(buffer.length);
-  if (same !== undefined && same.length < Math.max(kept.buffers, kept.bytes / buffer.length)) same.push(buffer);
+  if (same !== undefined && same.length * buffer.length < keptBytes(buffer.length)) same.push(buffer);
 }
 
 /**
