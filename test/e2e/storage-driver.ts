@@ -5,6 +5,8 @@ import { localPathClass } from '../harness/volumes.ts';
 /** Describes local-path to the storage suites, and returns the suite's flags for that. */
 export function storageDriverFlags(scratch: string, parameters: Readonly<Record<string, string>>): string[] {
   const storageClass = localPathClass('e2e', parameters);
+  // As in the built-in class. fsGroup has no effect on a hostPath volume.
+  storageClass.metadata.annotations = { defaultVolumeType: 'local' };
   const driver = {
     StorageClass: { FromFile: 'class.json' },
     DriverInfo: {

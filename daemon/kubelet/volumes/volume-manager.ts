@@ -24,6 +24,7 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from './plugin.ts';
+import { SingleWriters } from './single-writer.ts';
 import { tearDownAll } from './tear-down.ts';
 import { groupOf } from './volume-groups.ts';
 import { VolumeMetrics } from './volume-metrics.ts';
@@ -122,6 +123,7 @@ export function createVolumeManager(
   const mountedPods = new Set<string>();
   /** A pod may name one claim in two volumes, which then share a directory. */
   const directories = new KeyedMutex();
+  const singleWriters = new SingleWriters(paths);
   /** What was last read, by the pod's uid and the volume's name in the pod. */
   const claims = new Map<string, Map<string, ClaimedVolume>>();
 
@@ -153,9 +155,12 @@ export function createVolumeManager(
       name = persistent?.metadata.name ?? name;
       const plugin = plugins.find((candidate) => candidate.handles(volume, persistent));
       if (plugin === undefined) throw unsupportedSource(volume, persistent);
-      const directory = volumeDirectory(paths, uidOf(pod), plugin.name, name);
+      const directoryOf = (uid: string): string => volumeDirectory(paths, uid, plugin.name, name);
+      const directory = directoryOf(uidOf(pod));
       if (claim && persistent && !mountedPods.has(uidOf(pod)))
         await checkFirstMount(node, pod, { claim, persistent }, warn);
+      if (claim?.spec?.accessModes?.includes('ReadWriteOncePod'))
+        await singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
       const verify = persistent && (await localPaths?.admit(persistent, pod, shared.signal));
       const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
@@ -204,6 +209,7 @@ export function createVolumeManager(
       metrics.removePod(uid);
       mountedPods.delete(uid);
       claims.delete(uid);
+      singleWriters.release(uid);
       await tearDownAll(paths, plugins, uid, metrics, (message) => {
         if (pod !== undefined) events.pod(pod, 'Warning', 'FailedUnmount', message);
       });

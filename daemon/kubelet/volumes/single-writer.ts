@@ -1,0 +1,36 @@
+import { basename, dirname } from 'node:path';
+import { namesIn } from '../files.ts';
+import { type KubeletPaths, podsDirectory } from '../paths.ts';
+
+/** Keeps a second pod off a ReadWriteOncePod volume. The scheduler sees neither a pod with `nodeName` nor one that was deleted by force. */
+export class SingleWriters {
+  readonly #paths: KubeletPaths;
+  /** The pod's uid, by the name of the PersistentVolume. */
+  readonly #writers = new Map<string, string>();
+
+  constructor(paths: KubeletPaths) {
+    this.#paths = paths;
+  }
+
+  /** Throws while another pod has the volume. `directoryOf` returns where a pod has it. A pod that has it already keeps it. */
+  async acquire(volume: string, uid: string, isRunning: boolean, directoryOf: (uid: string) => string): Promise<void> {
+    if (this.#writers.get(volume) === uid) return;
+    // The pods of an earlier kubelet are known only from the disk.
+    const users = isRunning ? [uid] : await this.#podsWith(directoryOf);
+    if (!users.includes(uid) && (users.length > 0 || (this.#writers.get(volume) ?? uid) !== uid))
+      throw new Error('volume uses the ReadWriteOncePod access mode and is already in use by another pod');
+    this.#writers.set(volume, uid);
+  }
+
+  release(uid: string): void {
+    for (const [volume, writer] of this.#writers) if (writer === uid) this.#writers.delete(volume);
+  }
+
+  async #podsWith(directoryOf: (uid: string) => string): Promise<string[]> {
+    const users: string[] = [];
+    // By its name in the parent, because the volume itself may hang.
+    for (const uid of await namesIn(podsDirectory(this.#paths)))
+      if ((await namesIn(dirname(directoryOf(uid)))).includes(basename(directoryOf(uid)))) users.push(uid);
+    return users;
+  }
+}
