@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
 import t from 'tap';
 
-import { renderContainerdConfig, withoutDeprecatedKeys } from './containerd-config.ts';
+import { renderContainerdConfig, takesLogins, withoutDeprecatedKeys } from './containerd-config.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
 
 const settings = {
@@ -61,4 +61,8 @@ t.test('containerd gets no deprecated keys from 2.1 on', async (t) => {
       t.strictSame([enable_cdi, cni.bin_dir, cni.bin_dirs], [undefined, undefined, ['/b']], version);
     }
   }
+});
+
+t.test('containerd gets no logins from 2.4 on', async (t) => {
+  t.strictSame(['x 1.7.2', 'x v2.3.1', 'x v2.4.0'].map(takesLogins), [true, true, false]);
 });

@@ -1,6 +1,8 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { isInUserNamespace } from '../lib/id-maps.ts';
 import { architecture } from './node/host-facts.ts';
+import { renderLogins } from './registries/containerd-registries.ts';
+import type { Registries } from './registries/registries-file.ts';
 import type { CgroupDriver } from './runtime.ts';
 import type { RuntimeHandler } from './runtime-handlers.ts';
 
@@ -27,6 +29,8 @@ export interface ContainerdConfig {
   readonly disableAppArmor?: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
   readonly registryConfigDirs: readonly string[];
+  /** Its logins become part of the file. */
+  readonly registries?: Registries | undefined;
   /** Besides runc. */
   readonly runtimeHandlers: readonly RuntimeHandler[];
 }
@@ -119,7 +123,7 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = ${text(config.registryConfigDirs.join(':'))}
-
+${config.registries === undefined ? '' : renderLogins(config.registries)}
 # containerd 2.1 would pull through its transfer service, which reads config_path as one directory.
 [plugins."io.containerd.cri.v1.images"]
   use_local_image_pull = true
@@ -130,9 +134,17 @@ ${runtimes.map((runtime) => runtimeSection(runtime, config.systemdCgroup)).join(
 ${config.snapshotter === 'overlayfs' ? '' : unpackSection(config.snapshotter)}`;
 }
 
-/** Replaces the keys that only containerd before 2.1 needs, and that 2.4 drops. `version`: the output of `containerd --version`. */
+/** Whether containerd is 2.<minor> or later. `version`: the output of `containerd --version`. */
+function isAtLeast(version: string, minor: number): boolean {
+  const [, ownMajor = 0, ownMinor = 0] = (/ v?(\d+)\.(\d+)\./.exec(version) ?? []).map(Number);
+  return ownMajor > 2 || (ownMajor === 2 && ownMinor >= minor);
+}
+
+/** 2.4 drops them. Until then they are better than a login with each pull, which serves only one of several mirrors. */
+export const takesLogins = (version: string): boolean => !isAtLeast(version, 4);
+
+/** Replaces the keys that only containerd before 2.1 needs, and that 2.4 drops. */
 export function withoutDeprecatedKeys(config: string, version: string): string {
-  const [, major = 0, minor = 0] = (/ v?(\d+)\.(\d+)\./.exec(version) ?? []).map(Number);
-  if (major < 2 || (major === 2 && minor < 1)) return config;
+  if (!isAtLeast(version, 1)) return config;
   return config.replace(/^ *enable_cdi = true\n/m, '').replace(/^( *)bin_dir = (.*)$/m, '$1bin_dirs = [$2]');
 }

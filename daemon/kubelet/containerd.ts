@@ -14,6 +14,7 @@ import {
   cgroupHost,
   lacksCapSysResource,
   renderContainerdConfig,
+  takesLogins,
   usesSystemdCgroups,
   withoutDeprecatedKeys,
 } from './containerd-config.ts';
@@ -142,6 +143,7 @@ async function writeConfig(
     restrictOomScoreAdj: lacksCapSysResource(),
     disableAppArmor: isInUserNamespace(),
     registryConfigDirs: [...usersHostsDirectories(options.dataDir), ...(registrySettings ? [writtenHostsDir] : [])],
+    registries: takesLogins(await version) ? registrySettings?.registries : undefined,
     runtimeHandlers,
     defaultRuntime,
   });

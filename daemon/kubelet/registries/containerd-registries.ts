@@ -1,8 +1,8 @@
-// registries.yaml as containerd takes it: a hosts.toml for each registry.
+// registries.yaml as containerd takes it: a hosts.toml for each registry, and before 2.4 the logins in its configuration.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/replace-file.ts';
-import { type Endpoint, parseEndpoint, wildcard } from './endpoint.ts';
+import { type Endpoint, hostsOf, parseEndpoint, wildcard } from './endpoint.ts';
 import type { Mirror, Registries, RegistryTls } from './registries-file.ts';
 
 export interface RegistrySettings {
@@ -107,3 +107,14 @@ export function mirrorHostsOf(registry: string, registries: Registries, director
     (key) => [...hosts.matchAll(key)].map(([, host = '']) => host),
   );
 }
+
+/** containerd gives each of these to the host of its name only, and only to pulls that bring no login. */
+export const renderLogins = ({ logins }: Registries): string =>
+  [...logins]
+    .flatMap(([registry, login]) =>
+      hostsOf(registry).flatMap((host) => [
+        `\n[plugins."io.containerd.grpc.v1.cri".registry.configs.${text(host)}.auth]\n`,
+        ...Object.entries(login).map(([key, value]) => `  ${key.toLowerCase()} = ${text(value)}\n`),
+      ]),
+    )
+    .join('');

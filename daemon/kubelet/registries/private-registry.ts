@@ -1,4 +1,4 @@
-// The kubelet's side of --private-registry. Every runtime gets its logins with each pull, and balsad's own containerd the rest of the file too.
+// The kubelet's side of --private-registry. balsad's own containerd gets the whole file. From 2.4 on it gets the logins with each pull, as any other runtime does.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';
@@ -24,11 +24,12 @@ export const usersHostsDirectories = (dataDir: string): string[] => [
   '/etc/containerd/certs.d',
 ];
 
-/** A drop-in of containerd may name other directories. */
-function hostsDirectoriesInUse(dataDir: string): string[] {
+/** Reads the configuration of balsad's containerd, in which a drop-in may have named other directories. */
+function configured(dataDir: string): { hostsDirectories: string[]; hasLogins: boolean } {
   const file = join(dataDir, 'containerd/config.toml');
   const config = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  return /^ *config_path = "(.*)"$/m.exec(config)?.[1]?.split(':') ?? usersHostsDirectories(dataDir);
+  const hostsDirectories = /^ *config_path = "(.*)"$/m.exec(config)?.[1]?.split(':') ?? usersHostsDirectories(dataDir);
+  return { hostsDirectories, hasLogins: /\.registry\.configs\..*\.auth\]/.test(config) };
 }
 
 export function readPrivateRegistry(file: string): Registries {
@@ -73,7 +74,9 @@ export function createPrivateRegistry(
   return {
     loginsFor(image) {
       const registry = registryNameOf(registryOf(image)) ?? '';
-      const mirrors = isOwnContainerd ? mirrorHostsOf(registry, registries, hostsDirectoriesInUse(dataDir)) : [];
+      const own = isOwnContainerd ? configured(dataDir) : undefined;
+      if (own?.hasLogins) return [];
+      const mirrors = own ? mirrorHostsOf(registry, registries, own.hostsDirectories) : [];
       // With the address, containerd gives a login to that host alone.
       return [...new Set([...mirrors, hostsOf(registry)[0] ?? ''])].flatMap((host) =>
         [...registries.logins]

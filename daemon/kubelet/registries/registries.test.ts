@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
-import { hostsFilesOf, writeHostsFiles } from './containerd-registries.ts';
+import { hostsFilesOf, renderLogins, writeHostsFiles } from './containerd-registries.ts';
 import { prefixRewriteOf } from './prefix-rewrite.ts';
 import { createPrivateRegistry, withoutPrivateRegistry } from './private-registry.ts';
 import { readRegistriesFile } from './registries-file.ts';
@@ -82,6 +82,14 @@ t.test('a login is the text that was written, and is for its host alone', async 
   c.example: {auth: {identity_token: token, password: }}
   d.example/team: {auth: *login}
   "*": {auth: *login}`);
+  const hub = { auth: { username: '007', password: '1e3' } };
+  t.same(parse(renderLogins(registries)).plugins['io.containerd.grpc.v1.cri'].registry.configs, {
+    'registry-1.docker.io': hub,
+    'index.docker.io': hub,
+    'a.example:5000': { auth: { username: '007', password: '"\n[x]' } },
+    'b.example': { auth: { username: 'user', password: 'a:b' } },
+    'c.example': { auth: { identitytoken: 'token' } },
+  });
   const images = [
     'nginx',
     'a.example:5000/app',
@@ -120,6 +128,8 @@ configs:
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'hosts.toml'), 'server = "http://z.example:5000"\n[host."https://m.example"]\n');
   t.strictSame(users('r.example/app'), [m, z, r], "from the user's hosts.toml");
+  writeFileSync(join(directory, 'containerd/config.toml'), renderLogins(readRegistriesFile(file)));
+  t.strictSame(users('r.example/app'), [], 'containerd has them already');
 });
 
 t.test('mistakes are named by their line, without a password', async (t) => {

@@ -277,9 +277,7 @@ configs:
       await node.kubectl(['get', 'events', '--field-selector=involvedObject.name=login-of-other-host']),
     ),
   );
-  const config = join(node.dataDir, 'containerd/config.toml');
-  t.notMatch(readFileSync(config, 'utf8'), /registry\.configs/, 'the logins go with each pull');
-  t.equal(statSync(config).mode & 0o077, 0, 'a drop-in may hold a password');
+  t.equal(statSync(join(node.dataDir, 'containerd/config.toml')).mode & 0o077, 0, 'the logins are private');
 
   await restartWith('--disable-default-registry-endpoint');
   const [itself, mirrored] = await Promise.all([
