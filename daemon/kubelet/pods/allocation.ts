@@ -66,7 +66,9 @@ export function unappliedResizes(pod: Pod): ContainerStatus[] {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   return [...containerStatuses, ...initContainerStatuses].filter(
     ({ name, state, resources }) =>
-      state?.terminated === undefined && amountsOf(resources) !== amountsOf(findContainer(pod, name)?.resources),
+      state?.terminated === undefined &&
+      (resources ?? state?.running) !== undefined &&
+      amountsOf(resources) !== amountsOf(findContainer(pod, name)?.resources),
   );
 }
 
