@@ -17,7 +17,7 @@ t.test('CI runs every test file once, but those of other systems', async (t) => 
 
 t.test('npm test has the tour and the short simulation, and needs few programs', async (t) => {
   t.strictSame(
-    filesOf().filter((file) => /^test\/(?!bench\/|docs\/|fields\/)/.test(file)),
+    filesOf().filter((file) => /^test\/(?!bench\/|docs\/|e2e\/|fields\/)/.test(file)),
     ['test/simulation/short.test.ts', 'test/integration/installation/tour.test.ts'],
   );
   t.notOk(planRuns([], files).some(needsAllPrograms));

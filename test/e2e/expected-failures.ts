@@ -16,11 +16,19 @@ export const expectedFailures: readonly ExpectedFailure[] = [
   { test: /^Invariant Metrics$/, parts: /^default$/, limit: 'no metrics of declarative validation' },
   { test: /health handlers should contain necessary checks/, limit: "checks for upstream's internal start hooks" },
   { test: /\[DRA\].* with v1beta[12] API/, limit: 'Beta APIs that upstream turns off by default' },
-  { test: /FeatureGate:DRAExtendedResource(?!.*(requesting zero|invalid extended resource name))/, limit: '`extendedResourceName`' },
+  {
+    test: /FeatureGate:DRAExtendedResource(?!.*(requesting zero|invalid extended resource name))/,
+    limit: '`extendedResourceName`',
+  },
   { test: /must allow multiple allocations and consume capacity/, limit: '`allowMultipleAllocations`' },
   { test: /should report device health/, limit: 'pods show no device health' },
   { test: /keeps pod pending because of CEL runtime errors/, limit: 'rules out only that node' },
   { test: /should handle load balancer cleanup finalizer/, limit: 'no cleanup finalizer' },
+  {
+    test: /local-path.*immediate binding.*should provision a volume and schedule/,
+    limit: '`volumeBindingMode: Immediate`',
+  },
+  { test: /local-path.*with any volume data source/, limit: 'volume populators' },
   { test: /Volume type: blockfswithoutformat/, limit: 'never formatted' },
   { test: /loopback local block volume should support online expansion/, limit: 'its file system is never grown' },
   {
