@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { argv } from '../lib/argv.ts';
 import { isInUserNamespace } from '../lib/id-maps.ts';
 import type { Logger } from '../lib/logger.ts';
 import { environmentOf } from '../lib/processes.ts';
@@ -107,7 +108,7 @@ async function writeConfig(
   socket: string,
   dropIns: DropIns,
 ): Promise<{ hasChanged: boolean; base: string }> {
-  const version = runProgram(options.binary ?? 'containerd', ['--version']).then(
+  const version = runProgram(options.binary ?? 'containerd', argv`--version`).then(
     ({ stdout }) => stdout,
     () => '', // Its start says why it does not run.
   );

@@ -1,14 +1,12 @@
 // The Debian package on emulated machines with systemd, cgroup v2 and IPVS.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { installOnHost } from '../../../scripts/lib/debian.ts';
 import { buildPackage, imageFor } from '../../debian/package.ts';
 import { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 import { type CreateHosts, networkPrefix } from './hosts.ts';
 import { createNetwork } from './network.ts';
 
 export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPackage()) => {
-  installOnHost(['debootstrap', 'qemu-system-x86', 'openssh-client']);
   const image = imageFor(archive);
   const { wires, plug } = createNetwork(scope);
   let count = 0;

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { installOnHost } from '../../../scripts/lib/debian.ts';
 
 /** What a machine is started from. Nothing is ever written to these files. */
 export interface Image {
@@ -53,9 +54,10 @@ const run = (program: string, ...args: string[]): void =>
 
 /**
  * Makes a disk with a Debian 12 that boots, much like Vagrant's box, with `packages` installed already: the machine needs no way
- * out. Made once for the same packages. Needs root, debootstrap and Debian's mirror.
+ * out. Made once for the same packages. Needs root and Debian's mirror.
  */
 export function buildImage(directory: string, packages: readonly string[]): Image {
+  installOnHost(['debootstrap', 'qemu-system-x86', 'openssh-client']);
   const all = [...boxPackages, ...packages];
   const digest = createHash('sha256').update(setUp(all, '')).digest('hex').slice(0, 12);
   const place = join(directory, digest);
