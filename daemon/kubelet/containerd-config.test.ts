@@ -4,6 +4,7 @@ import { parse, stringify } from 'smol-toml';
 import t from 'tap';
 
 import { renderContainerdConfig, takesLogins, withoutDeprecatedKeys } from './containerd-config.ts';
+import { pullEnvironment } from './pull-environment.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
 
 const settings = {
@@ -19,13 +20,34 @@ const settings = {
   registryConfigDirs: ['/own', '/etc/containerd/certs.d'],
 };
 
+t.test("the runtimes of NVIDIA's operator and of KWasm are found off the PATH", async (t) => {
+  const root = t.testdir({
+    usr: { local: { nvidia: { toolkit: { 'nvidia-container-runtime': '' } } } },
+    opt: { kwasm: { bin: { 'containerd-shim-spin-v2': '' } } },
+    'nvidia-container-runtime': '',
+  });
+  t.same(installedRuntimeHandlers(root, root), [
+    {
+      name: 'nvidia',
+      type: 'io.containerd.runc.v2',
+      binary: `${root}/usr/local/nvidia/toolkit/nvidia-container-runtime`,
+    },
+    { name: 'spin', type: `${root}/opt/kwasm/bin/containerd-shim-spin-v2` },
+  ]);
+});
+
+t.test('image pulls can have a proxy of their own', async (t) => {
+  const environment = { HTTPS_PROXY: 'all', CONTAINERD_HTTPS_PROXY: 'pulls', no_proxy: 'a', BALSA_TOKEN: 'b' };
+  t.same(pullEnvironment(environment), { HTTPS_PROXY: 'pulls', no_proxy: 'a' });
+});
+
 t.test('runtimes that are installed become handlers of containerd', (t) => {
   const directory = t.testdir();
   for (const program of ['crun', 'containerd-shim-runsc-v1']) {
     writeFileSync(join(directory, program), '#!/bin/sh\n');
     chmodSync(join(directory, program), 0o755);
   }
-  const runtimeHandlers = installedRuntimeHandlers(`/none::${directory}`);
+  const runtimeHandlers = installedRuntimeHandlers(`/none::${directory}`, directory);
   t.same(runtimeHandlers, [
     { name: 'crun', type: 'io.containerd.runc.v2', binary: join(directory, 'crun') },
     { name: 'runsc', type: 'io.containerd.runsc.v1' },

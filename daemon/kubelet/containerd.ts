@@ -34,6 +34,7 @@ import { connectRuntime } from './cri.ts';
 import { chooseRuntimes } from './default-runtime.ts';
 import { shareMounts } from './mount-table.ts';
 import { retryStop } from './pods/retry-stop.ts';
+import { pullEnvironment, pullVariables } from './pull-environment.ts';
 import { type RegistrySettings, writeHostsFiles } from './registries/containerd-registries.ts';
 import { usersHostsDirectories } from './registries/private-registry.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
@@ -71,21 +72,9 @@ export interface Containerd {
 }
 
 const maxSocketPathBytes = 107;
-/** What image pulls depend on. */
-const pullVariables = [
-  'HTTP_PROXY',
-  'HTTPS_PROXY',
-  'NO_PROXY',
-  'http_proxy',
-  'https_proxy',
-  'no_proxy',
-  'SSL_CERT_FILE',
-  'SSL_CERT_DIR',
-];
-/** Also the settings of Go, and of the shims, runtimes and CNI plug-ins that containerd runs. */
-const variables = new RegExp(
-  `^(${pullVariables.join('|')}|HOME|TMPDIR|GO(DEBUG|GC|MAXPROCS|MEMLIMIT|TRACEBACK)|(CONTAINERD|OTEL|DBUS|XDG|XTABLES|RUNC|KATA|NVIDIA)_.*)$`,
-);
+/** The settings of Go, and of the shims, runtimes and CNI plug-ins that containerd runs. */
+const variables =
+  /^(HOME|TMPDIR|GO(DEBUG|GC|MAXPROCS|MEMLIMIT|TRACEBACK)|(CONTAINERD|OTEL|DBUS|XDG|XTABLES|RUNC|KATA|NVIDIA)_.*)$/;
 
 /** The directory for sockets of the node whose data is in `dataDir`; differs per data directory, and is short. */
 export function containerdStateDir(dataDir: string, runDir: string): string {
@@ -164,9 +153,9 @@ async function writeConfig(
 }
 
 function hasOurPullVariables(pid: number): boolean {
-  const environment = environmentOf(pid);
+  const [environment, wanted] = [environmentOf(pid), pullEnvironment(process.env)];
   return pullVariables.every(
-    (name) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) === process.env[name],
+    (name) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) === wanted[name],
   );
 }
 
@@ -222,7 +211,8 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const start = (): Promise<void> => {
     stopped.signal.throwIfAborted();
     for (const file of [socket, restartRequest]) rmSync(file, { force: true });
-    return supervisor.start({ program, args: ['--config', configFile], variables }, isReady).catch((error: unknown) => {
+    const command = { program, args: ['--config', configFile], variables, env: pullEnvironment(process.env) };
+    return supervisor.start(command, isReady).catch((error: unknown) => {
       throw containerdStartError(error, join(directory, 'root'));
     });
   };

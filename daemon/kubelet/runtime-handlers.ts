@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 /** A runtime that containerd can start containers with, under the name that a RuntimeClass has in `handler`. */
 export interface RuntimeHandler {
   readonly name: string;
-  /** containerd's name for the shim. */
+  /** containerd's name for the shim, or the path of one that is not on the PATH. */
   readonly type: string;
   /** The program that a runc-like shim runs in place of runc. */
   readonly binary?: string;
@@ -29,12 +29,19 @@ const known: readonly { readonly program: string; readonly name: string; readonl
   })),
 ];
 
-/** The runtimes besides runc that are in `path` (as the environment's PATH: directories between colons). */
-export function installedRuntimeHandlers(path: string): readonly RuntimeHandler[] {
-  const directories = path.split(delimiter).filter((directory) => directory !== '');
+/**
+ * The runtimes besides runc that are in `path` (as the environment's PATH: directories between colons), or where NVIDIA's GPU
+ * Operator and KWasm install theirs below `root`. The operator's runtime wins over the host's, since it knows the operator's driver.
+ */
+export function installedRuntimeHandlers(path: string, root = '/'): readonly RuntimeHandler[] {
+  const onPath = path.split(delimiter).filter((directory) => directory !== '');
+  const directories = [join(root, 'usr/local/nvidia/toolkit'), ...onPath, join(root, 'opt/kwasm/bin')];
   return known.flatMap(({ program, name, type }) => {
-    const found = directories.map((directory) => join(directory, program)).find((file) => existsSync(file));
-    if (found === undefined) return [];
-    return [{ name, type, ...(type === runcShim ? { binary: found } : {}) }];
+    const directory = directories.find((one) => existsSync(join(one, program)));
+    if (directory === undefined) return [];
+    const file = join(directory, program);
+    return [
+      type === runcShim ? { name, type, binary: file } : { name, type: onPath.includes(directory) ? type : file },
+    ];
   });
 }
