@@ -10,6 +10,7 @@ import { addConfigOptions, ConfigError, loadConfig } from '../../daemon/config/c
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { ineffectiveOptions } from '../../daemon/config/ineffective-options.ts';
 import { takesValueIn, unreadK3sVariables } from '../../daemon/config/k3s/command-line.ts';
+import { copiesDirectory } from '../../daemon/config/k3s/directories.ts';
 import { checkK3sNotes } from '../../daemon/config/k3s/load.ts';
 import { environmentName } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
@@ -26,11 +27,11 @@ import {
   removeOldReleases,
   upgradeUnitFile,
 } from '../installation/archive.ts';
-import { copiesDirectory, K3sCopies } from '../installation/k3s-copies.ts';
+import { K3sCopies } from '../installation/k3s-copies.ts';
+import { planK3sHost } from '../installation/k3s-host.ts';
 import {
   k3sCommandOf,
   k3sVariablesOf,
-  loadWithK3s,
   unreadInstallerVariables,
   withCopiedFiles,
   withK3sWordsLast,
@@ -129,7 +130,9 @@ function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: 
   const given = { ...proxy, ...variablesOf(flags) };
   const installed = flags.root === '/' ? readOptions(options) : {};
   const isK3sGiven = k3s !== undefined || Boolean(flags['k3sConfig']);
-  const config = isK3sGiven ? loadWithK3s(flags, k3s, installed, process.env) : loadConfig(flags, installed);
+  const root = flags.root === '/' ? '/' : undefined;
+  const host = isK3sGiven ? planK3sHost({ flags, command: k3s, installed, environment: process.env, root }) : undefined;
+  const config = host?.config ?? loadConfig(flags, installed);
   const judged = judgeOptions(config, flags.root === '/' ? allChecks : portableChecks);
   if (judged.refusals.length > 0) throw new ConfigError(judged.refusals.join('\n'));
   const warnings = [
@@ -139,9 +142,10 @@ function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: 
     ...(isK3sGiven ? unreadInstallerVariables(process.env) : unreadK3sVariables(process.env)),
   ];
   for (const warning of warnings) warnOnStderr(warning);
-  checkK3sNotes(config.k3s, warnOnStderr);
-  const copies = new K3sCopies(config.k3s?.dataDir);
+  checkK3sNotes(host ?? config.k3s, warnOnStderr);
+  const copies = host?.copies ?? new K3sCopies(config.k3s?.dataDir);
   const variables = {
+    ...host?.variables,
     ...withCopiedFiles(given, copies),
     ...(isK3sGiven && k3sVariablesOf(config, k3s, copies, flags.start && flags.root === '/')),
   };
@@ -162,6 +166,8 @@ export function addInstall(program: Command): void {
       const { variables, copies } = planOptions(k3sWords, flags, options);
       placeProgram(flags.root);
       copies.write(flags.root);
+      const notes = copies.writeCarried(flags.root, (line) => process.stderr.write(`${line}\n`));
+      checkK3sNotes({ notes }, warnOnStderr);
       writeOptions(options, variables);
       if (!copies.isEmpty)
         process.stderr.write(`balsad reads its own copy of k3s's configuration, in ${copiesDirectory}\n`);

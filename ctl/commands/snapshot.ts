@@ -177,7 +177,7 @@ async function restore(name: string | undefined, flags: RestoreFlags): Promise<v
 const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
   schedule === undefined || schedule.everySeconds === 0n
     ? 'no schedule'
-    : `every ${formatAge(Number(schedule.everySeconds))}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
+    : `${schedule.cron ? `at "${schedule.cron}"` : `every ${formatAge(Number(schedule.everySeconds))}`}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
 
 /** A bucket that the command line names is asked directly, so that no cluster is needed. */
 async function list(program: Command, flags: BucketFlags): Promise<ListSnapshotsResponse> {

@@ -2,12 +2,12 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { isK3sPath, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
+import { copiesDirectory, isK3sPath, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
 import { k3sFlags } from '../../daemon/config/k3s/flags.ts';
-import type { K3sSettings } from '../../daemon/config/k3s/settings.ts';
-import { replaceFile } from '../../daemon/lib/replace-file.ts';
+import type { K3sNote, K3sSettings } from '../../daemon/config/k3s/settings.ts';
+import { isK3sKubeletDropIn } from '../../daemon/config/k3s/user-files.ts';
+import { copyFileDurably, makeDurableDirectory, replaceFile } from '../../daemon/lib/replace-file.ts';
 
-export const copiesDirectory = '/etc/balsa/k3s';
 const copiedK3sConfig = join(copiesDirectory, 'config.yaml');
 
 /** The keys whose value is a path that is read, and the flags of components that end in one. */
@@ -20,14 +20,64 @@ const maxScannedBytes = 1 << 20;
 
 const statOf = (path: string) => statSync(path, { throwIfNoEntry: false });
 
+const hostLine =
+  "# It includes the flags and variables of k3s's service. Keep this line, so that the next install does too.\n";
+
+/** Whether a copy of config.yaml was made with k3s's service. */
+export const includesHost = (copy: string | undefined): boolean =>
+  copy !== undefined && existsSync(copy) && readFileSync(copy, 'utf8').includes(hostLine);
+
+interface CarriedFile {
+  readonly source: string;
+  /** Undefined: that of the source, which may be too large to read. */
+  readonly content: Buffer | string | undefined;
+}
+
+/** Large files are compared by their size alone. */
+function isCopyOf({ source, content }: CarriedFile, copy: string): boolean {
+  if (content === undefined && statSync(source).size > maxScannedBytes)
+    return statSync(source).size === statSync(copy).size;
+  return readFileSync(copy).equals(Buffer.from(content ?? readFileSync(source)));
+}
+
 /** Plans the copies, and writes them only when asked. */
 export class K3sCopies {
   /** By the path of the copy. */
   readonly #files = new Map<string, { readonly content: Buffer | string; readonly mode: number }>();
+  readonly #carried = new Map<string, CarriedFile>();
+  readonly #sources = new Set<string>();
   readonly #k3sDataDir: string | undefined;
+  readonly #includesHost: boolean;
 
-  constructor(k3sDataDir: string | undefined) {
+  constructor(k3sDataDir: string | undefined, includesHost = false) {
     this.#k3sDataDir = k3sDataDir;
+    this.#includesHost = includesHost;
+  }
+
+  /** Whether the file, or one in the directory, is copied. */
+  hasCopyOf(path: string): boolean {
+    return [...this.#sources].some((source) => `${source}/`.startsWith(`${path}/`));
+  }
+
+  /** Plans a copy into a directory that the user writes to as well. Of two files for one path, the first is copied. */
+  carry(source: string, copy: string, content?: Buffer | string): void {
+    if (this.#carried.has(copy)) return;
+    this.#carried.set(copy, { source, content });
+    this.#sources.add(source);
+  }
+
+  /** Writes what `carry` has planned, but replaces no file. Returns notes for those that are in the way. */
+  writeCarried(root: string, report: (line: string) => void): K3sNote[] {
+    return [...this.#carried].flatMap(([path, file]) => {
+      const [copy, { source, content }] = [join(root, path), file];
+      if (!existsSync(copy)) {
+        makeDurableDirectory(dirname(copy), 0o700);
+        if (content === undefined) copyFileDurably(source, copy);
+        else replaceFile(copy, content, 0o600, { draft: join(dirname(copy), '.draft') });
+      } else if (!isCopyOf(file, copy)) return [{ source, reason: `${copy} differs, and stays: edit that file` }];
+      report(`${source} is copied to ${copy}`);
+      return [];
+    });
   }
 
   get isEmpty(): boolean {
@@ -46,7 +96,7 @@ export class K3sCopies {
     if (this.#files.has(copy)) return copy;
     if (stats?.isDirectory() && isK3s) {
       for (const name of readdirSync(path).filter((entry) => statOf(join(path, entry))?.isFile()))
-        this.#add(join(copy, name), join(path, name));
+        if (!isK3sKubeletDropIn(name)) this.#add(join(copy, name), join(path, name));
       return copy;
     }
     if (!stats?.isFile() || (!isK3s && stats.size > maxScannedBytes)) return path;
@@ -68,8 +118,8 @@ export class K3sCopies {
       });
     const header =
       "# k3s's configuration, as balsactl install has copied it. After an edit: systemctl restart balsad\n";
-    const body = entries.length === 0 ? '' : stringify(Object.fromEntries(entries), { lineWidth: 0 });
-    this.#files.set(copiedK3sConfig, { content: header + body, mode: 0o600 });
+    const body = entries.length === 0 ? '' : stringify(Object.fromEntries(entries), { version: '1.1', lineWidth: 0 });
+    this.#files.set(copiedK3sConfig, { content: header + (this.#includesHost ? hostLine : '') + body, mode: 0o600 });
     return copiedK3sConfig;
   }
 
@@ -87,6 +137,7 @@ export class K3sCopies {
 
   #add(copy: string, path: string): Buffer {
     const content = readFileSync(path);
+    this.#sources.add(path);
     this.#files.set(copy, { content, mode: statSync(path).mode & 0o100 ? 0o700 : 0o600 });
     return content;
   }

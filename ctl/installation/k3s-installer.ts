@@ -6,11 +6,13 @@ import { loadConfig } from '../../daemon/config/config.ts';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { splitK3sCommand } from '../../daemon/config/k3s/command-line.ts';
 import { defaultK3sConfig, defaultK3sDataDir } from '../../daemon/config/k3s/directories.ts';
-import type { K3sCommand, K3sConfig } from '../../daemon/config/k3s/load.ts';
+import { type K3sCommand, type K3sConfig, readK3sSettings } from '../../daemon/config/k3s/load.ts';
 import {
   isK3sRole,
+  type K3sNote,
   type K3sSettings,
   k3sConfigFiles,
+  lastText,
   mergeK3sSettings,
   readK3sArguments,
   readK3sVariables,
@@ -18,6 +20,9 @@ import {
 import { type Config, environmentName, optionRows } from '../../daemon/config/options.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import type { K3sCopies } from './k3s-copies.ts';
+import type { K3sService } from './k3s-service.ts';
+import { impliedSettings, joinOverrides, withoutDatastore, withoutOverridden } from './k3s-takeover.ts';
+import { s3SettingsOf, settingsOfVariables } from './k3s-variables.ts';
 
 type Variables = Record<string, string>;
 
@@ -64,6 +69,56 @@ export function k3sCommandOf([role, ...words]: readonly string[]): K3sCommand | 
   return { role, settings: readK3sArguments(words).settings };
 }
 
+/** The machine whose k3s is taken over. */
+export interface K3sMachine {
+  readonly service: K3sService | undefined;
+  readonly root: string;
+  /** Balsa has no cluster on it yet. */
+  readonly isNew: boolean;
+  /** Gets what is left out. */
+  readonly notes: K3sNote[];
+}
+
+const only = (settings: K3sSettings, isKept: (name: string) => boolean): K3sSettings =>
+  new Map([...settings].filter(([name]) => isKept(name)));
+
+/**
+ * Returns `typed` with the machine's settings. As in k3s, the service's flags win over config.yaml, and that over its variables.
+ * `given` wins over the service. `read` adds config.yaml to a command line.
+ */
+function withMachine(
+  typed: K3sSettings,
+  given: K3sSettings,
+  { service, root, notes }: K3sMachine,
+  read: (settings: K3sSettings) => K3sSettings,
+): K3sSettings {
+  const environment = service?.environment ?? new Map();
+  const variables = withoutOverridden(settingsOfVariables(environment), given);
+  const config = only(variables, (name) => name === 'config');
+  const flags = mergeK3sSettings(withoutOverridden(service?.flags ?? new Map(), given), config, typed);
+  const written = read(flags);
+  const unset = only(
+    mergeK3sSettings(variables, s3SettingsOf(environment, written, notes)),
+    (name) => !written.has(name),
+  );
+  const all = mergeK3sSettings(unset, written);
+  // Servers that share config.yaml find each other by its database, unless the command line says how.
+  const isOfService = [flags, unset].some((one) => one.has('datastore-endpoint'));
+  const dropsDatastore = !given.has('datastore-endpoint') && (isOfService || given.has('server'));
+  return mergeK3sSettings(
+    unset,
+    flags,
+    impliedSettings(all, root),
+    dropsDatastore ? withoutDatastore(all, notes) : new Map(),
+  );
+}
+
+/** Whether the service names a config.yaml of its own, and that is still there. */
+function hasOwnConfig(service: K3sService | undefined): boolean {
+  const path = service && lastText(mergeK3sSettings(service.flags, settingsOfVariables(service.environment)), 'config');
+  return Boolean(path && k3sConfigFiles(path).length > 0);
+}
+
 /**
  * Returns the configuration that the service is to have. `installed` are its variables so far. k3s's command reads k3s's file again
  * while there is one. Otherwise it adds to the copy, where a variable must replace what an earlier one has left.
@@ -73,17 +128,25 @@ export function loadWithK3s(
   command: K3sCommand | undefined,
   installed: Variables,
   environment: NodeJS.ProcessEnv,
+  machine?: K3sMachine,
 ): Config {
   const ofK3s = readK3sVariables(environment);
   const variables = { ...installed };
   for (const { source, text } of [...ofK3s.values()].flat()) variables[source] = text;
   if (command === undefined) return loadConfig(flags, variables);
   delete variables[environmentName('role')];
-  const settings = mergeK3sSettings(ofK3s, command.settings);
-  if (flags['k3sConfig'] || settings.has('config') || k3sConfigFiles(defaultK3sConfig).length > 0)
-    delete variables[environmentName('k3sConfig')];
+  const given = mergeK3sSettings(ofK3s, command.settings);
+  const hasFile = hasOwnConfig(machine?.service) || k3sConfigFiles(defaultK3sConfig).length > 0;
+  if (flags['k3sConfig'] || given.has('config') || hasFile) delete variables[environmentName('k3sConfig')];
   const addsToCopy = environmentName('k3sConfig') in variables;
-  return loadConfig({ ...flags, k3s: addsToCopy ? { ...command, settings } : command }, variables);
+  const path = flags['k3sConfig'] || variables[environmentName('k3sConfig')];
+  const read = (settings: K3sSettings): K3sSettings =>
+    readK3sSettings(path ? { value: path, source: '--k3s-config' } : undefined, settings, variables).settings;
+  let settings = addsToCopy ? given : command.settings;
+  // The copy of a node that has run has the machine's settings already, and maybe edits of them.
+  if (machine && (machine.isNew || !addsToCopy)) settings = withMachine(settings, given, machine, read);
+  settings = mergeK3sSettings(settings, joinOverrides(given, read(settings)));
+  return loadConfig({ ...flags, k3s: { ...command, settings, handlesFiles: machine !== undefined } }, variables);
 }
 
 export const unreadInstallerVariables = (environment: NodeJS.ProcessEnv): string[] =>

@@ -8,11 +8,20 @@ import { createDefaultSchedule, readScheduleConfig, scheduleName } from './backu
 /** Holds the value that was applied last. */
 const annotation = 'balsa.io/k3s-config';
 
-async function applySchedule(client: ApiClient, schedule: NonNullable<K3sConfig['schedule']>): Promise<void> {
+async function applySchedule(
+  client: ApiClient,
+  { cron, ...schedule }: NonNullable<K3sConfig['schedule']>,
+): Promise<void> {
+  // Without `cron`, as servers of 0.3.0 write and compare it.
   const applied = JSON.stringify(schedule);
-  if ((await readScheduleConfig(client))?.metadata.annotations?.[annotation] === applied) return;
+  const present = await readScheduleConfig(client);
+  const [isApplied, lastCron] = [present?.metadata.annotations?.[annotation] === applied, present?.data?.['cron']];
+  if (isApplied && (cron === undefined || cron === lastCron)) return;
   await createDefaultSchedule(client);
-  const data = Object.fromEntries(Object.entries(schedule).map(([name, value]) => [name, String(value)]));
+  const times = cron === undefined ? {} : { cron, cronEverySeconds: schedule.everySeconds };
+  // An upgrade is no edit: what was set since with balsactl stays.
+  const fields = isApplied && lastCron === undefined ? times : { ...schedule, ...times };
+  const data = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, String(value)]));
   const patch = { metadata: { annotations: { [annotation]: applied } }, data };
   await client.patch(configmaps, { namespace: 'kube-system', name: scheduleName }, patch, { type: 'merge' });
 }

@@ -7,7 +7,11 @@ import { join } from 'node:path';
  * replace it. Undefined on a node that joined: there a new host name may mean a cloned disk, and is refused.
  */
 export function lastNodeName(dataDir: string): string | undefined {
-  if (existsSync(join(dataDir, 'cluster.json'))) return undefined;
+  return existsSync(join(dataDir, 'cluster.json')) ? undefined : certifiedNodeName(dataDir);
+}
+
+/** The name in the kubelet's certificate. */
+export function certifiedNodeName(dataDir: string): string | undefined {
   try {
     const { subject } = new X509Certificate(readFileSync(join(dataDir, 'pki/kubelet.crt')));
     return /^CN=system:node:(.+)$/m.exec(subject)?.[1];

@@ -84,6 +84,19 @@ export function renameDurably(from: string, to: string): void {
   for (const directory of new Set([dirname(to), dirname(from)])) syncDirectory(directory);
 }
 
+/** Copies a file of any size, with its mode. The copy appears whole or not at all. */
+export function copyFileDurably(from: string, to: string): void {
+  const draft = `${to}.new`;
+  fs.copyFileSync(from, draft, fs.constants.COPYFILE_FICLONE);
+  const descriptor = fs.openSync(draft, 'r');
+  try {
+    fs.fsyncSync(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+  renameDurably(draft, to);
+}
+
 /** Writes and syncs a file that nothing reads yet. A failure leaves none. */
 export function writeNewFile(path: string, content: Content, mode: number, flush = true): void {
   // What is there could have another mode or owner, or be a link.

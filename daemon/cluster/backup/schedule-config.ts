@@ -12,6 +12,8 @@ const key = { namespace: 'kube-system', name: scheduleName };
 export interface SnapshotSchedule {
   /** 0: never. */
   readonly everySeconds: number;
+  /** The times of k3s's `etcd-snapshot-schedule-cron`, which replace the interval. */
+  readonly cron?: string;
   /** 0: all. */
   readonly keep: number;
   /** Empty: `snapshots` in the data directory. */
@@ -26,11 +28,19 @@ export const scheduleData = ({ everySeconds, keep, directory }: SnapshotSchedule
   directory,
 });
 
+/**
+ * `cron` counts while `cronEverySeconds` equals `everySeconds`. So it ends when an interval is set, even through a server of 0.3.0,
+ * which leaves both keys alone.
+ */
+function cronOf({ cron, cronEverySeconds, everySeconds }: Readonly<Record<string, string>>): { cron?: string } {
+  return cron && cronEverySeconds === everySeconds ? { cron } : {};
+}
+
 /** Anybody with the right may edit the ConfigMap: what is no whole number counts as 0, which takes and removes nothing. */
 export function scheduleOf(configMap: ConfigMap | undefined): SnapshotSchedule {
   const { everySeconds = '', keep = '', directory = '' } = configMap?.data ?? {};
   const number = (text: string): number => (/^\d{1,9}$/.test(text.trim()) ? Number(text) : 0);
-  return { everySeconds: number(everySeconds), keep: number(keep), directory };
+  return { everySeconds: number(everySeconds), keep: number(keep), directory, ...cronOf(configMap?.data ?? {}) };
 }
 
 export async function readScheduleConfig(client: ApiClient): Promise<ConfigMap | undefined> {

@@ -72,6 +72,15 @@ t.test("an earlier cluster's snapshots neither delay the first one, nor are they
   t.same(await pollOn(4), { days: '1,3', failure: '' });
 });
 
+t.test('a cron expression gives the times, until an interval is set', async (t) => {
+  const { data, pollOn } = await started(t);
+  // 23:00 UTC on Sunday, the 4th.
+  Object.assign(data, { cron: 'TZ=Asia/Tokyo 0 8 * * mon', cronEverySeconds: data.everySeconds });
+  t.same([(await pollOn(4)).days, (await pollOn(5)).days, (await pollOn(6)).days], ['1', '5', '5']);
+  data.everySeconds = '3600';
+  t.equal((await pollOn(7)).days, '7');
+});
+
 t.test('a failure to prune is shown until the next snapshot', async (t) => {
   const { pollOn } = await started(t);
   beforeFileCall(t, fs, 'rmSync', (path) => isBroken && failWith('EIO', 'Z.snapshot')(path));

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { intervalSchedule } from '../../apimachinery/cron/schedule.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -63,7 +64,8 @@ function hasRecentSnapshot(
   const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
   const at = now().getTime();
   const isFromBefore = newest !== undefined && newest < createdAt && createdAt <= at;
-  return !isFromBefore && nextRunAt(newest, intervalSchedule(schedule.everySeconds * 1000), at) > at;
+  const times = schedule.cron ? parseSchedule(schedule.cron) : intervalSchedule(schedule.everySeconds * 1000);
+  return !isFromBefore && nextRunAt(newest, times, at) > at;
 }
 
 /** By the schedule as it is now: a snapshot takes time, and `keep` may have been raised meanwhile. */

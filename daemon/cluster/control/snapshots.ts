@@ -73,9 +73,9 @@ export async function scheduleSnapshots(
       apiVersion: 'v1',
       kind: 'ConfigMap',
       metadata: { name: scheduleName, namespace: 'kube-system' },
-      data: scheduleData({ everySeconds, keep, directory }),
+      data: { ...scheduleData({ everySeconds, keep, directory }), cronEverySeconds: '' },
     }),
   });
   running.poll();
-  return wanted;
+  return toMessage({ everySeconds, keep, directory });
 }

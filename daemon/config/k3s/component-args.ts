@@ -17,6 +17,7 @@ import {
 import { type ComponentArg, kubeletConfigArgs } from './kubelet-config.ts';
 import { addLabels, setNodeIps } from './node.ts';
 import type { Translation } from './translation.ts';
+import { isK3sKubeletDropIn } from './user-files.ts';
 
 const components: Readonly<Record<string, ComponentFlags>> = {
   'kube-proxy-arg': proxyFlags,
@@ -79,7 +80,7 @@ function configFileArgs(translation: Translation, args: readonly ComponentArg[])
   const dropIns = (path: string): string[] =>
     host
       .list(path)
-      .filter((name) => name.endsWith('.conf'))
+      .filter((name) => name.endsWith('.conf') && !isK3sKubeletDropIn(name))
       .map((name) => join(path, name));
   return [file, directory].flatMap((arg) => {
     if (arg === undefined) return [];

@@ -4,6 +4,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 export const k3sConfigDirectory = '/etc/rancher/k3s';
 export const defaultK3sConfig = join(k3sConfigDirectory, 'config.yaml');
 export const defaultK3sDataDir = '/var/lib/rancher/k3s';
+/** Where `balsactl install` keeps its copies of k3s's files. */
+export const copiesDirectory = '/etc/balsa/k3s';
 
 /** Follows links as far as the path exists. */
 function realPath(path: string): string {

@@ -150,10 +150,32 @@ registerWithTaints: [{key: k, effect: NoSchedule}]\nauthentication: {anonymous: 
   t.equal(load('disable-cloud-controller: true\nkubelet-arg: cloud-provider=external').cloudProvider, 'external');
 });
 
+t.test('values are taken as typed', async (t) => {
+  for (const name of ['007', '1.10', '1e3', '0x1f', 'yes']) {
+    t.equal(load(`node-name: ${name}`).nodeName, name);
+    t.match(load(`node-name: ${name}`).notes, [/takes it as typed/]);
+  }
+  const digits = '9081726354091827364509182736451234567890';
+  t.same(load(`token: ${digits}`).k3s.settings.get('token')[0].text, digits);
+  t.same(
+    load('node-name: "007"\nhttps-listen-port: 6444\ndebug: Yes\nwrite-kubeconfig-mode: 0644\ntoken: ~').notes,
+    [],
+  );
+});
+
 t.test('snapshots', async (t) => {
   const hours = { '0 */6 * * *': 6, '30 2 * * *': 24, '0 0,12 * * *': 12, '0 3 * * SUN': 168, '@every 90m': 1.5 };
   for (const [cron, every] of Object.entries(hours))
-    t.same(load(`etcd-snapshot-schedule-cron: "${cron}"`).k3s.schedule, { everySeconds: every * 3600 }, cron);
+    t.same(
+      load(`etcd-snapshot-schedule-cron: "${cron}"`).k3s.schedule,
+      { everySeconds: every * 3600, cron: cron.startsWith('@') ? '' : cron },
+      cron,
+    );
+  for (const cron of ['0 2 * * mon-fri', '@yearly', 'CRON_TZ=Asia/Tokyo 0 3 * * *']) {
+    const { k3s, notes } = load(`etcd-snapshot-schedule-cron: "${cron}"`);
+    t.same([k3s.schedule.cron, notes], [cron, []]);
+  }
+  t.match(load('etcd-snapshot-schedule-cron: 0 25 * * *').notes, [/above maximum/]);
   const s3 =
     'etcd-s3-bucket: b\netcd-s3-endpoint: minio:9000\netcd-s3-insecure: true\netcd-s3-access-key: id\netcd-s3-secret-key: key\n';
   t.has(load(`${s3}etcd-s3: true`), { etcdS3Bucket: 'b', etcdS3Endpoint: 'http://minio:9000', notes: [] });
@@ -215,8 +237,8 @@ t.test("a Node's annotation gives flags, without tokens", async (t) => {
 t.test("the user's files in k3s's data directory are named, since Balsa does not read them", async (t) => {
   const notesOf = (...names) => load('', { files: Object.fromEntries(names.map((name) => [`k3s/${name}`, ''])) }).notes;
   t.same(notesOf('server/manifests/coredns.yaml', 'agent/pod-manifests/.haproxy.yaml.swp'), []);
-  t.match(notesOf('server/manifests/mine.yaml', 'agent/pod-manifests/haproxy.yaml'), [
-    /^k3s\/server\/manifests: not honoured: copy/,
-    /^k3s\/agent\/pod-manifests: not honoured: .*static pods.*--pod-manifest-path/,
+  t.match(notesOf('server/manifests/mine.yaml', 'agent/pod-manifests/haproxy.yaml').reverse(), [
+    /^k3s\/server\/manifests\/mine.yaml: not honoured: .*after the import/,
+    /^k3s\/agent\/pod-manifests\/haproxy.yaml: not honoured: .*static pods.*--pod-manifest-path/,
   ]);
 });

@@ -5,10 +5,11 @@ import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { defaultDataDir } from '../default-directories.ts';
 import { hostAddresses } from '../host-facts.ts';
+import { certifiedNodeName } from '../last-node-name.ts';
 import { ConfigError } from '../parse.ts';
 import { restoredOptionsName, type WrittenOptions } from '../restored-options.ts';
 import type { GivenOption, GivenOptions } from '../sources.ts';
-import { defaultK3sConfig, defaultK3sDataDir } from './directories.ts';
+import { copiesDirectory, defaultK3sConfig, defaultK3sDataDir } from './directories.ts';
 import {
   type K3sNote,
   type K3sRole,
@@ -20,11 +21,14 @@ import {
 } from './settings.ts';
 import { guessRole, translate } from './translate.ts';
 import type { K3sExtras, K3sHost, Translation } from './translation.ts';
+import { k3sUserFiles, unknownFile } from './user-files.ts';
 
 /** `server` or `agent` on a command line, and the flags of k3s that follow it. */
 export interface K3sCommand {
   readonly role: K3sRole;
   readonly settings: K3sSettings;
+  /** The caller copies or names the user's files in k3s's data directory. */
+  readonly handlesFiles?: boolean;
 }
 
 /** The part of a node's configuration that comes from k3s's, and that no option holds. */
@@ -71,6 +75,16 @@ function readFiles(named: GivenOption | undefined, path: string, notes: K3sNote[
   }
 }
 
+/** Merges k3s's variables, files and `flags`. `option` is `--k3s-config`. Throws ConfigError. */
+export function readK3sSettings(option: GivenOption | undefined, flags: K3sSettings, environment: NodeJS.ProcessEnv) {
+  const variables = readK3sVariables(environment);
+  const flag = (flags.get('config') ?? variables.get('config'))?.at(-1);
+  const named = option ?? (flag?.text ? { value: flag.text, source: flag.source } : undefined);
+  const path = resolve(String(named?.value ?? defaultK3sConfig));
+  const notes: K3sNote[] = [];
+  return { settings: mergeK3sSettings(variables, readFiles(named, path, notes), flags), path, notes };
+}
+
 /** Adds the files that k3s reads unasked. A new first server takes the token of the k3s before it, which the other nodes have. */
 function addImpliedFiles(settings: K3sSettings, path: string, isNewCluster: boolean): void {
   const imply = (flag: string, file: string, ...unless: string[]): void => {
@@ -82,42 +96,22 @@ function addImpliedFiles(settings: K3sSettings, path: string, isNewCluster: bool
   if (isNewCluster) imply('token-file', join(dataDir, 'server/token'), 'token', 'cluster-secret', 'server');
 }
 
-/** What k3s deploys itself. */
-const packagedManifests = /^(ccm|coredns|local-storage|metrics-server|rolebindings|runtimes|traefik)(\.yaml)?$|\.skip$/;
-
-/** The directories in which k3s finds its user's files, which Balsa does not read. */
-const userDirectories = [
-  {
-    path: 'server/manifests',
-    isUsers: (name: string) => !packagedManifests.test(name),
-    reason: "copy your own manifests to manifests in Balsa's data directory",
-  },
-  {
-    path: 'agent/images',
-    isUsers: (name: string) => !/^(k3s-airgap|\.)/.test(name),
-    reason: "copy your own archives to images in Balsa's data directory",
-  },
-  {
-    path: 'agent/pod-manifests',
-    isUsers: (name: string) => !name.startsWith('.'),
-    reason: 'copy your static pods to a directory of their own, and name it with --pod-manifest-path',
-  },
-  {
-    path: 'agent/etc/containerd',
-    isUsers: (name: string) => name.endsWith('.tmpl'),
-    reason: "put the template's settings into containerd/config.toml.d in Balsa's data directory",
-  },
-];
-
 const unreadFiles = (k3sDataDir: string): K3sNote[] =>
-  userDirectories.flatMap(({ path, isUsers, reason }) => {
-    const source = join(k3sDataDir, path);
-    try {
-      return readdirSync(source).some(isUsers) ? [{ source, reason }] : [];
-    } catch {
-      return []; // It is absent, or closed to this user.
-    }
-  });
+  k3sUserFiles(k3sDataDir).flatMap(({ source, reason }) =>
+    reason && reason !== unknownFile ? [{ source, reason }] : [],
+  );
+
+/** Whether the node has neither joined a cluster nor created one. */
+export const isNewNode = (dataDir: string): boolean =>
+  !['cluster.json', 'store', 'external-etcd.json'].some((name) => existsSync(join(dataDir, name)));
+
+/** 0.3.0 read `node-name: 007` as 7. A node that has run under that name keeps it. */
+function keepNumericName(settings: K3sSettings, dataDir: string): void {
+  const name = settings.get('node-name')?.at(-1);
+  const text = String(Number(name?.text));
+  if (name?.text && text !== 'NaN' && certifiedNodeName(dataDir) === text)
+    settings.set('node-name', [{ ...name, text }]);
+}
 
 function roleOf(given: GivenOptions, command: K3sCommand | undefined, settings: K3sSettings): K3sRole {
   const role = given.get('role')?.value;
@@ -147,17 +141,13 @@ export function withK3sOptions(
 ): GivenOptions {
   const option = given.get('k3sConfig')?.value ? given.get('k3sConfig') : undefined;
   if (option === undefined && command === undefined) return given;
-  const variables = readK3sVariables(environment);
-  const flag = (command?.settings.get('config') ?? variables.get('config'))?.at(-1);
-  const named = option ?? (flag && { value: flag.text, source: flag.source });
-  const path = resolve(String(named?.value ?? defaultK3sConfig));
-  const notes: K3sNote[] = [];
-  const settings = mergeK3sSettings(variables, readFiles(named, path, notes), command?.settings ?? new Map());
-  const has = (name: string): boolean => existsSync(join(String(given.get('dataDir')?.value ?? defaultDataDir), name));
-  const hasJoined = has('cluster.json');
-  const hasOwnCluster = !hasJoined && (has('store') || has('external-etcd.json'));
-  const isNew = !hasJoined && !hasOwnCluster;
+  const { settings, path, notes } = readK3sSettings(option, command?.settings ?? new Map(), environment);
+  const ownDataDir = String(given.get('dataDir')?.value ?? defaultDataDir);
+  const has = (name: string): boolean => existsSync(join(ownDataDir, name));
+  const isNew = isNewNode(ownDataDir);
+  const hasOwnCluster = !isNew && !has('cluster.json');
   const role = roleOf(given, command, settings);
+  keepNumericName(settings, ownDataDir);
   addImpliedFiles(settings, path, isNew && role === 'server');
   const translation = translate(settings, role, hostWith(given));
   const other = translation.options.get('join');
@@ -171,7 +161,7 @@ export function withK3sOptions(
   for (const [name, value] of Object.entries(newDefaults ?? {}))
     if (!all.has(name)) all.set(name, { value, source: `${restoredOptionsName}: ${name}` });
   const { extras, k3sDataDir: dataDir } = translation;
-  if (isNew) notes.push(...unreadFiles(dataDir));
+  if (isNew && !command?.handlesFiles && dirname(path) !== copiesDirectory) notes.push(...unreadFiles(dataDir));
   const k3s: K3sConfig = { ...extras, notes: [...notes, ...extras.notes], settings, dataDir, newDefaults };
   return all.set('k3s', { value: k3s, source: path });
 }
@@ -179,7 +169,10 @@ export function withK3sOptions(
 export const describeNote = ({ source, reason }: K3sNote): string => `${source}: not honoured: ${reason}`;
 
 /** Reports what is not honoured. Throws ConfigError if the node must not run without it. */
-export function checkK3sNotes(k3s: K3sConfig | undefined, warn: (warning: string) => void): void {
+export function checkK3sNotes(
+  k3s: { readonly notes: readonly K3sNote[] } | undefined,
+  warn: (warning: string) => void,
+): void {
   const { notes = [] } = k3s ?? {};
   for (const note of notes) if (!note.isVital) warn(describeNote(note));
   const vital = notes.filter(({ isVital }) => isVital);

@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { lineOfField } from '../../apimachinery/source-lines.ts';
 import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
-import { readDocuments } from '../../apimachinery/yaml-reader.ts';
+import { parseYamlDocuments, readDocuments } from '../../apimachinery/yaml-reader.ts';
 import { ConfigError } from '../parse.ts';
 import { fullName, k3sFlags } from './flags.ts';
 
@@ -29,6 +29,9 @@ export type K3sRole = 'server' | 'agent';
 
 export const isK3sRole = (word: string | undefined): word is K3sRole => word === 'server' || word === 'agent';
 
+/** The value that counts, or ''. */
+export const lastText = (settings: K3sSettings, flag: string): string => settings.get(flag)?.at(-1)?.text ?? '';
+
 export function readK3sVariables(environment: NodeJS.ProcessEnv): K3sSettings {
   return new Map(
     [...k3sFlags].flatMap(([name, { variable = '' }]) => {
@@ -47,10 +50,19 @@ export function k3sConfigFiles(path: string): string[] {
   return [...(existsSync(path) ? [path] : []), ...dropIns.sort()];
 }
 
+/** k3s prints what YAML 1.1 has made of a value, so that 1.10 becomes 1.1. What a switch or a mode means is plain. */
+function ambiguousValues(name: string, values: readonly K3sValue[], parsed: unknown): K3sNote[] {
+  if (!k3sFlags.has(name) || k3sFlags.get(name)?.kind === 'switch' || name === 'write-kubeconfig-mode') return [];
+  const items = [parsed].flat().filter((item) => item !== null);
+  const changed = values.find(({ text }, index) => String(items[index] ?? text) !== text);
+  const reason =
+    'k3s turns this value into a number or a boolean, and Balsa takes it as typed: quote the one that you mean';
+  return changed === undefined ? [] : [{ source: changed.source, reason }];
+}
+
 function readFile(path: string, settings: K3sSettings, notes: K3sNote[]): void {
   const text = readTextFile(path);
-  // YAML 1.2 leaves the digits of a mode such as 0644 as they are.
-  const [document, second] = readDocuments(text, path, 'plain');
+  const [document, second] = readDocuments(text, path, 'text');
   if (document === undefined) return;
   if (typeof document.value !== 'object' || Array.isArray(document.value))
     throw new InputError(path, document.line, 'must be a map of keys and values');
@@ -58,6 +70,7 @@ function readFile(path: string, settings: K3sSettings, notes: K3sNote[]): void {
     notes.push({ source: `${path}:${second.line}`, reason: 'only the first document is read, as in k3s' });
   for (const { line, cause } of document.repeated)
     notes.push({ source: `${path}:${line}`, reason: `${cause}: the last one counts` });
+  const asInK3s = (parseYamlDocuments(text)[0]?.value ?? {}) as Record<string, unknown>;
   for (const [key, value] of Object.entries(document.value as object)) {
     const name = fullName(key.replace(/\+$/, ''));
     const line = lineOfField(text, [key]);
@@ -68,6 +81,7 @@ function readFile(path: string, settings: K3sSettings, notes: K3sNote[]): void {
       text: typeof item === 'object' ? '' : String(item),
       source: `${path}:${line}: ${name}`,
     }));
+    notes.push(...ambiguousValues(name, values, asInK3s[key]));
     settings.set(name, key.endsWith('+') ? [...(settings.get(name) ?? []), ...values] : values);
   }
 }

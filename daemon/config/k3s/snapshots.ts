@@ -1,7 +1,10 @@
 // k3s's etcd-snapshot-* and etcd-s3-* flags.
+import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { s3OptionRows } from '../s3-options.ts';
 import { k3sFlags } from './flags.ts';
+import type { K3sValue } from './settings.ts';
 import type { Translation } from './translation.ts';
 
 const [minute, hour, day] = [60, 3600, 86_400];
@@ -24,7 +27,7 @@ function matchesOf(field: string, size: number): number {
   return counts.reduce((sum, count) => sum + count);
 }
 
-/** Returns the mean time between the runs of a cron expression. */
+/** Returns the mean time between the runs of a cron expression, which servers of 0.3.0 and earlier follow. */
 function intervalSecondsOf(cron: string): number | undefined {
   const text = cron.trim().replace(/^(CRON_)?TZ=\S+\s+/, '');
   const fields = text.split(/\s+/);
@@ -36,17 +39,22 @@ function intervalSecondsOf(cron: string): number | undefined {
   return seconds >= 1 && seconds < 1e9 ? Math.round(seconds) : undefined;
 }
 
+function timesOf(translation: Translation, { text, source }: K3sValue): { everySeconds?: number; cron?: string } {
+  const everySeconds = intervalSecondsOf(text);
+  try {
+    parseSchedule(text.trim());
+    return { everySeconds: everySeconds ?? day, cron: text.includes('@every') ? '' : text.trim() };
+  } catch (error) {
+    translation.note(source, `the value is not a schedule such as "0 */6 * * *": ${errorMessage(error)}`);
+    return everySeconds === undefined ? {} : { everySeconds, cron: '' };
+  }
+}
+
 export function translateSchedule(translation: Translation): void {
   const schedule: { everySeconds?: number; keep?: number; directory?: string } = {};
   const cron = translation.value('etcd-snapshot-schedule-cron');
   if (translation.isOn('etcd-disable-snapshots')) schedule.everySeconds = 0;
-  else if (cron !== undefined) {
-    const everySeconds = intervalSecondsOf(cron.text);
-    if (everySeconds === undefined) translation.note(cron.source, 'the value is not a schedule such as "0 */6 * * *"');
-    else schedule.everySeconds = everySeconds;
-    if (everySeconds !== undefined && !/^(@every|@hourly|\S+ \*(\/\d+)? \* \* \*$)/.test(cron.text.trim()))
-      translation.note(cron.source, 'snapshots are taken as often, but at even intervals instead of these times');
-  }
+  else if (cron !== undefined) Object.assign(schedule, timesOf(translation, cron));
   const retention = translation.value('etcd-snapshot-retention');
   if (retention !== undefined && /^\d{1,9}$/.test(retention.text)) schedule.keep = Number(retention.text);
   else if (retention !== undefined) translation.note(retention.source, 'the value is not a whole number');

@@ -74,11 +74,11 @@ function translateLocalPath(translation: Translation): void {
 
 function translateKubeconfig(translation: Translation): void {
   const mode = translation.value('write-kubeconfig-mode');
-  const isMode = /^0*[0-7]{3}$/.test(mode?.text ?? '');
+  const isMode = /^(0o)?0*[0-7]{3}$/.test(mode?.text ?? '');
   if (mode !== undefined && !isMode) translation.note(mode.source, 'the value is not a mode such as "0644"');
   translation.extras.kubeconfig = {
     path: translation.value('write-kubeconfig')?.text,
-    mode: isMode ? Number.parseInt(mode!.text, 8) : 0o600,
+    mode: isMode ? Number.parseInt(mode!.text.slice(-3), 8) : 0o600,
     group: translation.value('write-kubeconfig-group')?.text,
   };
 }

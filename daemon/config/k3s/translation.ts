@@ -24,7 +24,13 @@ export interface K3sExtras {
   kubeconfig?: { readonly path: string | undefined; readonly mode: number; readonly group: string | undefined };
   /** Of the StorageClass local-path. */
   localPath?: string;
-  schedule?: { readonly everySeconds?: number; readonly keep?: number; readonly directory?: string };
+  /** `cron` is empty for a plain interval. */
+  schedule?: {
+    readonly everySeconds?: number;
+    readonly cron?: string;
+    readonly keep?: number;
+    readonly directory?: string;
+  };
   /** The texts that stand in for the files of these options, which name k3s's configuration instead. */
   readonly secrets: Partial<Record<'tokenFile' | 'serverTokenFile' | 'etcdS3CredentialsFile', string>>;
   readonly notes: K3sNote[];
@@ -58,11 +64,11 @@ export class Translation {
     return this.values(flag).at(-1);
   }
 
-  /** The values, split at commas. */
+  /** The values, split at commas. One that two sources repeat counts once. */
   items(flag: string): K3sValue[] {
     return this.values(flag)
       .flatMap(({ text, source }) => text.split(',').map((item) => ({ text: item.trim(), source })))
-      .filter(({ text }) => text !== '');
+      .filter(({ text }, index, all) => text !== '' && all.findIndex((item) => item.text === text) === index);
   }
 
   isOn(flag: string): boolean {

@@ -1,0 +1,162 @@
+// Accounts for the k3s on this machine: each flag, variable and file is taken over, or named with its way out.
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { defaultDataDir } from '../../daemon/config/default-directories.ts';
+import { defaultK3sConfig, defaultK3sDataDir, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
+import { isNewNode, type K3sCommand } from '../../daemon/config/k3s/load.ts';
+import { type K3sNote, type K3sRole, k3sConfigFiles, lastText } from '../../daemon/config/k3s/settings.ts';
+import { k3sUserFiles, type UserFile, unknownFile } from '../../daemon/config/k3s/user-files.ts';
+import { type Config, environmentName } from '../../daemon/config/options.ts';
+import { givenOptions } from '../../daemon/config/sources.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { includesHost, K3sCopies } from './k3s-copies.ts';
+import { loadWithK3s } from './k3s-installer.ts';
+import { findK3sServices, type K3sService } from './k3s-service.ts';
+import { copyStaticPods, staticPodsDirectory } from './k3s-static-pods.ts';
+import { copiedVariables } from './k3s-variables.ts';
+import { inheritedProxy } from './service-options.ts';
+import { namesIn } from './systemd-unit.ts';
+
+type Variables = Record<string, string>;
+
+export interface HostRequest {
+  /** Balsa's own. */
+  readonly flags: Readonly<Record<string, unknown>>;
+  readonly command: K3sCommand | undefined;
+  /** The variables of balsad's service so far. */
+  readonly installed: Variables;
+  readonly environment: NodeJS.ProcessEnv;
+  /** The directory that holds the machine's /etc. Undefined for an image, which is for other machines. */
+  readonly root: string | undefined;
+}
+
+export interface HostPlan {
+  readonly config: Config;
+  readonly copies: K3sCopies;
+  /** For balsad's service. */
+  readonly variables: Variables;
+  readonly notes: readonly K3sNote[];
+}
+
+const podsVariable = environmentName('podManifestPath');
+
+/** The files in /etc/rancher that are k3s's own, or that are read. */
+const knownInEtc: Readonly<Record<string, RegExp>> = {
+  [k3sConfigDirectory]: /^(\.|(config\.yaml(\.d)?|k3s\.yaml)$)/,
+  '/etc/rancher/node': /^(\.|(id|password)$)/,
+};
+
+const otherFilesInEtc = (root: string): UserFile[] =>
+  Object.entries(knownInEtc).flatMap(([directory, known]) =>
+    namesIn(join(root, directory))
+      .filter((name) => !known.test(name))
+      .map((name) => ({ source: join(root, directory, name), reason: unknownFile })),
+  );
+
+/** Plans the copies of the user's files, and returns notes for the others. */
+function copyUserFiles(config: Config, service: K3sService | undefined, copies: K3sCopies, root: string): K3sNote[] {
+  const { settings, dataDir } = config.k3s!;
+  copies.keepSettings(settings);
+  const files = [...k3sUserFiles(dataDir), ...otherFilesInEtc(root)];
+  const withKeptPaths = (file: string): string =>
+    readFileSync(file, 'utf8').replace(/(?<=["'])\/[^"'\n]+/g, (path) => copies.keep(path));
+  for (const { source, copyTo } of files)
+    if (copyTo !== undefined)
+      copies.carry(
+        source,
+        join(config.dataDir, copyTo),
+        source.endsWith('/hosts.toml') ? withKeptPaths(source) : undefined,
+      );
+  // A file that holds settings has been read, and one that a setting names is judged with that setting.
+  const values = [...settings.values(), ...(service?.environment.values() ?? [])].flat();
+  const isNamed = (path: string): boolean =>
+    values.some(({ text, source }) => text.includes(path) || source.startsWith(path));
+  return files.flatMap(({ source, reason }) =>
+    reason === undefined || copies.hasCopyOf(source) || (reason === unknownFile && isNamed(source))
+      ? []
+      : [{ source, reason }],
+  );
+}
+
+/** k3s's unit is needed for the way back, so the way out of one of its settings is on the command line. */
+function withWayOut(note: K3sNote, { k3s }: Config, service: K3sService | undefined): K3sNote {
+  const ofService = [...(service?.flags.values() ?? []), ...(service?.environment.values() ?? [])].flat();
+  const source = ofService.find((value) => `${note.source} `.startsWith(`${value.source} `))?.source;
+  const flag = [...k3s!.settings].find(([, values]) => values.some((value) => value.source === source))?.[0];
+  if (!note.isVital || flag === undefined) return note;
+  return { ...note, reason: `${note.reason}. To leave out the service's ${flag}, add --${flag}= to balsactl install` };
+}
+
+const unreadServices = (services: readonly K3sService[], reason: string): K3sNote[] =>
+  services.map(({ file }) => ({ source: file, reason }));
+
+function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: boolean): HostPlan {
+  const { flags, command, environment } = request;
+  const services = findK3sServices(root);
+  const service = services.find((one) => one.role === role) ?? services.find((one) => one.role === undefined);
+  const instead = service === undefined ? `it runs no ${role}` : `${service.file} is read instead`;
+  const others = services.filter((one) => one !== service);
+  const notes = unreadServices(others, `${instead}: give the flags that you need after the word ${role}`);
+  const installed = { ...request.installed };
+  if (installed[podsVariable] === staticPodsDirectory) delete installed[podsVariable];
+  const config = loadWithK3s(flags, command, installed, environment, { service, root, isNew, notes });
+  notes.push(...config.k3s!.notes.map((note) => withWayOut(note, config, service)));
+  const copies = new K3sCopies(config.k3s!.dataDir, true);
+  // From its first start on, the node's files and variables are the user's to edit or remove.
+  if (!isNew) return { config, copies, variables: {}, notes };
+  const present = { ...installed, ...inheritedProxy(installed, environment) };
+  const variables = copiedVariables(service?.environment ?? new Map(), config.k3s!.settings, present, copies);
+  const hasOwnPods = flags['podManifestPath'] !== undefined || podsVariable in installed;
+  if (!hasOwnPods && copyStaticPods(config, copies, notes)) variables[podsVariable] = staticPodsDirectory;
+  notes.push(...(service?.notes ?? []), ...copyUserFiles(config, service, copies, root));
+  return { config, copies, variables, notes };
+}
+
+/** Plans an installation with k3s's configuration. Writes nothing. Throws ConfigError. */
+export function planK3sHost(request: HostRequest): HostPlan {
+  const { flags, command, installed, environment, root } = request;
+  const dataDir = givenOptions({ ...flags, k3sConfig: '' }, installed).get('dataDir')?.value ?? defaultDataDir;
+  const isNew = isNewNode(String(dataDir));
+  // A node that was set up without the service's flags, as by 0.3.0, keeps its name and its address ranges.
+  if (root !== undefined && command !== undefined && (isNew || includesHost(installed[environmentName('k3sConfig')])))
+    return takeOver(request, command.role, root, isNew);
+  const config = loadWithK3s(flags, command, installed, environment);
+  const unread = unreadServices(
+    root === undefined ? [] : findK3sServices(root),
+    'its flags and variables are read only for a new node, by balsactl install server or agent: give those that you need',
+  );
+  return {
+    config,
+    copies: new K3sCopies(config.k3s!.dataDir),
+    variables: {},
+    notes: [...unread, ...config.k3s!.notes],
+  };
+}
+
+/** An agent may have an idle unit for a server too. */
+function roleOfHost(services: readonly K3sService[], root: string): K3sRole {
+  const server = services.find(({ role }) => role === 'server');
+  const dataDir = (server && lastText(server.flags, 'data-dir')) || join(root, defaultK3sDataDir);
+  if (server !== undefined && existsSync(join(dataDir, 'server/tls'))) return 'server';
+  return services.some(({ role }) => role === 'agent') ? 'agent' : 'server';
+}
+
+/**
+ * Returns what a first `balsactl install server|agent --server=...` would not honour on this machine: nothing without k3s. Only
+ * reads, and quotes no secret.
+ */
+export function k3sHostNotes(root = '/'): { source: string; reason: string; isVital?: boolean }[] {
+  try {
+    const services = findK3sServices(root);
+    const hasFiles =
+      k3sConfigFiles(join(root, defaultK3sConfig)).length > 0 || existsSync(join(root, defaultK3sDataDir));
+    if (services.length === 0 && !hasFiles) return [];
+    const role = roleOfHost(services, root);
+    const command = { role, settings: new Map([['server', [{ text: '', source: '--server' }]]]) };
+    return [...takeOver({ flags: {}, command, installed: {}, environment: {}, root }, role, root, true).notes];
+  } catch (error) {
+    const isRoot = process.getuid?.() === 0;
+    const wayOut = isRoot ? 'correct that before balsactl install' : 'run this command with sudo';
+    return [{ source: "k3s's configuration", reason: `${errorMessage(error)}: ${wayOut}`, isVital: isRoot }];
+  }
+}
