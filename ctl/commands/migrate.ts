@@ -45,9 +45,9 @@ export function addMigrate(program: Command): void {
       exportCluster(await readSource(program, flags), file, flags),
     );
   addVolumeFlags(migrate.command('import [file]'))
-    .description('fill a new cluster from an export; if it is interrupted, repeat it')
+    .description('fill a new cluster from an export, and compare the two; if it is interrupted, repeat it')
     .option('--skip-refused', 'go on without the objects that the cluster refuses')
-    .option('--timeout <time>', 'how long to wait for the pods of admission webhooks', '5m')
+    .option('--timeout <time>', 'how long to wait for the pods of admission webhooks, and for all that was ready', '5m')
     .option('--abort', 'give up an unfinished import, and remove the objects that it created')
     .addOption(jsonOption())
     .action((file: string | undefined, flags: ImportFlags & { abort?: boolean }) => {

@@ -50,6 +50,11 @@ export interface ClusterExport {
 export const resourceName = ({ resource, group }: Pick<ResourceType, 'resource' | 'group'>): string =>
   group === '' ? resource : `${resource}.${group}`;
 
+/** Such as `Deployment shop/web`. */
+export function describeObject({ kind, metadata }: KubernetesObject): string {
+  return `${kind} ${metadata?.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata?.name}`;
+}
+
 export function objectsOf<T extends KubernetesObject>(
   { resources }: Pick<ClusterExport, 'resources'>,
   handle: Pick<Resource<T>, 'resource' | 'group' | '__object'>,

@@ -28,11 +28,19 @@ const rbacDefault = { labels: { 'kubernetes.io/bootstrapping': 'rbac-defaults' }
 const oldNode = object('v1', 'Node', 'old', { status: { addresses: [{ address: '192.0.2.1' }] } });
 
 t.test("users' objects move although they have the marks or the names of the distribution's", async (t) => {
-  const roles = ['view', 'system:node', 'view-secrets', 'system:coredns'].map((name) =>
+  const roles = ['system:node', 'view-secrets', 'system:inventory', 'system:coredns'].map((name) =>
     object('rbac.authorization.k8s.io/v1', 'ClusterRole', name, { metadata: rbacDefault }),
   );
-  t.same(namesMoving(roles), ['ClusterRole view-secrets', 'ClusterRole system:coredns']);
-  const packaged = (name, reclaimPolicy) => storageClass(name, { metadata: fromAddon('local-storage'), reclaimPolicy });
+  t.same(namesMoving(roles), [
+    'ClusterRole view-secrets',
+    'ClusterRole system:inventory',
+    'ClusterRole system:coredns',
+  ]);
+  const annotations = {
+    ...fromAddon('local-storage').annotations,
+    'storageclass.kubernetes.io/is-default-class': 'true',
+  };
+  const packaged = (name, reclaimPolicy) => storageClass(name, { metadata: { annotations }, reclaimPolicy });
   t.same(namesMoving([packaged('local-path', 'Delete'), packaged('fast', 'Delete')]), ['StorageClass fast']);
   t.same(namesMoving([packaged('local-path', 'Retain')]), ['StorageClass local-path']);
   const coredns = (metadata) => [object('apps/v1', 'Deployment', 'kube-system/coredns', { metadata })];
@@ -85,23 +93,14 @@ t.test('check names the edits that stay behind, and the volumes that both cluste
       '.:53 {\n  hosts /etc/coredns/NodeHosts {\n    192.0.2.9 nas.test\n    ttl 60\n  }\n  prometheus :9153\n  cache 30\n}\n',
     NodeHosts: '192.0.2.1 old\n192.0.2.8 git.test\n',
   };
-  const subjects = [
-    { kind: 'Group', name: 'system:masters' },
-    { kind: 'ServiceAccount', namespace: 'ci', name: 'deployer' },
-  ];
   t.same(
     subjectsOf([
       oldNode,
       object('v1', 'ConfigMap', 'kube-system/coredns', { metadata: fromAddon('coredns'), data }),
-      object('rbac.authorization.k8s.io/v1', 'ClusterRoleBinding', 'cluster-admin', {
-        metadata: rbacDefault,
-        subjects,
-      }),
       object('v1', 'PersistentVolume', 'nas', { spec: { nfs: {} } }),
     ]),
     {
       'edited-corefile': ['192.0.2.9 nas.test', '192.0.2.8 git.test'],
-      'edited-admin-binding': ['ServiceAccount ci/deployer'],
       'shared-volume': ['PersistentVolume nas'],
     },
   );

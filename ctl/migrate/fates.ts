@@ -3,8 +3,17 @@ import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { services } from '../../daemon/apimachinery/types/resources.ts';
-import { type ClusterExport, objectsOf, type ResourceType, resourceName } from './export-file.ts';
-import { addonOf, bundledTraefik, controlPlane, type ReplacedPart, replacedParts } from './replaced-parts.ts';
+import { editedLocalStorage } from './edits/local-storage.ts';
+import { type ClusterExport, describeObject, objectsOf, type ResourceType, resourceName } from './export-file.ts';
+import { defaultPolicy, isEditedRbac, isRbac, roleNameOf } from './rbac/policy.ts';
+import {
+  addonOf,
+  bundledTraefik,
+  controlPlane,
+  packagedNames,
+  type ReplacedPart,
+  replacedParts,
+} from './replaced-parts.ts';
 import { hasBundledTraefik, isOfTraefikRelease, objectsNeedingTraefik } from './traefik-need.ts';
 
 export type Fate =
@@ -32,11 +41,6 @@ const alwaysMove = new Set(['namespaces', 'persistentvolumes', 'persistentvolume
 const followController = new Set(['pods', 'replicasets.apps', 'controllerrevisions.apps', 'jobs.batch']);
 const sliceControllers = ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'];
 
-/** A copy of k3s's class has its annotations too. Balsa's class in the place of one that retains would delete new volumes. */
-const isUsersClass = (object: KubernetesObject): boolean =>
-  object.kind === 'StorageClass' &&
-  (object.metadata?.name !== 'local-path' || (object as { reclaimPolicy?: string }).reclaimPolicy === 'Retain');
-
 function belongsTo(part: ReplacedPart, type: ResourceType, object: KubernetesObject): boolean {
   const { name = '', namespace = '', labels, annotations } = object.metadata ?? {};
   const isMarked = ([key, pattern]: [string, RegExp]): boolean => {
@@ -46,7 +50,9 @@ function belongsTo(part: ReplacedPart, type: ResourceType, object: KubernetesObj
   return Boolean(
     part.resources?.test(type.kind === 'CustomResourceDefinition' ? name : resourceName(type)) ||
       (!annotations?.['meta.helm.sh/release-name'] && part.objects?.test(`${type.kind}/${namespace}/${name}`)) ||
-      (['', 'kube-system'].includes(namespace) && part.addons?.includes(addonOf(object) ?? '')) ||
+      (['', 'kube-system'].includes(namespace) &&
+        packagedNames.test(name) &&
+        part.addons?.includes(addonOf(object) ?? '')) ||
       Object.entries(part.marks ?? {}).some(isMarked) ||
       part.has?.(object),
   );
@@ -73,12 +79,20 @@ function partFinder(
   );
   const isCrdInUse = (object: KubernetesObject): boolean =>
     object.kind === 'CustomResourceDefinition' && groupsInUse.has((object as { spec: { group: string } }).spec.group);
+  const edited = new Set(editedLocalStorage(exported));
   return (type, object) => {
-    if (alwaysMove.has(resourceName(type)) || isUsersClass(object)) return undefined;
+    if (alwaysMove.has(resourceName(type)) || edited.has(object)) return undefined;
     if (type.kind === 'ServiceAccount' && controllerAccounts.has(keyOf(object))) return controlPlane;
     if (replacesTraefik && isOfTraefikRelease(object) && !isCrdInUse(object)) return bundledTraefik;
     return parts.find((part) => belongsTo(part, type, object));
   };
+}
+
+/** A role of the distribution moves if a binding that moves needs it, and Balsa has none of that name. */
+function withBoundRoles(objects: readonly FatedObject[]): FatedObject[] {
+  const moving = objects.filter(({ fate, object }) => fate.is === 'moves' && isRbac(object));
+  const needed = new Set(moving.map(({ object }) => roleNameOf(object)).filter((name) => !defaultPolicy().has(name)));
+  return objects.map((one) => (needed.has(describeObject(one.object)) ? { ...one, fate: { is: 'moves' } } : one));
 }
 
 export function fatesOf(exported: ClusterExport): Fates {
@@ -108,8 +122,9 @@ export function fatesOf(exported: ClusterExport): Fates {
 
   const objects = all.map((one): FatedObject => {
     const part = replacedBy(one);
-    if (part !== undefined) return { ...one, fate: { is: 'replaced', part } };
+    if (part !== undefined && !(isRbac(one.object) && isEditedRbac(one.object)))
+      return { ...one, fate: { is: 'replaced', part } };
     return { ...one, fate: { is: isRecreated[resourceName(one.type)]?.(one.object) ? 'recreated' : 'moves' } };
   });
-  return { objects, needingTraefik };
+  return { objects: withBoundRoles(objects), needingTraefik };
 }

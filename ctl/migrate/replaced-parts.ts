@@ -53,9 +53,18 @@ export const controlPlane: ReplacedPart = {
 
 export const bundledTraefik: ReplacedPart = { name: 'Traefik', by: 'the built-in Ingress proxy' };
 
-const upgradesK3s = (object: KubernetesObject): boolean =>
-  object.apiVersion?.startsWith('upgrade.cattle.io/') === true &&
-  /k3s-upgrade/.test((object as { spec?: { upgrade?: { image?: string } } }).spec?.upgrade?.image ?? '');
+/** A Plan's Jobs and pods too, since an import passes admission, which would refuse them. */
+export const k3sUpgrades: ReplacedPart = {
+  name: 'Plans that upgrade k3s',
+  by: 'balsactl upgrade',
+  has: (object) =>
+    /^(Plan|Job|Pod)$/.test(object.kind ?? '') &&
+    /"image":"[^"]*k3s-upgrade/.test(JSON.stringify((object as { spec?: unknown }).spec ?? {})),
+};
+
+/** Any other object in one of k3s's packaged manifests was added by a user. */
+export const packagedNames =
+  /^((system:)?(coredns|metrics-server(:system:auth-delegator|-auth-reader)?|aggregated-metrics-reader|k3s-.*)|kube-dns|local-path(-config|-provisioner(-service-account|-role|-bind)?)?|v1beta1\.metrics\.k8s\.io|kube-apiserver-kubelet-admin|cloud-controller-manager|clustercidrs-node)$/;
 
 export const replacedParts: readonly ReplacedPart[] = [
   controlPlane,
@@ -103,7 +112,7 @@ export const replacedParts: readonly ReplacedPart[] = [
     objects: /^CustomResourceDefinition\/\/helmchart(config)?s\.helm\.cattle\.io$/,
     marks: { [ownerKindMark]: /^helm\.cattle\.io\/v1, Kind=HelmChart$/ },
   },
-  { name: 'Plans that upgrade k3s', by: 'balsactl upgrade', has: upgradesK3s },
+  k3sUpgrades,
   {
     name: 'kube-proxy',
     by: 'the built-in service proxy',

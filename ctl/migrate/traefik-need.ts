@@ -1,11 +1,14 @@
 // Whether a cluster's objects need the real Traefik that k3s bundles, or the built-in proxy serves them.
 
-import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/balsa/helm-chart.ts';
+import { type HelmChart, helmchartconfigs, helmcharts } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { traefikAnnotationsOf } from '../../daemon/apimachinery/balsa/traefik-annotations.ts';
 import { gatewayGroup } from '../../daemon/apimachinery/gateway-api.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Service } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, services } from '../../daemon/apimachinery/types/resources.ts';
+import { editedFields } from './edits/edited-fields.ts';
+import { hasEditedValues } from './edits/traefik-values.ts';
 import { type ClusterExport, objectsOf, type ResourceType } from './export-file.ts';
 import { addonOf } from './replaced-parts.ts';
 
@@ -47,8 +50,16 @@ export function isOfTraefikRelease(object: KubernetesObject): boolean {
   return namespace === 'kube-system' && (isHook || releases.includes(release ?? ''));
 }
 
+const selectsTraefik = ({ metadata, spec }: Service): boolean =>
+  metadata.namespace === 'kube-system' && spec.selector?.['app.kubernetes.io/name'] === 'traefik';
+
 function needs({ group, resource }: ResourceType, object: KubernetesObject): boolean {
-  if (isOfTraefikRelease(object)) return false;
+  if (isOfTraefikRelease(object))
+    return (
+      (isBundledChart(object) && hasEditedValues(object as HelmChart)) ||
+      (object.kind !== 'CustomResourceDefinition' && editedFields(object).some((path) => path.startsWith('spec')))
+    );
+  if (group === '' && resource === 'services' && selectsTraefik(object as Service)) return true;
   if (traefikGroup.test(group)) return true;
   if (resource === helmchartconfigs.resource) return keyOf(object) === 'kube-system/traefik';
   if (group === gatewayGroup)
@@ -57,7 +68,7 @@ function needs({ group, resource }: ResourceType, object: KubernetesObject): boo
   return kind !== undefined && traefikAnnotationsOf(kind, object).some(({ isHonoured }) => !isHonoured);
 }
 
-/** The objects that only the real Traefik serves. None if the cluster has a Traefik of its own, which moves like any application. */
+/** The objects that only the real Traefik serves, and its own that users have edited. None if the cluster has a Traefik of its own, which moves like any application. */
 export const objectsNeedingTraefik = (exported: ClusterExport): KubernetesObject[] =>
   hasBundledTraefik(exported)
     ? [

@@ -88,7 +88,13 @@ const ctlLayers: Layers = {
   'support-bundle': [...belowFeatures, ...inDaemon('cluster', 'node/support', 'node/run-record.ts')],
   kubeconfig: belowFeatures,
   // `migrate check` runs the daemon's own rules too.
-  migrate: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'kubelet', 'local-path', 'dns', 'haproxy', 'ingress')],
+  migrate: [
+    ...belowFeatures,
+    'daemon/store/snapshot/bolt-reader.ts',
+    'volumes',
+    ...inDaemon('api/authorization', 'api/patch/field-set.ts'),
+    ...inDaemon('cluster', 'kubelet', 'local-path', 'dns', 'haproxy', 'ingress'),
+  ],
   upgrade: belowFeatures,
   volumes: [...belowFeatures, 'daemon/cluster', localPath('control-api')],
   trace: [...belowFeatures, 'history'],

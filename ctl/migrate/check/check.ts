@@ -4,6 +4,7 @@ import { type OutputFlags, toJson } from '../../output/output.ts';
 import { escapeControls } from '../../output/terminal.ts';
 import type { ReadCluster } from '../export/read-cluster.ts';
 import type { Finding } from './finding.ts';
+import { hostFindings } from './host-findings.ts';
 import { type Report, reportOf } from './report.ts';
 
 const maxSubjects = 10;
@@ -23,7 +24,7 @@ const findingLines = (findings: readonly Finding[], wanted: Finding['severity'])
     .filter(({ severity }) => severity === wanted)
     .flatMap(({ what, subjects, wayOut }) => [
       `${what}:`,
-      ...shortened(subjects).map((subject) => `  ${subject}`),
+      ...subjects.map((subject) => `  ${subject}`),
       `  way out: ${wayOut}`,
     ]);
 
@@ -36,6 +37,7 @@ export function formatReport({
   needingTraefik,
   ownParts,
   findings,
+  plan,
 }: Report): string {
   const flags = Object.entries(settings).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${kebab(name)} ${value}`],
@@ -50,6 +52,7 @@ export function formatReport({
       'Moves, and pods start again:',
       Object.entries(moves).map(([resource, count]) => `${String(count).padStart(width)} ${resource}`),
     ),
+    'Events and Leases stay behind.',
     ...section('The files of these volumes are copied:', shortened(copied)),
     ...section(
       'Balsa replaces:',
@@ -63,6 +66,13 @@ export function formatReport({
     ...section('Needs attention:', findingLines(findings, 'attention')),
     ...section('Will not work:', findingLines(findings, 'fails')),
     ...section("The new cluster's first server needs:", [flags.join(' ')]),
+    ...section(
+      'To move on the same machines, install the archive on each with --no-start, and then:',
+      plan.flatMap(({ what, nodes, commands }, index) => [
+        `${index + 1}. On ${nodes.join(', ')}. ${what}:`,
+        ...commands.map((command) => `     ${command}`),
+      ]),
+    ),
     `${fails ? 'Some things will not work as they are.' : 'Nothing was found that will not work.'} Next: balsactl migrate export <file>`,
   ];
   return `${parts.join('\n\n')}\n`;
@@ -70,7 +80,7 @@ export function formatReport({
 
 /** `balsactl migrate check`. Exits with 1 if something will not work. */
 export function checkCluster(read: ReadCluster, flags: OutputFlags): void {
-  const report = reportOf(read);
+  const report = reportOf(read, read.exported.source.distribution === 'k3s' ? hostFindings() : []);
   process.stdout.write(flags.output === 'json' ? toJson(report) : formatReport(report));
   if (report.findings.some(({ severity }) => severity === 'fails')) process.exitCode = exitCodes.refused;
 }

@@ -4,12 +4,12 @@ import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
 import * as builtIn from '../../../daemon/apimachinery/types/resources.ts';
 import { customRules } from '../../../daemon/dns/custom-rules.ts';
 import { annotationsOf, readAsTraefik } from '../../../daemon/ingress/annotations.ts';
+import { isServer } from '../export/settings.ts';
 import { objectsOf, resourceName } from '../export-file.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
-const { clusterrolebindings, configmaps, customresourcedefinitions, deployments, ingressclasses, ingresses, nodes } =
-  builtIn;
+const { configmaps, customresourcedefinitions, deployments, ingressclasses, ingresses, nodes } = builtIn;
 
 /** Alpha and beta versions are not served. */
 const servedResources = new Set(
@@ -31,29 +31,6 @@ function annotationWarnings(survey: Survey, closed: boolean): string[] {
     .flatMap((ingress) =>
       annotationsOf(ingress).warnings.map(({ message }) => `${describeObject(ingress)}: ${message}`),
     );
-}
-
-/** The zones of a Corefile other than the root, upstream resolvers other than the host's, and entries of `hosts`. */
-const corefileEdits = (corefile: string): string[] =>
-  corefile.match(
-    /^[^\s#.}][^\n{]*(?=\{)|(?<=^\s*)(rewrite|template) [^\n{]*|(?<=^\s*)forward +\S+ +[^\s/][^\n{]*|(?<=^ +)[\da-f]*[.:][\da-f.:]+ +\w.*/gm,
-  ) ?? [];
-
-/** k3s keeps the lines that users add to those of the nodes. */
-function addedHosts({ exported }: Survey, nodeHosts: string): string[] {
-  const names = objectsOf(exported, nodes).flatMap(({ metadata, status }) => [
-    metadata.name,
-    ...(status?.addresses ?? []).map(({ address }) => address),
-  ]);
-  const isAdded = (line: string): boolean =>
-    line
-      .split(/\s+/)
-      .slice(1)
-      .some((name) => !names.includes(name));
-  return nodeHosts
-    .split('\n')
-    .map((line) => line.replace(/#.*/, '').trim())
-    .filter(isAdded);
 }
 
 export const clusterRules: readonly Rule[] = [
@@ -98,30 +75,14 @@ export const clusterRules: readonly Rule[] = [
     },
   },
   {
-    id: 'edited-corefile',
-    severity: 'fails',
-    what: "These edits of CoreDNS's Corefile do not move",
-    wayOut: 'put them into the ConfigMap kube-system/coredns-custom: see docs/guide/networking.md',
-    find: (survey) =>
-      survey.fates.objects
-        .filter(
-          ({ object, fate }) => fate.is === 'replaced' && describeObject(object) === 'ConfigMap kube-system/coredns',
-        )
-        .map(({ object }) => (object as { data?: { Corefile?: string; NodeHosts?: string } }).data)
-        .flatMap((data) => [...corefileEdits(data?.Corefile ?? ''), ...addedHosts(survey, data?.NodeHosts ?? '')])
-        .map((line) => line.trim())
-        .filter((line) => !line.startsWith('import ')),
-  },
-  {
-    id: 'edited-admin-binding',
-    severity: 'fails',
-    what: 'These were added to the ClusterRoleBinding cluster-admin, which does not move',
-    wayOut: 'give them a binding of their own before the export',
-    find: ({ exported, moving }) =>
-      objectsOf(exported, clusterrolebindings)
-        .filter((one) => one.metadata.name === 'cluster-admin' && !objectsOf(moving, clusterrolebindings).includes(one))
-        .flatMap(({ subjects = [] }) => subjects.filter(({ name }) => name !== 'system:masters'))
-        .map(({ kind, name, namespace }) => describeObject({ kind, metadata: { name, namespace } })),
+    id: 'two-servers',
+    severity: 'attention',
+    what: "Balsa's servers need a majority, so with these two the API stops when either does",
+    wayOut: 'add a third server',
+    find: ({ exported }) => {
+      const servers = objectsOf(exported, nodes).filter(isServer);
+      return servers.length === 2 ? servers.map(describeObject) : [];
+    },
   },
   {
     id: 'rancher',

@@ -32,6 +32,4 @@ export interface Survey {
 /** A rule that finds no subjects has nothing to say. */
 export type Rule = Omit<Finding, 'subjects'> & { find(survey: Survey): readonly string[] };
 
-export function describeObject({ kind, metadata }: KubernetesObject): string {
-  return `${kind} ${metadata?.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata?.name}`;
-}
+export { describeObject } from '../export-file.ts';

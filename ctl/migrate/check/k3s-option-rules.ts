@@ -28,7 +28,7 @@ export const k3sOptionRules: readonly Rule[] = [
     id: 'refused-k3s-option',
     severity: 'fails',
     what: 'Balsa does not start with these options of k3s',
-    wayOut: "change them in a copy of the node's config.yaml, and give Balsa that copy",
+    wayOut: 'give balsactl install each with another or an empty value, as the plan does for --datastore-endpoint',
     find: (survey) => options(survey, true),
   },
   {

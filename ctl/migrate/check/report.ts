@@ -5,8 +5,11 @@ import type { Fates } from '../fates.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { oldVolumesOf } from '../volumes/old-volumes.ts';
 import { clusterRules } from './cluster-rules.ts';
-import { describeObject, type Finding } from './finding.ts';
+import { editRules } from './edit-rules.ts';
+import { describeObject, type Finding, type Survey } from './finding.ts';
 import { k3sOptionRules } from './k3s-option-rules.ts';
+import { nodePlanOf, type PlanStep } from './node-plan.ts';
+import { scrapeRules } from './scrape-rules.ts';
 import { storageRules } from './storage-rules.ts';
 import { surveyOf } from './survey.ts';
 import { workloadRules } from './workload-rules.ts';
@@ -24,6 +27,7 @@ export interface Report {
   /** The built-in parts that will be off, and the object that takes the place of each. */
   readonly ownParts: readonly { readonly part: string; readonly object: string }[];
   readonly findings: readonly Finding[];
+  readonly plan: readonly PlanStep[];
 }
 
 function replacedOf({ objects }: Fates): Report['replaced'] {
@@ -37,7 +41,13 @@ function replacedOf({ objects }: Fates): Report['replaced'] {
   return [...parts.values()].sort((a, b) => a.name.localeCompare(b.name));
 }
 
-export function reportOf({ exported, unread }: ReadCluster): Report {
+const rules = [...clusterRules, ...editRules, ...k3sOptionRules, ...scrapeRules, ...storageRules, ...workloadRules];
+const hasSubjects = ({ subjects }: Finding): boolean => subjects.length > 0;
+
+export const findingsOf = (survey: Survey): Finding[] =>
+  rules.map(({ find, ...finding }) => ({ ...finding, subjects: [...new Set(find(survey))] })).filter(hasSubjects);
+
+export function reportOf({ exported, unread }: ReadCluster, ofHost: readonly Finding[] = []): Report {
   const survey = surveyOf(exported);
   const unreadable: Finding = {
     id: 'unreadable',
@@ -46,10 +56,6 @@ export function reportOf({ exported, unread }: ReadCluster): Report {
     wayOut: 'repair or delete them, or export with --skip-unreadable',
     subjects: unread.map(({ name, cause }) => `${name}: ${cause}`),
   };
-  const found = [...clusterRules, ...k3sOptionRules, ...storageRules, ...workloadRules].map(({ find, ...finding }) => ({
-    ...finding,
-    subjects: [...new Set(find(survey))],
-  }));
   return {
     source: exported.source,
     settings: exported.settings,
@@ -58,6 +64,7 @@ export function reportOf({ exported, unread }: ReadCluster): Report {
     replaced: replacedOf(survey.fates),
     needingTraefik: survey.fates.needingTraefik.map(describeObject),
     ownParts: ownPartsOf(survey.fates).map(({ part, object }) => ({ part, object: describeObject(object) })),
-    findings: [unreadable, ...found].filter(({ subjects }) => subjects.length > 0),
+    findings: [unreadable, ...findingsOf(survey), ...ofHost].filter(hasSubjects),
+    plan: nodePlanOf(exported),
   };
 }

@@ -8,6 +8,9 @@ import type { Survey, Workload } from './finding.ts';
 
 export const isFinished = ({ status }: Pod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
 
+export const isUsersStaticPod = ({ metadata: { annotations, labels } }: Pod): boolean =>
+  annotations?.['kubernetes.io/config.mirror'] !== undefined && labels?.['tier'] !== 'control-plane';
+
 function workloadsOf({ objects }: Fates, moving: Survey['moving']): Workload[] {
   const byUid = new Map(objects.map(({ object }) => [object.metadata?.uid, object]));
   const topmost = (object: KubernetesObject, depth = 0): KubernetesObject => {

@@ -2,14 +2,14 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Container, PodSpec } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { jobs, nodes, pods, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { objectsOf } from '../export-file.ts';
-import { addonOf } from '../replaced-parts.ts';
+import { addonOf, replacedParts } from '../replaced-parts.ts';
 import { describeObject, type Rule } from './finding.ts';
-import { isFinished } from './survey.ts';
+import { isFinished, isUsersStaticPod } from './survey.ts';
 
 const containersOf = (spec: PodSpec): Container[] => [...(spec.initContainers ?? []), ...spec.containers];
 const isLocalImage = ({ image = '', imagePullPolicy }: Container): boolean =>
   imagePullPolicy === 'Never' || image.startsWith('localhost/');
-const k3sOwnAddons = ['traefik', 'runtimes', 'gateway-api-crd'];
+const k3sOwnAddons = ['traefik', 'runtimes', 'gateway-api-crd', ...replacedParts.flatMap(({ addons = [] }) => addons)];
 
 export const workloadRules: readonly Rule[] = [
   {
@@ -27,20 +27,16 @@ export const workloadRules: readonly Rule[] = [
   {
     id: 'static-pod',
     severity: 'attention',
-    what: 'These static pods come from files on their nodes, and do not move',
-    wayOut: 'write them as DaemonSets, if they are still needed',
-    find: ({ exported }) =>
-      objectsOf(exported, pods)
-        .filter(({ metadata }) => metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined)
-        .filter(({ metadata }) => metadata.labels?.['tier'] !== 'control-plane')
-        .map(describeObject),
+    what: "These static pods come from files on their nodes. They move only where balsactl install finds k3s's files",
+    wayOut: 'on another machine, or from another distribution, copy the files and give --pod-manifest-path',
+    find: ({ exported }) => objectsOf(exported, pods).filter(isUsersStaticPod).map(describeObject),
   },
   {
     id: 'local-image',
     severity: 'attention',
-    what: "These images cannot be pulled, and the old runtime's images do not move",
+    what: "These images cannot be pulled. They are copied from k3s's containerd, and from no other runtime",
     wayOut:
-      'save each with "ctr -n k8s.io images export <file> <image>", and load it with "balsactl image import <file>"',
+      'from another runtime, save each with "ctr -n k8s.io images export <file> <image>", and load it with "balsactl image import <file>"',
     find: ({ workloads }) =>
       workloads.flatMap(({ object, spec }) =>
         containersOf(spec)

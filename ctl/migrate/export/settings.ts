@@ -2,6 +2,7 @@
 import { isServerRole } from '../../../daemon/apimachinery/node-roles.ts';
 import type { Node, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, nodes, pods, servicecidrs, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { readK3sVariables } from '../../../daemon/config/k3s/settings.ts';
 import { cidrCovers, cidrsContain, formatIp, isIpv6, parseIp } from '../../../daemon/lib/ip.ts';
 import { type ClusterExport, type ClusterSettings, type Distribution, objectsOf } from '../export-file.ts';
 
@@ -17,15 +18,33 @@ const defaultRanges: Readonly<Partial<Record<Distribution, { podCidr: string; se
 const inKubeSystem = (name: string) => (object: { metadata: { name?: string; namespace?: string } }) =>
   object.metadata.namespace === 'kube-system' && object.metadata.name === name;
 
-/** The command line of k3s on a node, with the keys of its config.yaml as flags. k3s hides secrets in it. */
-export function k3sArgsOf({ metadata }: Node): string[] {
+function annotationOf({ metadata }: Node, name: string): unknown {
   try {
-    const args: unknown = JSON.parse(metadata.annotations?.['k3s.io/node-args'] ?? '[]');
-    return Array.isArray(args) ? args.map(String) : [];
+    return JSON.parse(metadata.annotations?.[name] ?? 'null');
   } catch {
-    return []; // The objects then decide alone.
+    return null; // The objects then decide alone.
   }
 }
+
+function valuesIn(args: readonly string[], names: readonly string[]): string[] {
+  return args.flatMap((arg, index) => {
+    // kube-apiserver-arg wraps a flag without its dashes.
+    const [, name = '', value = args[index + 1]] = /^(?:--?|(?=.*=))([\w-]+)(?:=(.*))?$/.exec(arg) ?? [];
+    return names.includes(name) && value !== undefined ? [value] : [];
+  });
+}
+
+/** The command line of k3s on a node, with the keys of its config.yaml and its variables as flags. k3s hides secrets in it. */
+export function k3sArgsOf(node: Node): string[] {
+  const given = annotationOf(node, 'k3s.io/node-args');
+  const args = Array.isArray(given) ? given.map(String) : [];
+  // k3s sets K3S_DATA_DIR for itself.
+  const variables = readK3sVariables({ ...Object(annotationOf(node, 'k3s.io/node-env')), K3S_DATA_DIR: '' });
+  const unset = [...variables].filter(([name]) => valuesIn(args, [name]).length === 0);
+  return [...args, ...unset.map(([name, values]) => `--${name}=${values[0]?.text}`)];
+}
+
+export const k3sValuesOf = (node: Node, ...names: string[]): string[] => valuesIn(k3sArgsOf(node), names);
 
 export function distributionOf(objects: Objects, version: string): Distribution {
   const all = objectsOf(objects, nodes);
@@ -35,11 +54,12 @@ export function distributionOf(objects: Objects, version: string): Distribution 
   return objectsOf(objects, configmaps).some(inKubeSystem('kubeadm-config')) ? 'kubeadm' : 'Kubernetes';
 }
 
-/** A node cannot give itself these labels. */
-const isServer = ({ metadata }: Node): boolean => Object.keys(metadata.labels ?? {}).some(isServerRole);
+/** A node cannot give itself these labels, though an administrator can give them to an agent. */
+export const isServer = (node: Node): boolean =>
+  Object.keys(node.metadata.labels ?? {}).some(isServerRole) && k3sArgsOf(node)[0] !== 'agent';
 
 /** The values of a flag of k3s, or of the control plane's static pods, joined by commas. An agent can write both, so only servers count. */
-function flagValue(objects: Objects, ...names: string[]): string | undefined {
+export function flagValue(objects: Objects, ...names: string[]): string | undefined {
   const servers = objectsOf(objects, nodes).filter(isServer);
   const commandLines = [
     ...servers.map(k3sArgsOf),
@@ -48,13 +68,7 @@ function flagValue(objects: Objects, ...names: string[]): string | undefined {
       .filter(({ spec }) => servers.some(({ metadata }) => metadata.name === spec.nodeName))
       .map(({ spec }) => spec.containers[0]?.command ?? []),
   ];
-  const valuesIn = (args: readonly string[]): string[] =>
-    args.flatMap((arg, index) => {
-      // kube-apiserver-arg wraps a flag without its dashes.
-      const [, name = '', value = args[index + 1]] = /^(?:--)?([\w-]+)(?:=(.*))?$/.exec(arg) ?? [];
-      return names.includes(name) && value !== undefined ? [value] : [];
-    });
-  return commandLines.map((args) => valuesIn(args).join(',')).find((values) => values !== '');
+  return commandLines.map((args) => valuesIn(args, names).join(',')).find((values) => values !== '');
 }
 
 const clusterIpsOf = ({ spec }: Service): string[] =>

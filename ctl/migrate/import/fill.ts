@@ -6,8 +6,8 @@ import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { changeSettings, listOptions } from '../../cluster/settings.ts';
 import { escapeControls } from '../../output/terminal.ts';
+import { findingsOf } from '../check/report.ts';
 import { resourceName } from '../export-file.ts';
-import { fatesOf } from '../fates.ts';
 import { planVolumes } from '../volumes/index.ts';
 import { keepDefaultClasses } from './default-classes.ts';
 import type { Import } from './import.ts';
@@ -28,10 +28,13 @@ export interface Prepared {
 }
 
 const refusalsShown = 50;
+const notedWhenStored = ['service-account-token', 'runs-again'];
 
 /** Only reads. Throws if the export does not fit the cluster. */
-export async function prepare({ program, flags, exported, client, target, notes }: Import): Promise<Prepared> {
-  const fates = fatesOf(exported);
+export async function prepare({ program, flags, exported, survey, client, target, notes }: Import): Promise<Prepared> {
+  const { fates } = survey;
+  for (const { id, what, wayOut, subjects } of findingsOf(survey))
+    if (!notedWhenStored.includes(id)) for (const subject of subjects) notes.add(`${what} (${wayOut})`, subject);
   const reply = await retrying(() => listOptions(program));
   const options = new Map(reply.options.map(({ name, value }) => [name, value]));
   const exportedMoving = fates.objects.filter(({ fate }) => fate.is === 'moves');
@@ -73,19 +76,19 @@ function refusalError(refusals: readonly Refusal[]): Error {
   return new Error(['the cluster refuses these objects:', ...lines.map(escapeControls), ...more, wayOut].join('\n'));
 }
 
-/** Returns the number of stored objects. */
+/** Returns the stored objects. */
 export async function fillCluster(
   run: Import,
   { moving, changes, nodes }: Prepared,
   isResumed: boolean,
-): Promise<number> {
+): Promise<TypedObject[]> {
   const { program, flags, exported, target, notes } = run;
   // An interrupted run may have stored settings that the servers have not applied yet.
   if (changes.length > 0 || isResumed)
     for (const warning of await retrying(() => changeSettings(program, changes), status.FAILED_PRECONDITION))
       notes.add(warning);
   for (const { name, value } of changes) notes.add("The cluster's settings were changed", `${name}=${value}`);
-  await copyNodeSettings(target, exported, nodes, notes);
+  await copyNodeSettings(target, run.survey, nodes, notes);
   const existing = await readExisting(run, moving);
   const skipped = new Set<string>();
   // Each round without the objects that were refused, so that what they own loses that owner.
@@ -96,7 +99,7 @@ export async function fillCluster(
     const refusals = await storeObjects(target, planned, notes);
     if (refusals.length === 0) {
       await keepDefaultClasses(target, exported, planned);
-      return planned.length;
+      return planned;
     }
     if (!flags.skipRefused) throw refusalError(refusals);
     for (const refusal of refusals) {

@@ -14,18 +14,24 @@ import { type ConnectionFlags, connect } from '../../client/connection.ts';
 import { flagSeconds } from '../../command-line/durations.ts';
 import { exitCodes } from '../../command-line/exit-codes.ts';
 import { type OutputFlags, tell } from '../../output/output.ts';
+import { escapeControls } from '../../output/terminal.ts';
+import type { Survey } from '../check/finding.ts';
+import { surveyOf } from '../check/survey.ts';
+import { compareWithExport, type Difference } from '../compare/compare.ts';
 import { type ClusterExport, readExport } from '../export-file.ts';
+import { copyImages, tellImages } from '../images/index.ts';
 import { copyVolumes, tellCopies, type VolumeFlags } from '../volumes/index.ts';
 import { fillCluster, prepare } from './fill.ts';
 import { Notes } from './notes.ts';
 import { requireNoOldPods } from './old-pods.ts';
+import type { TypedObject } from './plan.ts';
 import { requireNewCluster, requireServersThatHold } from './preconditions.ts';
 import { hasCode, retrying, type Target, targetOf } from './target.ts';
 import { endExemptions } from './webhooks.ts';
 
 export interface ImportFlags extends OutputFlags, VolumeFlags {
   readonly skipRefused?: boolean;
-  /** For the pods of webhooks. */
+  /** For the pods of webhooks, and again for all others. */
   readonly timeout: string;
 }
 
@@ -34,6 +40,7 @@ export interface Import {
   readonly program: Command;
   readonly flags: ImportFlags;
   readonly exported: ClusterExport;
+  readonly survey: Survey;
   readonly client: ControlClient;
   readonly target: Target;
   readonly notes: Notes;
@@ -55,8 +62,8 @@ async function withImports<T>(program: Command, work: (client: ImportsClient) =>
 const idOf = ({ source }: ClusterExport): string =>
   createHash('sha256').update(JSON.stringify(source)).digest('hex').slice(0, 32);
 
-/** Returns the number of stored objects, or undefined if this export was imported before. */
-async function importObjects(run: Import, imports: ImportsClient, file: string): Promise<number | undefined> {
+/** Returns the stored objects, or undefined if this export was imported before. */
+async function importObjects(run: Import, imports: ImportsClient, file: string): Promise<TypedObject[] | undefined> {
   const id = idOf(run.exported);
   const last = await call<ImportState>((done) => imports.get({}, done));
   if (last.id === id && last.state === 'imported') return undefined;
@@ -67,11 +74,13 @@ async function importObjects(run: Import, imports: ImportsClient, file: string):
   const prepared = await prepare(run);
   await retrying(() => call((done) => imports.begin({ id, file: resolve(file) }, done)), status.FAILED_PRECONDITION);
   try {
-    const count = await fillCluster(run, prepared, last.state === 'importing');
+    const stored = await fillCluster(run, prepared, last.state === 'importing');
+    // Before any pod tries to pull. The copy after the hold reports what fails.
+    await copyImages(run.program.opts<ConnectionFlags>(), { ...run.flags, onlyUsed: true });
     // Before the end, since a repeated command would not say them again.
     if (run.flags.output !== 'json') process.stdout.write(run.notes.format());
     await retrying(() => call((done) => imports.finish({ id }, done)), status.FAILED_PRECONDITION);
-    return count;
+    return stored;
   } catch (error) {
     const paused = 'The import is unfinished, and the scheduler and the controllers stay paused.';
     process.stderr.write(`${paused} Repeat the command, or run: balsactl migrate import --abort\n`);
@@ -79,24 +88,59 @@ async function importObjects(run: Import, imports: ImportsClient, file: string):
   }
 }
 
+/** Returns whether any is unexpected. */
+function tellDifferences(differences: readonly Difference[]): boolean {
+  const unexpected = differences.filter(({ isExpected }) => !isExpected);
+  const lines = differences.filter(({ isExpected }) => isExpected).map(({ text }) => `Warning: ${text}`);
+  if (unexpected.length > 0)
+    lines.push(
+      'The new cluster differs from the old one:',
+      ...unexpected.map(({ text }) => `  ${text}`),
+      'balsactl why names the causes. To wait and compare again, repeat this command',
+    );
+  for (const line of lines) process.stderr.write(`${escapeControls(line)}\n`);
+  return unexpected.length > 0;
+}
+
 export async function importCluster(program: Command, file: string, flags: ImportFlags): Promise<void> {
   const timeoutMs = flagSeconds('--timeout', flags.timeout) * 1000;
   const exported = readExport(file);
   await withServer(program, async (client) => {
-    const run = { program, flags, exported, client, target: targetOf(client, idOf(exported)), notes: new Notes() };
+    const run = {
+      program,
+      flags,
+      exported,
+      survey: surveyOf(exported),
+      client,
+      target: targetOf(client, idOf(exported)),
+      notes: new Notes(),
+    };
     const stored = await withImports(program, (imports) => importObjects(run, imports, file));
     const volumes = await copyVolumes(program.opts<ConnectionFlags>(), flags);
     tellCopies(volumes);
+    const images = await copyImages(program.opts<ConnectionFlags>(), flags);
+    tellImages(images);
     const webhooks = await endExemptions(run.target, timeoutMs);
     for (const service of webhooks)
       process.stderr.write(
         `Warning: the webhook Service ${service} has no ready pod, so the control plane still passes that webhook in the webhooks' namespaces. Once it has one, repeat this command\n`,
       );
-    const objects = stored === undefined ? 'This export was imported before' : `Imported ${stored} objects`;
+    const isWaiting = volumes.waiting.length + webhooks.length > 0;
+    const nodePairs = flags.node?.split(',');
+    const differences = await compareWithExport({ ...run, stored, nodePairs, timeoutMs: isWaiting ? 0 : timeoutMs });
+    const differs = tellDifferences(differences);
+    const objects = stored === undefined ? 'This export was imported before' : `Imported ${stored.length} objects`;
     const waiting = volumes.waiting.length > 0 ? `, ${volumes.waiting.length} waiting` : '';
     const text = `${objects}; volumes: ${volumes.copied.length} copied${waiting}. Next: balsactl status`;
-    tell(flags, text, { objects: stored ?? 0, notes: run.notes.list(), volumes, waitingWebhooks: webhooks });
-    if (volumes.waiting.length + webhooks.length > 0) process.exitCode = exitCodes.refused;
+    tell(flags, text, {
+      objects: stored?.length ?? 0,
+      notes: run.notes.list(),
+      volumes,
+      images,
+      waitingWebhooks: webhooks,
+      differences,
+    });
+    if (isWaiting || differs || images.failed.some(({ isNeeded }) => isNeeded)) process.exitCode = exitCodes.refused;
   });
 }
 

@@ -1,62 +1,63 @@
-// Gives the new nodes the labels and taints that users put on their predecessors.
+// Gives the new nodes the settings that users gave their predecessors.
 import { status } from '@grpc/grpc-js';
-import type { Node, Taint } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { type ClusterExport, objectsOf } from '../export-file.ts';
+import type { Survey } from '../check/finding.ts';
+import { objectsOf } from '../export-file.ts';
+import { describeSettings, type NodeSettings, nodeSettingsOf, settingsMissingOn, taintsFor } from '../node-settings.ts';
 import type { Notes } from './notes.ts';
 import { retrying, type Target } from './target.ts';
 
 /** From the old nodes' names to the new ones'. */
 type Successors = ReadonlyMap<string, string>;
 
-/** Set by the kubelet or the distribution. */
-const systemLabels =
-  /^(kubernetes\.io\/|beta\.kubernetes\.io\/|node\.kubernetes\.io\/(instance-type|microk8s-)|node-role\.kubernetes\.io\/(control-plane|master|etcd)$|([\w.-]+\.)?(k3s\.io|k0sproject\.io|microk8s\.io)\/)/;
-const systemTaints = /^node\.(cloudprovider\.)?kubernetes\.io\//;
-
-const isSameTaint = (one: Taint, other: Taint): boolean => one.key === other.key && one.effect === other.effect;
-
-/** What users set on `old` and `node` lacks. */
-function missingOn(node: Node | undefined, old: Node): { labels: [string, string][]; taints: Taint[] } {
-  return {
-    labels: Object.entries(old.metadata.labels ?? {}).filter(
-      ([key]) => !systemLabels.test(key) && node?.metadata.labels?.[key] === undefined,
-    ),
-    taints: (old.spec?.taints ?? []).filter(
-      (taint) => !systemTaints.test(taint.key) && !node?.spec?.taints?.some((other) => isSameTaint(taint, other)),
-    ),
-  };
+interface Succession {
+  readonly old: Node;
+  readonly node: Node | undefined;
+  /** The old node's settings that its successor lacks. */
+  readonly missing: NodeSettings;
 }
 
-async function patchNodes(
-  target: Target,
-  exported: ClusterExport,
-  successors: Successors,
-  notes: Notes,
-): Promise<void> {
+export async function successionsOf(target: Target, survey: Survey, successors: Successors): Promise<Succession[]> {
   const present = new Map((await target.list<Node>(nodes)).map((node) => [node.metadata.name, node]));
-  for (const old of objectsOf(exported, nodes)) {
+  const selectors = JSON.stringify(
+    survey.workloads.map(({ spec }) => [spec.nodeSelector, spec.affinity, spec.topologySpreadConstraints]),
+  );
+  return objectsOf(survey.exported, nodes).map((old) => {
     const node = present.get(successors.get(old.metadata.name ?? ''));
-    const { labels, taints } = missingOn(node, old);
-    if (labels.length + taints.length === 0) continue;
+    const settings = nodeSettingsOf(old, (label) => selectors.includes(JSON.stringify(label)));
+    return { old, node, missing: node === undefined ? settings : settingsMissingOn(node, settings) };
+  });
+}
+
+async function patchNodes(target: Target, survey: Survey, successors: Successors, notes: Notes): Promise<void> {
+  for (const { old, node, missing } of await successionsOf(target, survey, successors)) {
     if (node === undefined) {
-      const flags = [
-        ...labels.map(([key, value]) => `label ${key}=${value}`),
-        ...taints.map(({ key, value = '', effect }) => `taint ${key}=${value}:${effect}`),
-      ];
-      const text = 'The new cluster has no nodes of these names. Give their successors what pods may select';
-      notes.add(text, `${old.metadata.name}: ${flags.join(', ')}`);
+      const text = 'The new cluster has no nodes of these names. Give their successors these settings with kubectl';
+      notes.add(text, `${old.metadata.name}: ${describeSettings(missing).join(', ') || 'none'}`);
       continue;
     }
-    const metadata = { resourceVersion: node.metadata.resourceVersion, labels: Object.fromEntries(labels) };
-    await target.patch(nodes, node, { metadata, spec: { taints: [...(node.spec?.taints ?? []), ...taints] } });
+    const [before, now] = [old.spec?.podCIDR, node.spec?.podCIDR];
+    if (before && now && before !== now)
+      notes.add(
+        'These nodes have another pod range. Change routes and firewall rules that name it',
+        `${node.metadata.name}: ${now} instead of ${before}`,
+      );
+    // A label that the new machine was given, such as its zone, is true of that machine.
+    const isOwn = ([key]: [string, string]): boolean => Object.hasOwn(node.metadata.labels ?? {}, key);
+    for (const [key, value] of Object.entries(missing.labels).filter(isOwn))
+      notes.add(
+        'The new nodes keep their own values of these labels. Change them in node-label',
+        `${node.metadata.name}: ${key}, which was ${value}`,
+      );
+    const labels = Object.fromEntries(Object.entries(missing.labels).filter((label) => !isOwn(label)));
+    await target.patch(nodes, node, {
+      metadata: { resourceVersion: node.metadata.resourceVersion, labels, annotations: missing.annotations },
+      spec: { taints: taintsFor(node, old), ...(missing.unschedulable && { unschedulable: true }) },
+    });
   }
 }
 
 /** A kubelet's write may come between the list and a patch. */
-export const copyNodeSettings = (
-  target: Target,
-  exported: ClusterExport,
-  successors: Successors,
-  notes: Notes,
-): Promise<void> => retrying(() => patchNodes(target, exported, successors, notes), status.ABORTED);
+export const copyNodeSettings = (target: Target, survey: Survey, successors: Successors, notes: Notes): Promise<void> =>
+  retrying(() => patchNodes(target, survey, successors, notes), status.ABORTED);

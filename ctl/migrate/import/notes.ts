@@ -2,8 +2,6 @@ import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { escapeControls } from '../../output/terminal.ts';
 
-const namesShown = 10;
-
 export const nameOf = (object: KubernetesObject): string => `${object.kind} ${keyOf(object)}`;
 
 /** What the user is told about an import: each text once, with the objects that it is about. */
@@ -23,8 +21,7 @@ export class Notes {
   format(): string {
     const lines = this.list().flatMap(({ text, objects }) => [
       `- ${text}${objects.length > 0 ? ':' : ''}`,
-      ...objects.slice(0, namesShown).map((name) => `    ${name}`),
-      ...(objects.length > namesShown ? [`    and ${objects.length - namesShown} more; -o json lists all`] : []),
+      ...objects.map((name) => `    ${name}`),
     ]);
     return lines.map((line) => `${escapeControls(line)}\n`).join('');
   }

@@ -3,10 +3,13 @@ import { copyJson } from '../../../daemon/apimachinery/json-value.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
-import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { type ClusterExport, type ResourceType, resourceName } from '../export-file.ts';
+import type { PersistentVolume, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes as nodeType } from '../../../daemon/apimachinery/types/resources.ts';
+import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import { isRbac, withRightsOfComponents } from '../rbac/policy.ts';
 import { isOfTraefikRelease } from '../traefik-need.ts';
 import { adapter } from './adapt.ts';
+import { runsOnClosedNode } from './closed-nodes.ts';
 import type { Notes } from './notes.ts';
 
 export interface TypedObject {
@@ -131,12 +134,14 @@ export function planObjects({ exported, moving, existing, skipped, nodes, notes 
       notes.add('The new cluster has its own of these, which stay as they are', one.object);
       return [];
     }
-    const object = copyJson(one.object);
+    const object = copyJson(isRbac(one.object) ? withRightsOfComponents(one.object) : one.object);
     if (object.metadata?.deletionTimestamp) notes.add('These were being deleted, but hold data, and are kept', object);
     for (const field of ['resourceVersion', 'selfLink', 'deletionTimestamp', 'deletionGracePeriodSeconds'] as const)
       delete object.metadata![field];
     if (isTaken) mergeNamespace(object, found);
     adapt(type, object);
+    if (resourceName(type) === 'pods' && runsOnClosedNode(one.object as Pod, objectsOf(exported, nodeType)))
+      (object as Pod).spec.nodeName ??= nodes.get((one.object as Pod).spec.nodeName ?? '');
     return [{ type, object }];
   });
   for (const { type, object } of planned) {

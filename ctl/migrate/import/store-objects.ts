@@ -1,9 +1,10 @@
 // Writes the planned objects to the held cluster, in an order in which each can be stored.
 import { setTimeout as delay } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
-import { isObject } from '../../../daemon/apimachinery/json-value.ts';
-import { own } from '../../../daemon/lib/own-keys.ts';
+import { equalJson } from '../../../daemon/apimachinery/json-value.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { showLine } from '../../output/progress.ts';
+import { differingFields } from '../edits/edited-fields.ts';
 import { resourceName } from '../export-file.ts';
 import type { Notes } from './notes.ts';
 import type { TypedObject } from './plan.ts';
@@ -22,15 +23,14 @@ const servedTimeoutMs = 30_000;
 const isRefusal = (error: unknown): boolean =>
   hasCode(error, status.INVALID_ARGUMENT, status.NOT_FOUND, status.PERMISSION_DENIED, status.UNKNOWN);
 
-/** The paths of the values that `stored` lacks. The API leaves out empty values, which are no loss. */
-function lostFields(sent: unknown, stored: unknown, path = ''): string[] {
-  const hasContent = (value: unknown): boolean =>
-    typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
-  if (stored === undefined || stored === null) return hasContent(sent) ? [path] : [];
-  if (Array.isArray(sent) && Array.isArray(stored))
-    return sent.flatMap((item, index) => lostFields(item, stored[index], `${path}[]`));
-  if (!isObject(sent) || !isObject(stored)) return [];
-  return Object.entries(sent).flatMap(([name, value]) => lostFields(value, own(stored, name), `${path}.${name}`));
+function noteChangedFields(object: KubernetesObject, stored: KubernetesObject, notes: Notes): void {
+  const sent = { ...object, status: undefined, metadata: { ...object.metadata, managedFields: undefined } };
+  const lost = differingFields(sent, stored, (_, value) => value !== undefined && value !== null);
+  for (const path of differingFields(sent, stored, equalJson))
+    notes.add(
+      `The field ${path} ${lost.includes(path) ? 'is unknown here, and was dropped' : 'has another value here'}`,
+      object,
+    );
 }
 
 async function storeAll(target: Target, objects: readonly TypedObject[], notes: Notes): Promise<Refusal[]> {
@@ -41,8 +41,7 @@ async function storeAll(target: Target, objects: readonly TypedObject[], notes: 
       const { type, object } = objects[next++]!;
       if (next % 100 === 0) showLine(`storing object ${next} of ${objects.length}`);
       try {
-        const lost = lostFields({ ...object, status: undefined }, await target.store(type, object));
-        for (const path of lost) notes.add(`The field ${path.slice(1)} is unknown here, and was dropped`, object);
+        noteChangedFields(object, await target.store(type, object), notes);
       } catch (error) {
         if (isRefusal(error)) refusals.push({ type, object, reason: (error as { details: string }).details });
         else {

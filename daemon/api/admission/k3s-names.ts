@@ -7,7 +7,7 @@ import { k3sNamesAdvice } from '../k3s-advice.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 
-const upgradeImage = /(^|\/)rancher\/k3s-upgrade([:@]|$)/;
+const upgradeImage = /(^|\/)k3s-upgrade([:@]|$)/;
 const noK3s = 'rancher/k3s-upgrade upgrades k3s, and this cluster is Balsa: delete its Plan, and see guide/upgrade.md';
 
 export function k3sNames(registry: () => Registry, isOn: boolean): AdmissionPlugin {

@@ -1,0 +1,119 @@
+// The commands that move a k3s cluster on its own machines, node by node.
+import { isNodeReady } from '../../../daemon/apimachinery/conditions.ts';
+import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { nodes, pods, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { groupBy } from '../../../daemon/lib/group-by.ts';
+import { httpsUrl } from '../../../daemon/lib/host-port.ts';
+import { parseIp } from '../../../daemon/lib/ip.ts';
+import { isServer, k3sArgsOf, k3sValuesOf } from '../export/settings.ts';
+import { type ClusterExport, objectsOf } from '../export-file.ts';
+
+export interface PlanStep {
+  readonly what: string;
+  /** The commands are run on each of these, one node after the other. */
+  readonly nodes: readonly string[];
+  /** For a shell, once the words in angle brackets are filled in. */
+  readonly commands: readonly string[];
+}
+
+/** Ansible roles have their own names for the unit, such as k3s-node. */
+const k3sUnits = "$(systemctl list-unit-files --no-legend 'k3s*.service' | cut -d' ' -f1)";
+const importCommand = 'sudo balsactl migrate import cluster.export';
+
+/** A node writes its own flags and addresses, so only a plain URL gets into a command. */
+const serverUrlOf = (node: Node): string | undefined =>
+  /^(https:\/\/([\w.-]+|\[[\da-f:]+\])(:\d+)?)\/?$/i.exec(k3sValuesOf(node, 'server', 's').at(-1) ?? '')?.[1];
+
+function apiUrlOf(server: Node): string {
+  const found = server.status?.addresses?.find(({ type, address }) => type === 'InternalIP' && parseIp(address));
+  const port = Number(k3sValuesOf(server, 'https-listen-port').at(-1)) || 6443;
+  return httpsUrl(found?.address ?? "<the first server's address>", port);
+}
+
+/** Such an address answers only after the import, which waits for the nodes. */
+function mayPodsHoldAddress(exported: ClusterExport): boolean {
+  const isApi = ({ port, targetPort }: { port: number; targetPort?: unknown }): boolean =>
+    [port, targetPort].includes(6443);
+  return (
+    objectsOf(exported, pods).some(
+      ({ spec }) =>
+        spec.hostNetwork &&
+        spec.containers.some(({ image = '' }) => /kube-vip|keepalived|kube-karp|haproxy/.test(image)),
+    ) || objectsOf(exported, services).some(({ spec }) => spec.type === 'LoadBalancer' && spec.ports?.some(isApi))
+  );
+}
+
+/** The first is Ready, and if possible the one that made the old cluster. */
+function inOrder(servers: readonly Node[]): Node[] {
+  const rank = (node: Node): string =>
+    [
+      !isNodeReady(node),
+      serverUrlOf(node) !== undefined,
+      !k3sArgsOf(node).includes('--cluster-init'),
+      node.metadata.creationTimestamp,
+    ].join();
+  return servers.toSorted((one, other) => rank(one).localeCompare(rank(other)));
+}
+
+/** An empty value overrides k3s's. The servers keep the objects themselves. */
+const withoutDatastore = (server: Node): string =>
+  k3sValuesOf(server, 'datastore-endpoint').length > 0 ? ' --datastore-endpoint=' : '';
+
+function joinSteps(role: string, first: Node, joining: readonly Node[], urlFor: (node: Node) => string): PlanStep[] {
+  if (joining.length === 0) return [];
+  const commandFor = (node: Node): string =>
+    `sudo balsactl install ${role} --server ${urlFor(node)} --token <${role} token>${withoutDatastore(node)}`;
+  return [
+    {
+      what: `Print the <${role} token>`,
+      nodes: [keyOf(first)],
+      commands: [`sudo balsactl token create --role ${role}`],
+    },
+    ...[...groupBy(joining, commandFor)].map(([command, alike]) => ({
+      what: `Join as ${role}`,
+      nodes: alike.map(keyOf),
+      commands: [command],
+    })),
+  ];
+}
+
+/** Stands for the servers that run with disable-agent, which have no Node. */
+const unlistedServer: Node = { metadata: { name: '<a server>' } } as Node;
+
+/** Empty for another distribution. */
+export function nodePlanOf(exported: ClusterExport): PlanStep[] {
+  if (exported.source.distribution !== 'k3s') return [];
+  const all = objectsOf(exported, nodes);
+  const [first = unlistedServer, ...listed] = inOrder(all.filter(isServer));
+  const servers = first === unlistedServer ? [{ ...first, metadata: { name: '<each other server>' } }] : listed;
+  const agents = all.filter((node) => !isServer(node));
+  const others = [...servers, ...agents].map(keyOf);
+  const onFirst = (what: string, ...commands: string[]): PlanStep => ({ what, nodes: [keyOf(first)], commands });
+  const isHeld = mayPodsHoldAddress(exported);
+  return [
+    onFirst('Export', 'sudo balsactl migrate export cluster.export'),
+    {
+      what: 'Stop k3s and its pods. Where k3s-killall.sh is missing, reboot instead',
+      nodes: [keyOf(first), ...others],
+      commands: [`sudo systemctl disable --now ${k3sUnits}`, 'sudo k3s-killall.sh'],
+    },
+    onFirst(
+      'Start the first server, which joins no other',
+      `sudo balsactl install server --server=${withoutDatastore(first)}`,
+    ),
+    ...joinSteps('server', first, servers, () => apiUrlOf(first)),
+    ...joinSteps('agent', first, agents, (agent) => (isHeld ? undefined : serverUrlOf(agent)) ?? apiUrlOf(first)),
+    ...(others.length === 0
+      ? [onFirst('Import, and compare the clusters', importCommand, 'sudo balsactl status')]
+      : [
+          onFirst('Import. It exits with 1 while pods wait for the next step', `${importCommand} --timeout 1s`),
+          {
+            what: `Copy volumes and images. <admin.kubeconfig> is a copy of /var/lib/balsa/admin.kubeconfig of ${keyOf(first)}; delete the copy afterwards`,
+            nodes: others,
+            commands: ['sudo balsactl --kubeconfig <admin.kubeconfig> migrate volumes'],
+          },
+          onFirst('Wait for the pods, and compare the clusters', importCommand, 'sudo balsactl status'),
+        ]),
+  ];
+}

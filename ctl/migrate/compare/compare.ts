@@ -1,0 +1,156 @@
+// The end of an import: compares the new cluster with the export.
+import { setTimeout as delay } from 'node:timers/promises';
+import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import {
+  clusterrolebindings,
+  clusterroles,
+  nodes,
+  rolebindings,
+  roles,
+} from '../../../daemon/apimachinery/types/resources.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { groupBy } from '../../../daemon/lib/group-by.ts';
+import { showLine } from '../../output/progress.ts';
+import { describeObject, type Survey } from '../check/finding.ts';
+import { findingsOf } from '../check/report.ts';
+import { isUsersStaticPod } from '../check/survey.ts';
+import { objectsOf } from '../export-file.ts';
+import { successionsOf } from '../import/nodes.ts';
+import type { TypedObject } from '../import/plan.ts';
+import type { Target } from '../import/target.ts';
+import { describeSettings } from '../node-settings.ts';
+import { accessChanges, expectedPolicyOf, oldPolicyOf } from '../rbac/access.ts';
+import { policyOf, type RbacObject } from '../rbac/policy.ts';
+import { mapNodes } from '../volumes/node-names.ts';
+import { healthLost, wasReady } from './health.ts';
+
+export interface Difference {
+  readonly text: string;
+  /** The user was told of its cause, or may have made it since an earlier run. */
+  readonly isExpected: boolean;
+}
+
+export interface Comparison {
+  readonly target: Target;
+  readonly survey: Survey;
+  /** Undefined if an earlier run has stored the objects. */
+  readonly stored: readonly TypedObject[] | undefined;
+  /** The pairs of `--node`. */
+  readonly nodePairs: readonly string[] | undefined;
+  /** For pods to become ready. */
+  readonly timeoutMs: number;
+}
+
+const pollMs = 2000;
+
+type Judged = TypedObject & { readonly fault: string };
+
+/** Lists each type once, and returns the objects with which `faultOf` finds fault. */
+async function judge(
+  target: Target,
+  objects: readonly TypedObject[],
+  faultOf: (old: TypedObject, now: KubernetesObject | undefined) => string | undefined,
+): Promise<Judged[]> {
+  const judged: Judged[] = [];
+  for (const [type, ofType] of groupBy(objects, (one) => one.type)) {
+    // A conversion webhook may not run yet.
+    const found = await target.list(type).then((all) => new Map(all.map((one) => [keyOf(one), one])), errorMessage);
+    for (const old of ofType) {
+      const fault = typeof found === 'string' ? `cannot be read: ${found}` : faultOf(old, found.get(keyOf(old.object)));
+      if (fault !== undefined) judged.push({ ...old, fault });
+    }
+  }
+  return judged;
+}
+
+const textOf = ({ object, fault }: Judged): string => `${describeObject(object)} ${fault}`;
+
+async function healthDifferences(
+  { target, survey, timeoutMs }: Comparison,
+  successors: ReadonlyMap<string, string>,
+): Promise<Difference[]> {
+  const isStillHere = (node = ''): boolean => successors.get(node) === node;
+  const missingNodes = objectsOf(survey.exported, nodes).length - new Set(successors.values()).size;
+  const isStatic = (object: KubernetesObject): boolean => object.kind === 'Pod' && isUsersStaticPod(object as Pod);
+  const told = findingsOf(survey).flatMap(({ severity, subjects }) => (severity === 'fails' ? subjects : []));
+  const isExpected = ({ object }: TypedObject): boolean =>
+    told.some((line) => line.startsWith(`${describeObject(object)}:`));
+  let watched: readonly TypedObject[] = survey.fates.objects.filter(({ type, object, fate }) => {
+    const node = isStatic(object)
+      ? (object as Pod).spec.nodeName
+      : type.resource === 'nodes'
+        ? keyOf(object)
+        : undefined;
+    return (fate.is === 'moves' || isStillHere(node)) && wasReady(type, object);
+  });
+  for (const since = performance.now(); ; await delay(pollMs)) {
+    const unready = await judge(target, watched, ({ type, object }, now) => {
+      if (now !== undefined) return healthLost(type, object, now, missingNodes);
+      return isStatic(object) ? 'was a static pod, and does not run' : undefined;
+    });
+    const awaited = unready.filter((one) => !isExpected(one));
+    const isOver = awaited.length === 0 || performance.now() - since >= timeoutMs;
+    showLine(isOver ? '' : `waiting until ${awaited.length} objects are as ready as they were`);
+    if (isOver) return unready.map((one) => ({ text: textOf(one), isExpected: isExpected(one) }));
+    watched = unready;
+  }
+}
+
+/** Controllers delete these in the ordinary course of things. A claim or a Secret holds data, whoever controls it. */
+const comesAndGoes = ({ type, object }: TypedObject): boolean =>
+  /^(Pod|Job|Endpoints|EndpointSlice)$/.test(type.kind) ||
+  (controllerOf(object) !== undefined && !/^(PersistentVolume|Secret)/.test(type.kind));
+
+async function missingObjects({ target, survey, stored }: Comparison): Promise<Difference[]> {
+  const moved = stored ?? survey.fates.objects.filter(({ fate }) => fate.is === 'moves');
+  const lasting = moved.filter((one) => !comesAndGoes(one));
+  const missing = await judge(target, lasting, (_, now) => (now === undefined ? 'is missing' : undefined));
+  return missing.map((one) => ({ text: textOf(one), isExpected: stored === undefined }));
+}
+
+/** A binding that only the new cluster has is its administrator's. */
+async function accessDifferences({ target, survey: { fates } }: Comparison): Promise<Difference[]> {
+  const [old, expected, found] = [oldPolicyOf(fates), expectedPolicyOf(fates), [] as RbacObject[]];
+  for (const type of [clusterroles, roles, clusterrolebindings, rolebindings])
+    for (const object of await target.list(type)) found.push({ ...object, kind: type.kind });
+  const counts = (one: RbacObject): boolean =>
+    one.roleRef === undefined || old.has(describeObject(one)) || expected.has(describeObject(one));
+  const told = new Set(accessChanges(fates, expected));
+  return accessChanges(fates, policyOf(found.filter(counts)))
+    .filter((text) => !told.has(text))
+    .map((text) => ({ text, isExpected: false }));
+}
+
+async function nodeDifferences(
+  { target, survey, stored }: Comparison,
+  successors: ReadonlyMap<string, string>,
+): Promise<Difference[]> {
+  return (await successionsOf(target, survey, successors)).flatMap(({ old, node, missing }) => {
+    if (node === undefined) return { text: `${describeObject(old)} has no successor`, isExpected: true };
+    // Programs on a node keep their state in its annotations, and the import has named each label with another value.
+    const isLost =
+      missing.unschedulable ||
+      Object.keys(missing.labels).some((key) => !Object.hasOwn(node.metadata.labels ?? {}, key));
+    const lacking = describeSettings(missing).join(', ');
+    return lacking === ''
+      ? []
+      : { text: `Node ${node.metadata.name} lacks: ${lacking}`, isExpected: stored === undefined || !isLost };
+  });
+}
+
+/** Waits until all that was ready is ready again, or until the timeout. */
+export async function compareWithExport(comparison: Comparison): Promise<Difference[]> {
+  const { target, survey, nodePairs } = comparison;
+  const oldNames = objectsOf(survey.exported, nodes).map(keyOf);
+  const ofKnownNodes = nodePairs?.filter((pair) => oldNames.includes(pair.replace(/=.*/, '')));
+  const successors = mapNodes(oldNames, (await target.list<Node>(nodes)).map(keyOf), ofKnownNodes);
+  return [
+    ...(await healthDifferences(comparison, successors)),
+    ...(await missingObjects(comparison)),
+    ...(await accessDifferences(comparison)),
+    ...(await nodeDifferences(comparison, successors)),
+  ];
+}

@@ -1,0 +1,73 @@
+// The fields that users have changed in an object of the distribution. docs/internals/migration.md says how they are known.
+import { gunzipSync } from 'node:zlib';
+import { type FieldSet, pathsOf } from '../../../daemon/api/patch/field-set.ts';
+import { isObject } from '../../../daemon/apimachinery/json-value.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { own } from '../../../daemon/lib/own-keys.ts';
+
+/** k3s's controllers are `<controller>@<node>`. */
+const distributionManagers =
+  /^(k3s(-.*)?|.*@.*|k0s|kubeadm|kubelite|kubelet|kube-(apiserver|controller-manager|scheduler)|clusterrole-aggregation-controller|api-priority-and-fairness-.*|helm(_v3)?)$/i;
+const recordAnnotations =
+  /^metadata\.annotations\.(kubectl\.kubernetes\.io|objectset\.rio\.cattle\.io)\/|\/restartedAt$/;
+const appliedAnnotation = 'objectset.rio.cattle.io/applied';
+/** k3s shortens longer strings in that annotation. */
+const appliedStringLength = 64;
+const maxAppliedBytes = 4 << 20;
+
+/** The fields that a manager other than the distribution has written last. */
+export function fieldsOfUsers({ metadata }: KubernetesObject): string[] {
+  return (metadata?.managedFields ?? [])
+    .filter(({ manager = '' }) => !distributionManagers.test(manager))
+    .flatMap(({ fieldsV1 }) => pathsOf((fieldsV1 ?? {}) as FieldSet))
+    .map((path) => path.slice(1))
+    .filter((path) => !/metadata(\.annotations|\.labels)?$/.test(path) && !recordAnnotations.test(path));
+}
+
+const hasContent = (value: unknown): boolean =>
+  typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
+
+/** The paths of the values that `actual` lacks, or has otherwise. The API leaves out empty values, and adds defaults. */
+export function differingFields(
+  wanted: unknown,
+  actual: unknown,
+  isSame: (wanted: unknown, actual: unknown) => boolean,
+  path = '',
+): string[] {
+  if (!hasContent(wanted)) return [];
+  if (Array.isArray(wanted) && Array.isArray(actual))
+    return wanted.flatMap((item, index) => differingFields(item, actual[index], isSame, `${path}[]`));
+  if (isObject(wanted) && isObject(actual))
+    return Object.keys(wanted).flatMap((name) =>
+      differingFields(wanted[name], own(actual, name), isSame, `${path}.${name}`),
+    );
+  return isSame(wanted, actual) ? [] : [path.slice(1)];
+}
+
+const isAsApplied = (applied: unknown, actual: unknown): boolean =>
+  actual !== undefined &&
+  String(applied).slice(0, appliedStringLength) === String(actual).slice(0, appliedStringLength);
+
+/** A removed field has no manager, but k3s records what it has applied. */
+function fieldsNotAsApplied(object: KubernetesObject): string[] {
+  const record = object.metadata?.annotations?.[appliedAnnotation];
+  if (record === undefined) return [];
+  try {
+    const text = gunzipSync(Buffer.from(record, 'base64'), { maxOutputLength: maxAppliedBytes }).toString();
+    const { apiVersion: _, status: __, stringData: ___, metadata, ...applied } = JSON.parse(text);
+    const marks = { labels: metadata?.labels, annotations: metadata?.annotations };
+    return differingFields({ ...applied, metadata: marks }, object, isAsApplied);
+  } catch {
+    return ["any field, since k3s's record of this object cannot be read"];
+  }
+}
+
+/** Such as `spec.replicas`. A field stands for those below it. */
+export function editedFields(object: KubernetesObject): string[] {
+  const paths = [...new Set([...fieldsOfUsers(object), ...fieldsNotAsApplied(object)])].filter(
+    (path) => !/^status\b/.test(path) && !recordAnnotations.test(path),
+  );
+  const isBelow = (path: string, other: string): boolean =>
+    path.startsWith(`${other}.`) || path.startsWith(`${other}[`);
+  return paths.filter((path) => !paths.some((other) => isBelow(path, other)));
+}

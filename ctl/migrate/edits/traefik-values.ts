@@ -1,0 +1,26 @@
+// Whether k3s's traefik.yaml was edited. k3s applies such an edit as its own, so only the content tells.
+import { parseDocument } from 'yaml';
+import type { HelmChart } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { isObject } from '../../../daemon/apimachinery/json-value.ts';
+
+/** The values that releases of k3s have shipped, as `<path>=<value>`. */
+const shipped = [
+  /^(deployment\.)?podAnnotations\.prometheus\.io\/(port=8082|scrape=true)$/,
+  /^(rbac|ports\.websecure\.tls|providers\.kubernetesIngress\.publishedService)\.enabled=true$/,
+  /^(priorityClassName=system-cluster-critical|service\.(spec\.)?ipFamilyPolicy=PreferDualStack)$/,
+  /^(image\.(name|repository)=.*rancher\/.*|(image\.(tag|registry)|global\.systemDefaultRegistry)=.*)$/,
+  /^tolerations\.(key=(CriticalAddonsOnly|node-role\.kubernetes\.io\/(control-plane|master))|operator=Exists|effect=NoSchedule)$/,
+];
+
+function settingsOf(value: unknown, path: readonly string[] = []): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => settingsOf(item, path));
+  if (isObject(value)) return Object.entries(value).flatMap(([key, item]) => settingsOf(item, [...path, key]));
+  return path.length === 0 ? [] : [`${path.join('.')}=${value}`];
+}
+
+export function hasEditedValues({ spec = {} }: HelmChart): boolean {
+  const content = parseDocument(spec.valuesContent ?? '');
+  if (content.errors.length > 0 || spec.repo || spec.chartContent || spec.valuesSecrets?.length) return true;
+  const settings = settingsOf([content.toJS(), spec.set, (spec as { values?: unknown }).values]);
+  return settings.some((setting) => !shipped.some((form) => form.test(setting)));
+}

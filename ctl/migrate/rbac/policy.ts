@@ -1,0 +1,81 @@
+// Roles and bindings: Balsa's defaults, and which of the old cluster's defaults take their place.
+import { autoUpdate, bindingObject, roleObject } from '../../../daemon/api/authorization/default-objects.ts';
+import * as defaults from '../../../daemon/api/authorization/default-roles.ts';
+import { uncovered } from '../../../daemon/api/authorization/policy-rule.ts';
+import { equalJson } from '../../../daemon/apimachinery/json-value.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { ClusterRole, RoleBinding, Subject } from '../../../daemon/apimachinery/types/rbac-v1.ts';
+import { editedFields } from '../edits/edited-fields.ts';
+import { describeObject } from '../export-file.ts';
+
+/** A role or a binding, with its `kind`. */
+export type RbacObject = KubernetesObject &
+  Partial<Pick<ClusterRole, 'rules' | 'aggregationRule'> & Pick<RoleBinding, 'roleRef' | 'subjects'>>;
+/** By `describeObject`. */
+export type Policy = ReadonlyMap<string, RbacObject>;
+
+export const isRbac = ({ apiVersion = '' }: KubernetesObject): boolean =>
+  apiVersion.startsWith('rbac.authorization.k8s.io/');
+
+/** A later object replaces an earlier one of its name. */
+export const policyOf = (objects: readonly RbacObject[]): Policy =>
+  new Map(objects.map((object) => [describeObject(object), object]));
+
+let builtDefaults: Policy | undefined;
+export function defaultPolicy(): Policy {
+  builtDefaults ??= policyOf([
+    ...defaults.clusterRoles.map((role) => ({ ...roleObject(role), kind: 'ClusterRole' })),
+    ...defaults.roles.map((role) => ({ ...roleObject(role), kind: 'Role' })),
+    ...defaults.clusterRoleBindings.map((binding) => ({ ...bindingObject(binding), kind: 'ClusterRoleBinding' })),
+    ...defaults.roleBindings.map((binding) => ({ ...bindingObject(binding), kind: 'RoleBinding' })),
+  ]);
+  return builtDefaults;
+}
+
+export const roleNameOf = ({ metadata, roleRef }: RbacObject): string =>
+  `${roleRef?.kind} ${roleRef?.kind === 'Role' ? `${metadata?.namespace}/` : ''}${roleRef?.name}`;
+
+/** Such as `User jane` or `ServiceAccount shop/web`. */
+export const subjectsOf = ({ metadata, subjects }: RbacObject): string[] =>
+  (subjects ?? []).map(({ kind, name, namespace = metadata?.namespace }: Subject) =>
+    kind === 'ServiceAccount'
+      ? `${kind} ${namespace}/${name}`
+      : `${kind} ${name}`.replace(/^User system:serviceaccount:([^:]+):/, 'ServiceAccount $1/'),
+  );
+
+/** The roles and bindings of components, which differ between releases, and from Balsa's. */
+export const isOfComponent = ({ metadata }: KubernetesObject): boolean =>
+  /^(system:(controller:.*|:.*|kube-(scheduler|controller-manager)|volume-scheduler|node|node-proxier|coredns|balsa-.*)|kubeadm:.*)$/.test(
+    metadata?.name ?? '',
+  );
+
+export const isComponent = (subject: string): boolean =>
+  /^(User (system:(kube-(proxy|scheduler|controller-manager)|k3s-controller|apiserver)|k3s-cloud-controller-manager|kube-apiserver(-kubelet-client)?)|Group system:(nodes|bootstrappers.*))$/.test(
+    subject,
+  );
+
+/** kube-apiserver becomes the manager of an edited list when a later release adds to it, so the content is compared too. */
+export function isEditedRbac(object: RbacObject): boolean {
+  if (editedFields(object).length > 0 || object.metadata?.annotations?.[autoUpdate] === 'false') return true;
+  const subjects = subjectsOf(object).sort();
+  if (object.metadata?.labels?.['kubernetes.io/bootstrapping'] !== 'rbac-defaults') return false;
+  if (isOfComponent(object))
+    return subjects.some((subject) => !isComponent(subject) && !subject.startsWith('ServiceAccount kube-system/'));
+  const ours = defaultPolicy().get(describeObject(object));
+  if (ours === undefined || !equalJson(subjects, subjectsOf(ours).sort())) return true;
+  if (!equalJson(object.aggregationRule, ours.aggregationRule)) return true;
+  if (!equalJson(object.metadata.labels, ours.metadata?.labels)) return true;
+  const rules = object.rules ?? [];
+  const isEmptied = rules.length === 0 && ours.rules !== undefined;
+  return object.aggregationRule === undefined && (isEmptied || uncovered(ours.rules ?? [], rules).length > 0);
+}
+
+/** Balsa's components run under the default roles and bindings, so those keep what Balsa's have. */
+export function withRightsOfComponents(object: RbacObject): RbacObject {
+  const ours = isOfComponent(object) ? defaultPolicy().get(describeObject(object)) : undefined;
+  if (ours === undefined) return object;
+  const rules = uncovered(object.rules ?? [], ours.rules ?? []);
+  const subjects = (ours.subjects ?? []).filter((_, index) => !subjectsOf(object).includes(subjectsOf(ours)[index]!));
+  if (rules.length > 0) return { ...object, rules: [...(object.rules ?? []), ...rules] };
+  return subjects.length > 0 ? { ...object, subjects: [...(object.subjects ?? []), ...subjects] } : object;
+}
