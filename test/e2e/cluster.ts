@@ -26,18 +26,18 @@ export async function startCluster(
   let first: NodeHost | undefined;
   for (const [i, role] of rolesOf(part).entries()) {
     const name = `node-${i + 1}`;
-    const flags = [`--private-registry=${registriesFile}`, ...nodeFlags];
-    if (role === 'server') flags.push('--role=server,agent', ...serverFlags);
+    const flags = role === 'server' ? [] : [`--private-registry=${registriesFile}`, ...nodeFlags];
+    if (role !== 'agent') flags.push(`--role=${role}`, ...serverFlags);
     if (first)
       flags.push(
         `--join=${first.address}`,
-        `--token=${await first.sh(`balsactl token create --role=${role} 2>/dev/null`)}`,
+        `--token=${await first.sh(`balsactl token create --role=${role.split(',')[0]} 2>/dev/null`)}`,
       );
     const host = await hosts.start(name, flags, files);
     scope.teardown(async () => writeFileSync(join(out, `${name}.log`), await host.log().catch(String)));
     await eventually(
       `${name} is Ready`,
-      async () => assert.match(await host.log(), /is Ready after/) ?? true,
+      async () => assert.match(await host.log(), /is Ready after|is serving/) ?? true,
       startTimeoutMs,
       1000,
     );

@@ -54,7 +54,7 @@ function suiteCommand(): string[] {
     ...[...skipped.map((pattern) => `--skip=${pattern}`), `--output-dir=${out}`, '--json-report=report.json'],
     ...[execFileSync('which', ['e2e.test'], { encoding: 'utf8' }).trim(), '--'],
     ...['--provider=skeleton', `--kubeconfig=${kubeconfig}`, `--report-dir=${out}`, '--disable-log-dump'],
-    `--num-nodes=${rolesOf(part).length}`,
+    `--num-nodes=${rolesOf(part).filter((role) => role !== 'server').length}`,
     ...(part.storageParameters ? storageDriverFlags(scratch, part.storageParameters) : []),
   ];
 }

@@ -9,15 +9,15 @@ export interface Part {
   readonly skip?: RegExp;
   /** Default: namespaces. */
   readonly hosts?: 'namespaces' | 'containers' | 'debian';
-  /** Servers run pods too. Default: a server and an agent. */
-  readonly roles?: readonly ('server' | 'agent')[];
+  /** For `--role`. Default: a server that runs pods, and an agent. */
+  readonly roles?: readonly ('server,agent' | 'server' | 'agent')[];
   readonly nodeFlags?: readonly string[];
   readonly serverFlags?: readonly string[];
   /** The parameters of a local-path StorageClass for the storage suites. */
   readonly storageParameters?: Readonly<Record<string, string>>;
 }
 
-export const rolesOf = ({ roles = ['server', 'agent'] }: Part): Part['roles'] => roles;
+export const rolesOf = ({ roles = ['server,agent', 'agent'] }: Part): Part['roles'] => roles;
 
 const feature = (...names: string[]): string => `Feature: containsAny {${names}} && Feature: isSubsetOf {${names}}`;
 /** Tests without a feature's label, or with that of a feature that every cluster has. */
@@ -30,10 +30,13 @@ const storage = { labels: 'Feature: isEmpty', focus: /External Storage/ };
 
 export const parts: Readonly<Record<string, Part>> = {
   conformance: { labels: 'Conformance' },
-  'conformance-three-servers': { labels: 'Conformance', roles: ['server', 'server', 'server', 'agent'] },
+  'conformance-three-servers': {
+    labels: 'Conformance',
+    roles: ['server,agent', 'server,agent', 'server,agent', 'agent'],
+  },
   'conformance-container': { labels: 'Conformance', hosts: 'containers' },
   iptables: { labels: network, nodeFlags: ['--proxy-mode=iptables'] },
-  ipvs: { labels: network, nodeFlags: ['--proxy-mode=ipvs'], hosts: 'debian' },
+  ipvs: { labels: network, nodeFlags: ['--proxy-mode=ipvs'], hosts: 'debian', roles: ['server', 'agent', 'agent'] },
   default: { labels: `!Conformance && ${onByDefault}`, skip: /CSI Mock|\[Driver: / },
   'in-tree-volumes': { labels: 'Feature: isEmpty', focus: /In-tree Volumes/ },
   'network-policy': { labels: feature('NetworkPolicy') },
@@ -56,7 +59,7 @@ export const parts: Readonly<Record<string, Part>> = {
     labels: onByDefault,
     focus: /NodeConformance|InPlace Resize|Pod Level Resources|\[sig-node\].*evicted/,
     hosts: 'debian',
-    roles: ['server'],
+    roles: ['server', 'agent'],
   },
 };
 

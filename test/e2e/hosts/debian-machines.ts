@@ -1,24 +1,37 @@
-// The Debian package on emulated machines with systemd, cgroup v2 and IPVS.
+// The Debian package on emulated machines with systemd, cgroup v2 and IPVS. A server without pods runs in namespaces, where it is far faster.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { buildPackage, imageFor } from '../../debian/package.ts';
 import { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 import { type CreateHosts, networkPrefix } from './hosts.ts';
+import { namespaceHosts } from './namespaces.ts';
 import { createNetwork } from './network.ts';
+
+/** An emulator is slowest at timers, at clearing memory, and at code that has moved. */
+const kernelOptions = ['highres=off', 'tsc=reliable', 'transparent_hugepage=madvise', 'init_on_alloc=0', 'norandmaps'];
+/** At each switch between processes, it has to look up their translated code again. */
+const longTimeSlices = `cd /sys/kernel/debug/sched
+echo NO_WAKEUP_PREEMPTION > features
+echo 40000000 > min_granularity_ns
+echo 200000000 > latency_ns`;
 
 export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPackage()) => {
   const image = imageFor(archive);
-  const { wires, plug } = createNetwork(scope);
+  const network = createNetwork(scope);
+  const { wires } = network;
+  const native = await namespaceHosts(scope, scratch, undefined, network);
   let count = 0;
   return {
-    client: await plug('client'),
+    client: native.client,
     async start(name, flags, files) {
+      if (flags.includes('--role=server')) return native.start(name, flags, files);
       const [tap, address] = [`e2e${process.pid}-${++count}`, `${networkPrefix}.${10 + count}`];
-      const machine = await QemuMachine.start(name, image, scratch, tap);
+      const machine = await QemuMachine.start(name, image, scratch, tap, kernelOptions);
       scope.teardown(async () => machine.destroy());
       await machine.booted();
       execFileSync('ip', ['link', 'set', tap, 'netns', wires.name]);
       execFileSync('ip', ['-n', wires.name, 'link', 'set', tap, 'master', 'br0', 'up']);
+      await machine.sh(longTimeSlices);
       await machine.upload(readFileSync(archive), '/tmp/balsa.deb');
       for (const [path, text] of Object.entries(files))
         await machine.sh(`echo '${text}' | install -D /dev/stdin ${path}`);

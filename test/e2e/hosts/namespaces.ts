@@ -8,8 +8,8 @@ import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { NamespaceMachine } from '../../harness/machines/machine.ts';
 import { makeCgroups, removeCgroup, weighAsHost } from '../../harness/own-cgroups.ts';
-import { eventually, programsIn } from '../../harness/test-node.ts';
-import { type CreateHosts, networkPrefix } from './hosts.ts';
+import { eventually, programsIn, type Teardown } from '../../harness/test-node.ts';
+import { type Hosts, networkPrefix } from './hosts.ts';
 import { createNetwork } from './network.ts';
 
 /** Runs in the host's directory. The shell stays as process 1, to reap orphans. */
@@ -33,7 +33,12 @@ cd /
 
 const kinds = ['mount', 'uts', 'ipc', 'pid'];
 
-export const namespaceHosts: CreateHosts = async (scope, scratch, dist = join(projectRoot, 'dist')) => {
+export async function namespaceHosts(
+  scope: Teardown,
+  scratch: string,
+  dist = join(projectRoot, 'dist'),
+  { plug } = createNetwork(scope),
+): Promise<Hosts> {
   const stack = await shippedStack();
   const shippedBin = stack.PATH.split(':')[0];
   const env = {
@@ -42,7 +47,6 @@ export const namespaceHosts: CreateHosts = async (scope, scratch, dist = join(pr
     PROJECT: projectRoot,
     DIST: resolve(dist, '..'),
   };
-  const { plug } = createNetwork(scope);
   return {
     client: await plug('client'),
     async start(name, flags, given) {
@@ -84,4 +88,4 @@ export const namespaceHosts: CreateHosts = async (scope, scratch, dist = join(pr
       };
     },
   };
-};
+}

@@ -40,7 +40,14 @@ export class QemuMachine extends Machine {
   readonly #disk: string;
   #qemu: ChildProcess;
 
-  private constructor(name: string, image: Image, directory: string, ports: readonly [number, number], link: string) {
+  private constructor(
+    name: string,
+    image: Image,
+    directory: string,
+    ports: readonly [number, number],
+    link: string,
+    moreKernelOptions: readonly string[],
+  ) {
     super(name);
     [this.sshPort, this.apiPort] = ports;
     this.#image = image;
@@ -48,7 +55,7 @@ export class QemuMachine extends Machine {
     this.#link = link;
     this.#disk = join(directory, `${name}.disk`);
     execFileSync('cp', ['--sparse=always', image.disk, this.#disk]);
-    this.#qemu = this.#powerOn([]);
+    this.#qemu = this.#powerOn(moreKernelOptions);
   }
 
   #powerOn(moreKernelOptions: readonly string[]): ChildProcess {
@@ -79,9 +86,15 @@ export class QemuMachine extends Machine {
   }
 
   /** `link`: a multicast address and port of the loopback interface that stands for a cable, or the name for a new tap device. */
-  static async start(name: string, image: Image, directory: string, link: string): Promise<QemuMachine> {
+  static async start(
+    name: string,
+    image: Image,
+    directory: string,
+    link: string,
+    moreKernelOptions: readonly string[] = [],
+  ): Promise<QemuMachine> {
     mkdirSync(directory, { recursive: true });
-    return new QemuMachine(name, image, directory, (await freePorts(2)) as [number, number], link);
+    return new QemuMachine(name, image, directory, (await freePorts(2)) as [number, number], link, moreKernelOptions);
   }
 
   get console(): string {
