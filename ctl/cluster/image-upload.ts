@@ -21,8 +21,8 @@ export interface Upload {
   cancel(): void;
 }
 
-/** `name`: for the archive's one image, or empty. */
-export type StartUpload = (node: string, name: string) => Upload;
+/** `name`: for the archive's one image, or empty. `grants`: see images.proto. */
+export type StartUpload = (node: string, name: string, grants?: string[]) => Upload;
 
 type ApiServer = Pick<HttpRequest, 'host' | 'port' | 'agent'>;
 
@@ -30,20 +30,21 @@ const probeTimeoutMs = 3000;
 /** As gRPC waits before it also tries the next address. */
 const nextServerMs = 250;
 
-function throughControlApi(client: ImagesClient, node: string, name: string): Upload {
+function throughControlApi(client: ImagesClient, node: string, name: string, grants: string[]): Upload {
   const stream = client.import();
-  stream.write({ node, name, chunk: Buffer.alloc(0) });
+  stream.write({ node, name, grants, chunk: Buffer.alloc(0) });
   return {
     answer: new Promise((resolve, reject) => stream.on('data', resolve).on('error', reject)),
-    write: (chunk, done) => stream.write({ node: '', name: '', chunk }, done),
+    write: (chunk, done) => stream.write({ node: '', name: '', grants: [], chunk }, done),
     end: () => stream.end(),
     cancel: () => stream.cancel(),
   };
 }
 
-function throughApiServer(server: ApiServer, node: string, name: string): Upload {
+function throughApiServer(server: ApiServer, node: string, name: string, grants: string[]): Upload {
   let request: ReturnType<typeof openRequest> | undefined;
-  const query = name === '' ? '' : `?${new URLSearchParams({ name })}`;
+  const given = Object.entries({ name, grants: grants.join() }).filter(([, value]) => value !== '');
+  const query = given.length === 0 ? '' : `?${new URLSearchParams(given)}`;
   const post = (path: string): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       const headers = { accept: 'application/json', 'user-agent': 'balsactl' };
@@ -94,5 +95,26 @@ async function findApiServer(flags: ConnectionFlags): Promise<ApiServer | undefi
 /** Prefers the API server's own port: relaying through the control API takes several times the CPU time. */
 export async function chooseUploadRoute(flags: ConnectionFlags, client: ImagesClient): Promise<StartUpload> {
   const server = await findApiServer(flags);
-  return (node, name) => (server ? throughApiServer(server, node, name) : throughControlApi(client, node, name));
+  return (node, name, grants = []) =>
+    server ? throughApiServer(server, node, name, grants) : throughControlApi(client, node, name, grants);
+}
+
+/** Adds a write that can be awaited, and that ends with the node's answer at the latest. */
+export function paced(upload: Upload) {
+  let isOver = false;
+  let wake: (() => void) | undefined;
+  return {
+    ...upload,
+    answer: upload.answer.finally(() => {
+      isOver = true;
+      wake?.();
+    }),
+    isOver: (): boolean => isOver,
+    send: (chunk: Buffer): Promise<void> =>
+      new Promise((resolve) => {
+        wake = resolve;
+        if (isOver) resolve();
+        else upload.write(chunk, resolve);
+      }),
+  };
 }

@@ -9,7 +9,7 @@ import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/g
 import { call, withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
-import { chooseUploadRoute, type StartUpload, type Upload } from '../cluster/image-upload.ts';
+import { chooseUploadRoute, paced, type StartUpload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
@@ -66,26 +66,6 @@ async function withNodes(
   const nodes = await chosenNodes(program, flags);
   const client = connect(program.opts<ConnectionFlags>(), ImagesClient);
   await work(client, nodes).finally(() => client.close());
-}
-
-/** Adds a write that can be awaited, and that ends with the node's answer at the latest. */
-function paced(upload: Upload) {
-  let isOver = false;
-  let wake: (() => void) | undefined;
-  return {
-    ...upload,
-    answer: upload.answer.finally(() => {
-      isOver = true;
-      wake?.();
-    }),
-    isOver: (): boolean => isOver,
-    send: (chunk: Buffer): Promise<void> =>
-      new Promise((resolve) => {
-        wake = resolve;
-        if (isOver) resolve();
-        else upload.write(chunk, resolve);
-      }),
-  };
 }
 
 /** Reads the archive once, and sends it to all nodes at the pace of the slowest. */

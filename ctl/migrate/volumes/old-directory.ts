@@ -19,7 +19,7 @@ export interface FoundDirectory {
   readonly wrap: Wrap;
 }
 
-function ifAbsent(error: NodeJS.ErrnoException): undefined {
+export function ifAbsent(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
 }
 

@@ -23,6 +23,7 @@ interface KubeletImage {
 
 interface KubeletAnswer {
   readonly images?: readonly KubeletImage[];
+  readonly supportsGrants?: boolean;
   readonly error?: string;
   readonly code?: number;
 }
@@ -45,9 +46,10 @@ export async function askKubelet(node: string, send: (path: string) => Promise<R
       throw apiError('BadRequest', "this node's balsad is too old to manage images: upgrade it");
     throw error;
   });
-  const { images = [], code, error } = JSON.parse(await firstLine(body)) as KubeletAnswer;
+  const { images = [], supportsGrants = false, code, error } = JSON.parse(await firstLine(body)) as KubeletAnswer;
   if (error !== undefined) throw apiError('', error, undefined, code);
   return {
+    supportsGrants,
     images: images.map(({ name, id = '', bytes = 0, isImported = false }) => ({
       name,
       id,
@@ -82,14 +84,15 @@ export async function importImages(
   const messages: AsyncIterableIterator<ImportImagesRequest> = call.iterator({ destroyOnReturn: false });
   const first = await messages.next();
   if (first.done === true) throw apiError('BadRequest', 'the first message must name the node');
-  const { node, name, chunk } = first.value;
+  const { node, name, grants, chunk } = first.value;
   async function* chunks(): AsyncIterable<Buffer> {
     yield chunk;
     for await (const message of messages) yield message.chunk;
   }
   const upload = Readable.from(chunks(), { objectMode: false });
   try {
-    const request = { method: 'POST', query: { name: name || undefined }, upload, signal: ended.signal } as const;
+    const query = { name: name || undefined, grants: grants.join() || undefined };
+    const request = { method: 'POST', query, upload, signal: ended.signal } as const;
     call.write(await askKubelet(node, (path) => caller.stream({ ...request, path })));
   } finally {
     // An upload that was refused before its end.

@@ -25,6 +25,7 @@ import type { ContainerdStore } from '../images/containerd-store.ts';
 import { createImageManager, type ImageManager } from '../images/image-manager.ts';
 import { ImportedImages, importRecordFile } from '../images/imported-images.ts';
 import { createNodeCredentials } from '../images/node-credentials.ts';
+import { PullRecords } from '../images/pull-records.ts';
 import { allocate, type NodeAllocation } from '../node/allocatable.ts';
 import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
@@ -100,7 +101,9 @@ function createImageParts(
   { sources, events, onImport }: ImageSources,
   { options, settings }: KubeletComponentContext,
 ): ImageParts {
+  const pullRecords = new PullRecords(join(pathsOf(options).root, 'image-pulls'), runtime);
   const importedImages = new ImportedImages({
+    pullRecords,
     runtime,
     store: imageStore,
     layers,
@@ -112,7 +115,7 @@ function createImageParts(
     runtime,
     sources,
     events,
-    join(pathsOf(options).root, 'image-pulls'),
+    pullRecords,
     createNodeCredentials(settings.credentials, options.logger, privateRegistry.loginsFor),
     (name) => importedImages.idOf(name),
     runtimeName,

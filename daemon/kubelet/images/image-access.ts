@@ -4,13 +4,13 @@ import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { RegistryAuth } from '../runtime.ts';
 import type { NodeCredentials } from './node-credentials.ts';
-import { anyone, type PullRecords, sha256 } from './pull-records.ts';
+import { anyone, type PullRecords, secretGrant, sha256 } from './pull-records.ts';
 import { type PullCredential, pullCredentials } from './pull-secrets.ts';
 
 /** Access outlasts a change of the password in the Secret, and is shared by Secrets with the same password. */
 const grantsOf = ({ auth, secretUid }: PullCredential): string[] => [
   `auth:${sha256(JSON.stringify(auth))}`,
-  `secret:${secretUid}`,
+  secretGrant(secretUid),
 ];
 
 /** A pod that was given an image keeps it, also while its Secret cannot be read. */

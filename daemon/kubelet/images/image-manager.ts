@@ -14,7 +14,7 @@ import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
 import { imageAccess } from './image-access.ts';
 import { inspectAdvice, pullHint } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';
-import { PullRecords } from './pull-records.ts';
+import type { PullRecords } from './pull-records.ts';
 import { fullImageName, registryOf, withDefaultTag } from './reference.ts';
 
 /** Images of this registry come with the node and are nowhere else: one that is there is used, even where the policy is to pull always. */
@@ -161,13 +161,12 @@ export function createImageManager(
   runtime: ContainerRuntime,
   config: ConfigSource,
   events: KubeletEvents,
-  recordsDirectory: string,
+  records: PullRecords,
   nodeCredentials: NodeCredentials = async () => ({ auths: [], problems: [] }),
   importedId: (image: string) => string | undefined = () => undefined,
   runtimeName = 'containerd',
   registriesAdvice: () => string = () => '',
 ): ImageManager {
-  const records = new PullRecords(recordsDirectory, runtime);
   const { mayUse, attempts } = imageAccess(records, config, events, nodeCredentials);
   const pullWithBackOff = pacedPulls(runtime, events, pull);
 

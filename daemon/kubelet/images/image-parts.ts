@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { architecture } from '../node/host-facts.ts';
 
 export interface ImageParts {
+  /** For this node's platform. */
+  readonly manifest: Descriptor;
   /** The digests of the config and of the layers. */
   readonly blobs: readonly string[];
   /** The chain id of the top layer. Undefined if the config is missing. */
@@ -12,7 +14,7 @@ export interface ImageParts {
 /** Returns undefined for a blob that is missing. */
 type ReadBlob = (digest: string) => Promise<Buffer | undefined>;
 
-interface Descriptor {
+export interface Descriptor {
   readonly mediaType: string;
   readonly digest: string;
   readonly platform?: { readonly os?: string; readonly architecture?: string; readonly variant?: string } | null;
@@ -74,8 +76,8 @@ export async function partsOf(target: Descriptor, read: ReadBlob): Promise<Image
   if (!manifest?.config || !configTypes.includes(manifest.config.mediaType)) return undefined;
   const blobs = [manifest.config, ...(manifest.layers ?? [])].map(({ digest }) => digest);
   const configBlob = await read(manifest.config.digest);
-  if (configBlob === undefined) return { blobs, topLayer: undefined };
+  if (configBlob === undefined) return { manifest: target, blobs, topLayer: undefined };
   const diffIds = parse(configBlob)?.rootfs?.diff_ids;
   if (!Array.isArray(diffIds) || diffIds.length === 0) return undefined;
-  return { blobs, topLayer: diffIds.reduce(chainId) };
+  return { manifest: target, blobs, topLayer: diffIds.reduce(chainId) };
 }

@@ -67,9 +67,9 @@ const containersStorage = ({ runtime, scratchDirectory }: ImageStoreOptions): Im
     const output = createWriteStream(join(directory, 'images.tar'));
     try {
       let found: readonly ArchiveImage[] = [];
-      const onImages = (images: readonly ArchiveImage[]): void => {
-        options.onImages(images);
+      const onImages = (images: readonly ArchiveImage[]): unknown => {
         found = images;
+        return options.onImages(images);
       };
       await copyArchive(input, output, { name: options.name, onImages, format: 'docker' });
       for (const { name } of found) {

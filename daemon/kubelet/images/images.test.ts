@@ -10,6 +10,7 @@ import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { settingsOf } from '../testing/settings.ts';
 import { ImageGarbageCollector } from './image-garbage-collection.ts';
 import { createImageManager } from './image-manager.ts';
+import { PullRecords } from './pull-records.ts';
 import { matchRank, pullCredentials } from './pull-secrets.ts';
 import { parseImageReference, registryOf, withDefaultTag } from './reference.ts';
 
@@ -116,7 +117,7 @@ t.test('pull policies and what is told of them', async (t) => {
     runtime,
     { configMap: none, secret: none },
     events,
-    t.testdir(),
+    new PullRecords(t.testdir(), runtime),
     undefined,
     (name) => (name === 'short:1' ? runtime.images.get(full)?.id : undefined),
   );
@@ -154,7 +155,12 @@ t.test("a namespace's endless pulls leave the registry, and the images that they
   };
   const none = () => Promise.reject(new Error('none'));
   const events = { pod() {}, container() {}, claim() {}, node() {} };
-  const manager = createImageManager(runtime, { configMap: none, secret: none }, events, t.testdir());
+  const manager = createImageManager(
+    runtime,
+    { configMap: none, secret: none },
+    events,
+    new PullRecords(t.testdir(), runtime),
+  );
   const ensure = (namespace: string, image: string) =>
     manager.ensure(
       { metadata: { namespace, name: image, uid: `${namespace}-${image}` }, spec: { containers: [] } },

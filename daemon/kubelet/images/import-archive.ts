@@ -16,8 +16,8 @@ export interface ArchiveOptions {
   readonly name?: string | undefined;
   /** Default: the archive's own. */
   readonly format?: 'docker';
-  /** Is given the images before any of them takes effect, and may throw. */
-  readonly onImages: (images: readonly ArchiveImage[]) => void;
+  /** Is given the images before any of them takes effect, and is awaited. It may throw. */
+  readonly onImages: (images: readonly ArchiveImage[]) => unknown;
 }
 
 /** Manifests and configurations are kept in memory until the end of the archive. */
@@ -83,7 +83,7 @@ export async function copyArchive(
       throw outputError ?? unreadable(error);
     }
     const { images, files } = readArchiveIndex(contents, options.name, options.format);
-    options.onImages(images);
+    await options.onImages(images);
     for (const [name, content] of Object.entries(files)) pack.entry({ name }, content);
     pack.finalize();
     await outputEnded;

@@ -9,6 +9,7 @@ import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
 import type { DurableLayers } from './durable-layers.ts';
 import type { ImageStore } from './image-store.ts';
+import type { PullRecords } from './pull-records.ts';
 import { fullImageName, isShipped } from './reference.ts';
 
 export interface ImportedImagesOptions {
@@ -16,6 +17,7 @@ export interface ImportedImagesOptions {
   /** Undefined for a runtime that Balsa does not know. */
   readonly store: ImageStore | undefined;
   readonly layers?: DurableLayers | undefined;
+  readonly pullRecords: PullRecords;
   /** Where the record is kept. */
   readonly file: string;
   /** Pods that wait for an image should try again. */
@@ -33,6 +35,14 @@ export interface ImageSummary {
 export interface ArchiveFile {
   readonly name: string;
   readonly stamp: string;
+}
+
+interface ImportRequest {
+  readonly name?: string | undefined;
+  readonly archive?: ArchiveFile;
+  /** For images that another node pulled: who may use them. They count as pulled here too, and so not as imported. */
+  readonly grants?: readonly string[] | undefined;
+  readonly signal: AbortSignal;
 }
 
 interface ImportRecord {
@@ -115,16 +125,17 @@ export class ImportedImages {
   /** Rejects with ImageRequestError for what is wrong with the archive. */
   async import(
     input: AsyncIterable<Buffer>,
-    { name, archive, signal }: { name?: string | undefined; archive?: ArchiveFile; signal: AbortSignal },
+    { name, archive, grants, signal }: ImportRequest,
   ): Promise<ImageSummary[]> {
     const store = this.#store();
     if (name !== undefined) refuseShipped([checkedName(name)]);
     let found: readonly ArchiveImage[] = [];
-    const onImages = (images: readonly ArchiveImage[]): void => {
+    const { layers, runtime, pullRecords } = this.#options;
+    const onImages = async (images: readonly ArchiveImage[]): Promise<void> => {
       refuseShipped(images.map((image) => image.name));
       found = images;
+      if (grants !== undefined) for (const id of images.flatMap(({ ids }) => ids)) await pullRecords.grant(id, grants);
     };
-    const { layers, runtime } = this.#options;
     const earlier = new Set((await runtime.listImages()).map(({ id }) => id));
     const unpack = (): Promise<void> => store.load(input, { name, onImages, signal });
     await (layers?.whileUnpacking(unpack) ?? unpack());
@@ -136,15 +147,18 @@ export class ImportedImages {
         throw new Error(
           `the files of ${image.name} on this node are damaged and in use: stop its pods and import it again, or reboot`,
         );
-      imported.push({ name: image.name, id, bytes: Number(size), isImported: true });
+      // CRI-O's ids lack the algorithm.
+      if (grants !== undefined) await pullRecords.grant(id, grants);
+      imported.push({ name: image.name, id, bytes: Number(size), isImported: grants === undefined });
     }
     const names = found.map((image) => image.name);
     const record = this.#read();
-    this.#write({
-      format: 1,
-      images: { ...record.images, ...Object.fromEntries(imported.map((image) => [image.name, image.id])) },
-      archives: { ...record.archives, ...(archive && { [archive.name]: { stamp: archive.stamp, names } }) },
-    });
+    if (grants === undefined)
+      this.#write({
+        format: 1,
+        images: { ...record.images, ...Object.fromEntries(imported.map((image) => [image.name, image.id])) },
+        archives: { ...record.archives, ...(archive && { [archive.name]: { stamp: archive.stamp, names } }) },
+      });
     this.#options.onImport();
     return imported;
   }

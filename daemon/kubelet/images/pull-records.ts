@@ -7,6 +7,7 @@ import type { ContainerRuntime } from '../runtime.ts';
 
 /** The grant of an image that was pulled without credentials, or with the node's. */
 export const anyone = 'anyone';
+export const secretGrant = (uid: string): string => `secret:${uid}`;
 
 /** The newest are kept. Whoever has lost its grant pulls again. */
 const maxGrants = 200;

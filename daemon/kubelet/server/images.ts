@@ -8,7 +8,7 @@ import { HttpError } from './http-error.ts';
 
 async function outcomeOf(work: Promise<readonly object[]>): Promise<object> {
   try {
-    return { images: await work };
+    return { images: await work, supportsGrants: true };
   } catch (error) {
     return { code: error instanceof ImageRequestError ? 400 : 500, error: errorMessage(error) };
   }
@@ -26,6 +26,7 @@ export async function handleImages(
   response: ServerResponse,
 ): Promise<void> {
   const name = url.searchParams.get('name') ?? undefined;
+  const grants = url.searchParams.get('grants')?.split(',');
   const gone = new AbortController();
   response.on('close', () => gone.abort());
   // Not a pipeline: the connection must outlive a refusal, to carry the reason.
@@ -33,7 +34,7 @@ export async function handleImages(
   const received = finished(request).catch(() => body.destroy());
   let work: Promise<readonly object[]>;
   if (request.method === 'GET') work = images.list();
-  else if (request.method === 'POST') work = images.import(body, { name, signal: gone.signal });
+  else if (request.method === 'POST') work = images.import(body, { name, grants, signal: gone.signal });
   else if (request.method === 'DELETE') work = images.remove(name ?? '').then((one) => (one ? [{ name: one }] : []));
   else throw new HttpError(405, 'Method Not Allowed');
   response.writeHead(200, { 'Content-Type': 'application/json' }).write(' ');

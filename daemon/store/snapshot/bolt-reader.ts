@@ -67,6 +67,19 @@ export class BoltReader {
     return [...this.#buckets.keys()];
   }
 
+  /** A reader of the buckets that are nested in the one at `path`. It has none when there is no such bucket. */
+  async within(...path: string[]): Promise<BoltReader> {
+    const nested = new BoltReader(this.#file, this.#size);
+    nested.#pageSize = this.#pageSize;
+    nested.#pages = this.#pages;
+    nested.#buckets = this.#buckets;
+    for (const name of path) {
+      const root = nested.#buckets.get(name);
+      nested.#buckets = root === undefined ? new Map() : await this.#bucketsIn(root);
+    }
+    return nested;
+  }
+
   /** The entries of a bucket in order of key, a leaf at a time; none when there is no such bucket. */
   async *entries(bucket: string): AsyncGenerator<readonly BoltEntry[]> {
     const root = this.#buckets.get(bucket);
@@ -97,14 +110,20 @@ export class BoltReader {
     this.#pages = newest.pages;
     if (this.#pageSize < 1024 || newest.pages * newest.pageSize > this.#size)
       throw new BoltFileError('it is cut short');
+    this.#buckets = await this.#bucketsIn(newest.root);
+  }
+
+  async #bucketsIn(root: Root): Promise<Map<string, Root>> {
+    const buckets = new Map<string, Root>();
     this.#budget = this.#pages;
-    for await (const leaf of this.#leaves(newest.root, 0)) {
+    for await (const leaf of this.#leaves(root, 0)) {
       for (const { key, value, flags } of leaf) {
         if (flags !== bucketFlag || value.length < bucketBytes) continue;
         const page = Number(value.readBigUInt64LE());
-        this.#buckets.set(key.toString(), page === 0 ? Buffer.from(value.subarray(bucketBytes)) : page);
+        buckets.set(key.toString(), page === 0 ? Buffer.from(value.subarray(bucketBytes)) : page);
       }
     }
+    return buckets;
   }
 
   async #readMeta(at: number) {

@@ -26,6 +26,7 @@ import {
   volumeOf,
   writeOddFiles,
 } from '../../harness/volumes.ts';
+import { writeOldImages } from './old-images.ts';
 
 requireRoot();
 t.setTimeout(600_000);
@@ -156,5 +157,36 @@ t.test('volumes are filled from the directories of another cluster', async (t) =
     await volumeOf(node, 'missing');
     await node.kubectl(['delete', 'pvc/missing', 'pv/pvc-missing']);
     t.notOk(existsSync(newOf('missing')));
+  });
+
+  await t.test("k3s's images come along once, and a pulled one does not become an imported one", async (t) => {
+    const dataDir = oldOf('k3s');
+    mkdirSync(dataDir);
+    await writeOldImages(dataDir, {
+      'r.test/built': 'imported',
+      'r.test/offline': 'preloaded',
+      'r.test/used': 'pulled',
+      'r.test/stale': 'pulled',
+    });
+    await node.kubectl([
+      '--namespace=kube-public',
+      'create',
+      'deployment',
+      'idle',
+      '--replicas=0',
+      '--image=r.test/used:1',
+    ]);
+    process.env['K3S_DATA_DIR'] = dataDir;
+    t.teardown(() => delete process.env['K3S_DATA_DIR']);
+    const manifest = manifestOf(join(dataDir, 'agent'));
+    const copyImages = async () => JSON.parse((await copy('--output=json')).stdout).images;
+    t.same(await copyImages(), { copied: ['r.test/used:1', 'r.test/built:1', 'r.test/offline:1'], failed: [] });
+    const listed = JSON.parse((await node.balsactl('image', 'list', '--output=json')).stdout);
+    t.same(
+      listed.filter(({ name }) => name.startsWith('r.test/')).map(({ name, imported }) => `${name} ${imported}`),
+      ['r.test/built:1 true', 'r.test/offline:1 true', 'r.test/used:1 false'],
+    );
+    t.same(await copyImages(), { copied: [], failed: [] });
+    t.same(manifestOf(join(dataDir, 'agent')), manifest);
   });
 });

@@ -1,0 +1,116 @@
+// The images of a migration. docs/internals/migration.md has the design.
+import { join } from 'node:path';
+import type { ServiceError } from '@grpc/grpc-js';
+import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
+import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
+import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
+import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { ImagesClient } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { call } from '../../client/call.ts';
+import { type ConnectionFlags, connect } from '../../client/connection.ts';
+import { rawJson } from '../../client/raw.ts';
+import { chooseUploadRoute } from '../../cluster/image-upload.ts';
+import { list } from '../../objects/objects.ts';
+import { escapeControls } from '../../output/terminal.ts';
+import { retrying } from '../import/target.ts';
+import type { VolumeFlags } from '../volumes/plan.ts';
+import { findSuccessor, oldDataDir } from './old-node.ts';
+import { readOldImages } from './old-store.ts';
+import { type ImageUser, type PlannedImage, planImages } from './plan.ts';
+import { type ImageDisk, type Kubelets, sendImage } from './send.ts';
+
+export interface ImageFlags extends VolumeFlags {
+  /** Leaves the images that no workload names to a later call, so that they do not add to the downtime. */
+  readonly onlyUsed?: boolean;
+}
+
+export interface ImageReport {
+  /** By this call. */
+  readonly copied: string[];
+  /** Each reason has the way on. `isNeeded`: a workload names the image, and it did not come from a registry. */
+  readonly failed: { readonly image: string; readonly reason: string; readonly isNeeded: boolean }[];
+}
+
+const repeat = 'run as root on this machine: balsactl migrate volumes';
+const causeOf = (error: unknown): string => (error as Partial<ServiceError>).details ?? errorMessage(error);
+
+async function readUsers(control: ControlClient): Promise<ImageUser[]> {
+  const all = <T extends Pod | Deployment | Job | CronJob>(resource: string): Promise<readonly T[]> =>
+    retrying(() => list<T>(control, { resource, allNamespaces: true }));
+  const workloads = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps', 'replicationcontrollers'];
+  return [
+    ...(await all<Pod>('pods')).filter((pod) => !isPodTerminal(pod)),
+    ...(await Promise.all(workloads.map(all<Deployment>))).flat().map(({ spec }) => spec?.template),
+    ...(await all<Job>('jobs.batch')).filter(({ status }) => !status?.completionTime).map(({ spec }) => spec?.template),
+    ...(await all<CronJob>('cronjobs.batch')).map(({ spec }) => spec?.jobTemplate.spec?.template),
+  ].filter((user) => user !== undefined);
+}
+
+async function kubeletsOf(
+  connection: ConnectionFlags,
+  control: ControlClient,
+  client: ImagesClient,
+  nodes: readonly Node[],
+): Promise<Kubelets> {
+  // A node that does not answer is waited for once, not for each image.
+  const lists = new Map<string, ReturnType<Kubelets['list']>>();
+  return {
+    async list(node) {
+      const conditions = nodes.find(({ metadata }) => metadata.name === node)?.status?.conditions;
+      const ask: () => ReturnType<Kubelets['list']> = () => call((done) => client.list({ node }, done));
+      // One that is not Ready may only lack the pods of its network, and so their images.
+      if (!lists.has(node)) lists.set(node, isConditionTrue(conditions, 'Ready') ? retrying(ask) : ask());
+      return lists.get(node)!;
+    },
+    async disk(node) {
+      const path = `/api/v1/nodes/${node}/proxy/stats/summary?only_cpu_and_memory=true`;
+      return (await rawJson<{ node: { runtime: { imageFs: ImageDisk } } }>(control, path)).node.runtime.imageFs;
+    },
+    startUpload: await chooseUploadRoute(connection, client),
+  };
+}
+
+async function sendAll(root: string, planned: readonly PlannedImage[], kubelets: Kubelets): Promise<ImageReport> {
+  const [copied, failed] = [new Set<string>(), [] as ImageReport['failed']];
+  for (const image of planned)
+    for (const node of image.nodes)
+      try {
+        if (await sendImage(root, image, node, kubelets)) copied.add(image.name);
+      } catch (error) {
+        const wayOut = image.isLocal ? 'Load it with balsactl image import' : 'Its pods pull it instead';
+        const reason = `not copied to node ${node}: ${causeOf(error)}. ${wayOut}. To try again, ${repeat}`;
+        failed.push({ image: image.name, reason, isNeeded: image.isLocal && image.isUsed });
+      }
+  return { copied: [...copied], failed };
+}
+
+/** Copies the images of this machine's k3s, if it has one. It can be repeated, and works under the hold. Shows progress on standard error. */
+export async function copyImages(connection: ConnectionFlags, flags: ImageFlags): Promise<ImageReport> {
+  const [control, client] = [connect(connection), connect(connection, ImagesClient)];
+  let root = "k3s's data directory";
+  try {
+    const dataDir = oldDataDir();
+    root = join(dataDir, 'agent/containerd');
+    const images = await readOldImages(root);
+    if (images.length === 0) return { copied: [], failed: [] };
+    const nodes = await retrying(() => list<Node>(control, { resource: 'nodes' }));
+    if (nodes.length === 0) throw new Error('the cluster has no nodes');
+    const names = nodes.map(({ metadata }) => metadata.name ?? '');
+    const planned = planImages(images, await readUsers(control), names, await findSuccessor(dataDir, nodes, flags));
+    const due = planned.filter(({ isUsed }) => isUsed || !flags.onlyUsed);
+    return await sendAll(root, due, await kubeletsOf(connection, control, client, nodes));
+  } catch (error) {
+    const reason = `not copied: ${causeOf(error)}. To try again, ${repeat}`;
+    return { copied: [], failed: [{ image: `the images in ${root}`, reason, isNeeded: false }] };
+  } finally {
+    control.close();
+    client.close();
+  }
+}
+
+/** Writes the failures to standard error. */
+export function tellImages({ failed }: ImageReport): void {
+  for (const { image, reason } of failed) process.stderr.write(`Warning: ${escapeControls(`${image}: ${reason}`)}\n`);
+}

@@ -1,0 +1,34 @@
+// Who could use an image on the old node. Since Kubernetes 1.35, a kubelet keeps a private image from pods without its pull secret.
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { anyone, secretGrant, sha256 } from '../../../daemon/kubelet/images/pull-records.ts';
+import { ifAbsent } from '../volumes/old-directory.ts';
+
+/** The used fields of upstream's ImagePulledRecord. */
+interface PulledRecord {
+  readonly credentialMapping?: Readonly<
+    Record<string, { readonly nodePodsAccessible?: boolean; readonly kubernetesSecrets?: readonly { uid: string }[] }>
+  >;
+}
+
+/** Never empty. `parent` has the kubelet's directory, which users of CSI drivers have renamed, as to `kubelet.k3s`. */
+export async function oldGrantsOf(imageId: string, parent = '/var/lib'): Promise<string[]> {
+  for (const directory of (await readdir(parent)).filter((name) => name.includes('kubelet'))) {
+    const file = join(parent, directory, `image_manager/pulled/sha256-${sha256(imageId)}`);
+    const text = await readFile(file, 'utf8').catch(ifAbsent);
+    if (text === undefined) continue;
+    const pulls = Object.values(parseRecord(text, file).credentialMapping ?? {});
+    if (pulls.some(({ nodePodsAccessible }) => nodePodsAccessible)) return [anyone];
+    const grants = pulls.flatMap(({ kubernetesSecrets = [] }) => kubernetesSecrets.map(({ uid }) => secretGrant(uid)));
+    return grants.length > 0 ? grants : ['nobody'];
+  }
+  return [anyone];
+}
+
+function parseRecord(text: string, file: string): PulledRecord {
+  try {
+    return JSON.parse(text) as PulledRecord;
+  } catch (cause) {
+    throw new Error(`${file}, which says who may use it, is damaged`, { cause });
+  }
+}

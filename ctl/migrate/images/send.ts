@@ -1,0 +1,68 @@
+// Brings one old image to one node.
+import { anyone } from '../../../daemon/kubelet/images/pull-records.ts';
+import type { ImagesResponse } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { paced, type StartUpload, type Upload } from '../../cluster/image-upload.ts';
+import { formatBytes } from '../../output/columns.ts';
+import { showProgress } from '../../output/progress.ts';
+import { type ImageArchive, openArchive } from './archive.ts';
+import { oldGrantsOf } from './old-grants.ts';
+import type { PlannedImage } from './plan.ts';
+
+export interface ImageDisk {
+  readonly capacityBytes: number;
+  readonly availableBytes: number;
+}
+
+/** The kubelets of the new cluster. */
+export interface Kubelets {
+  list(node: string): Promise<ImagesResponse>;
+  disk(node: string): Promise<ImageDisk>;
+  readonly startUpload: StartUpload;
+}
+
+/** A node keeps each layer both compressed and unpacked. */
+const diskBytesPerByte = 3;
+/** The share of a disk that stays free. k3s's settings evict pods at the first, and Kubernetes' at the second. */
+const reserve = { used: 0.05, unused: 0.15 };
+
+async function upload(archive: ImageArchive, started: Upload): Promise<void> {
+  const { answer, send, isOver, end, cancel } = paced(started);
+  const progress = showProgress('', () => archive.bytes);
+  const write = async (): Promise<void> => {
+    for await (const chunk of archive.chunks()) {
+      await send(chunk);
+      if (isOver()) break;
+      progress.add(chunk.length);
+    }
+    end();
+  };
+  try {
+    await Promise.all([answer, write()]);
+  } catch (error) {
+    cancel();
+    throw error;
+  } finally {
+    progress.end();
+  }
+}
+
+/** Returns false if the node has the image already. Throws if it cannot get it. */
+export async function sendImage(root: string, image: PlannedImage, node: string, kubelets: Kubelets): Promise<boolean> {
+  const { images, supportsGrants } = await kubelets.list(node);
+  const present = images.find(({ name }) => name === image.name);
+  // One that was imported there may be newer. A registry's image of the same name does not stand in for a local one.
+  if (present !== undefined && (present.imported || !image.isLocal)) return false;
+  const archive = await openArchive(root, image);
+  const grants = await oldGrantsOf(archive.id);
+  const isImport = image.isLocal && grants.includes(anyone);
+  if (!isImport && present?.id === archive.id) return false;
+  if (!isImport && !supportsGrants)
+    throw new Error('the node or the server is too old to take pulled images: upgrade it');
+  const { capacityBytes, availableBytes } = await kubelets.disk(node);
+  const lacking =
+    archive.bytes * diskBytesPerByte + capacityBytes * reserve[image.isUsed ? 'used' : 'unused'] - availableBytes;
+  if (lacking > 0) throw new Error(`its disk is too full: free ${formatBytes(Math.ceil(lacking))}`);
+  process.stderr.write(`Copying the image ${image.name} (${formatBytes(archive.bytes)}) to node ${node}\n`);
+  await upload(archive, kubelets.startUpload(node, '', isImport ? [] : grants));
+  return true;
+}
