@@ -3,10 +3,13 @@ import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
 
 async function start(k3sNames: boolean) {
-  const server = await startTestingServer({ settings: { k3sNames, disableAdmissionPlugins: ['ServiceAccount'] } });
+  const server = await startTestingServer({
+    settings: { k3sNames, access: { anonymous: false }, disableAdmissionPlugins: ['ServiceAccount'] },
+  });
   const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(() => server.stop()));
-  return http;
+  const nobody = new TestingHttp(server, null);
+  t.teardown(() => Promise.all([http.close(), nobody.close()]).then(() => server.stop()));
+  return Object.assign(http, { nobody, ca: server.ca });
 }
 
 const [on, off] = await Promise.all([start(true), start(false)]);
@@ -69,4 +72,22 @@ t.test("who looks for k3s's workloads is told Balsa's way", async (t) => {
   const labels = { 'service.kubernetes.io/service-proxy-name': 'balsa-dns' };
   await on.post(`${system}/services`, { metadata: { name: 'kube-dns', labels }, spec: { ports: [{ port: 53 }] } });
   t.match((await exposeDns()).headers.warning, /--disable dns/);
+});
+
+t.test('/ping and /cacerts need no login, and open nothing else', async (t) => {
+  t.has(await on.nobody.get('/ping?x=1'), { code: 200, text: 'pong' });
+  t.has(await on.nobody.get('/cacerts', { authorization: 'Bearer stale' }), { code: 200, text: on.ca });
+  // HAProxy checks with OPTIONS by default.
+  for (const method of ['HEAD', 'OPTIONS']) t.equal((await on.nobody.send(method, '/ping')).code, 200, method);
+  for (const path of ['/ping/x', '/pings', '/readyz']) t.equal((await on.nobody.get(path)).code, 401, path);
+  t.equal((await off.nobody.get('/ping')).code, 401);
+});
+
+t.test('a token for the audience k3s is accepted', async (t) => {
+  const codeWith = async (http, audience: string) => {
+    await http.post(`${system}/serviceaccounts`, { metadata: { name: 'probe' } });
+    const { body } = await http.post(`${system}/serviceaccounts/probe/token`, { spec: { audiences: [audience] } });
+    return (await http.nobody.get('/api', { authorization: `Bearer ${body.status.token}` })).code;
+  };
+  t.same([await codeWith(on, 'k3s'), await codeWith(on, 'vault'), await codeWith(off, 'k3s')], [200, 401, 401]);
 });

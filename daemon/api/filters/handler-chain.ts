@@ -57,6 +57,8 @@ export interface HandlerChainOptions {
   readonly authorizer: AuthorizerChain;
   readonly resources: ResourceHandler;
   readonly paths: PathHandler;
+  /** By path: texts that anyone may read, without authentication. */
+  readonly publicTexts?: ReadonlyMap<string, () => string> | undefined;
   /** Answers what other servers serve. */
   readonly aggregated?: PathHandler;
   readonly audit?: AuditLog;
@@ -85,6 +87,8 @@ export class HandlerChain {
     let deadline: NodeJS.Timeout | undefined;
     try {
       if (info === undefined) throw badRequest('invalid URL escape in the request path');
+      const publicText = this.#options.publicTexts?.get(info.path);
+      if (publicText !== undefined) return sendText(exchange, 200, publicText());
       deadline = setTimeout(() => {
         if (exchange.status !== 0) return;
         observeTermination(info, 504, isServed);

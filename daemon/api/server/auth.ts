@@ -53,7 +53,8 @@ export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, 
     config,
     [serviceAccountTokens(tokens), legacyTokens(tokens, registry, logger)],
     cacheOf('', 'secrets'),
-    audiences,
+    // Accepted, but not put into new tokens: some of their readers allow only one audience.
+    options.k3sNames && options.audiences === undefined ? [...audiences, 'k3s'] : audiences,
     logger,
   );
   const certificates = new ClientCertificateAuthenticator(options.tls);

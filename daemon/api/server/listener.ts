@@ -14,6 +14,7 @@ import { HandlerChain } from '../filters/handler-chain.ts';
 import { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from '../flowcontrol/work-estimate.ts';
 import { type HealthChecks, serverHealth } from '../http/health.ts';
+import { k3sPublicTexts } from '../http/k3s-paths.ts';
 import { createOpenApiHandler } from '../http/openapi-handler.ts';
 import { createPathHandler } from '../http/paths.ts';
 import { ResourceHandler } from '../http/resource-handler.ts';
@@ -102,6 +103,7 @@ export async function startListener(
       renewals: () => options.tls.renewals,
     }),
     tlsMinVersion: options.tlsMinVersion,
+    divert: options.divert,
     onTunnel: (socket) => needs.tunnels.accept(socket),
     onExchange(exchange) {
       const { ownRoute } = options;
@@ -130,6 +132,7 @@ export async function startListener(
     isServed: (resource) => api.serves(resource),
     seatsOf: (info) => seatsOf(info, registry),
     requestTimeoutMs: requestTimeoutOf(options),
+    publicTexts: options.k3sNames ? k3sPublicTexts(options.tls) : undefined,
     aggregated: (request) => extensions.aggregator.serve(request),
     logger,
   });
