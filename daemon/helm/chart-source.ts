@@ -65,14 +65,20 @@ async function registryLogin(name: string | undefined, references: References): 
   }
 }
 
+/** `carried`: an import's copy of the static chart, in base64. */
 export async function chartSource(
   spec: HelmChartSpec,
   references: References,
   staticDirectories: readonly string[],
+  carried?: string,
 ): Promise<ChartSource> {
   if (spec.chartContent) return { files: { 'chart/chartContent.tgz': decodeArchive(spec.chartContent) }, commands: [] };
   if (!spec.chart?.includes('%{KUBERNETES_API}%')) return download(spec, references);
-  const found = await findStaticChart(spec.chart, staticDirectories);
+  const found = await findStaticChart(
+    spec.chart,
+    staticDirectories,
+    carried === undefined ? undefined : decodeArchive(carried),
+  );
   if ('archive' in found) return { files: { 'chart/static.tgz': found.archive }, commands: [] };
   return { ...(await download({ ...spec, chart: found.url }, references)), remedy: found.remedy };
 }

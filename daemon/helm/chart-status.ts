@@ -33,6 +33,10 @@ function ignoredFields(spec: HelmChartSpec): string[] {
   const usesRepository = /^https?:/.test(spec.repo ?? '') && !spec.chart?.includes('://');
   return [
     ...podFields.map((field) => spec[field] && `${field}: helm runs on a server, not in a pod`),
+    // Imports of release 0.3.0 added chartContent without a mark.
+    spec.chartContent &&
+      spec.chart?.includes('%{KUBERNETES_API}%') &&
+      'chart: chartContent overrides it, so remove that to change the chart',
     spec.failurePolicy === 'reinstall' &&
       'failurePolicy: a failed release is retried in place; to reinstall it, delete the HelmChart and create it again',
     spec.authSecret && !usesRepository && 'authSecret: it is for spec.repo; an OCI registry takes dockerRegistrySecret',

@@ -1,4 +1,5 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import { carriedContentOf, hasCarriedContent } from '../apimachinery/balsa/carried-chart.ts';
 import {
   type HelmChart,
   type HelmChartConfigSpec,
@@ -76,6 +77,7 @@ export class ChartSync {
     const { spec = {} } = this.#chart;
     return {
       ...spec,
+      ...(hasCarriedContent(this.#chart) && { chartContent: '' }),
       ...this.#config,
       valuesSecrets: [spec, this.#config].flatMap(({ valuesSecrets = [] }) => valuesSecrets),
     };
@@ -94,7 +96,8 @@ export class ChartSync {
     const configCrd = await this.#readConfig();
     this.#chart = await claim(this.#client, this.#chart, { ...release, chartCrd: crd?.metadata?.uid, configCrd });
     await revokeToken(this.#client, metadata.uid!);
-    const values = withMovedTraefikValues(spec, [
+    // A carried chart gets the values that it had in k3s.
+    const values = withMovedTraefikValues(carriedContentOf(this.#chart) === undefined ? this.spec : spec, [
       ...(await valuesFiles('HelmChart', spec, this.#references)),
       ...(await valuesFiles('HelmChartConfig', this.#config, this.#references)),
     ]);

@@ -1,5 +1,7 @@
 // The runs of helm that change a release: install, upgrade and uninstall.
+
 import { apiError } from '../apimachinery/api-error.ts';
+import { carriedContentOf } from '../apimachinery/balsa/carried-chart.ts';
 import type { HelmChart, HelmChartSpec } from '../apimachinery/balsa/helm-chart.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -82,6 +84,7 @@ export async function deployRelease(
     spec,
     new References(client, chart.metadata.namespace),
     context.staticDirectories ?? [],
+    carriedContentOf(chart),
   );
   await recoverPending(context, target, history[0]);
   const isInstall = needsInstall(history);

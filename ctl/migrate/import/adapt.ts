@@ -1,5 +1,6 @@
 // What an import changes in an object, by resource: all that was only true of the old cluster's nodes, keys and controllers.
 
+import { carriedChartAnnotation, carriedChartMark } from '../../../daemon/apimachinery/balsa/carried-chart.ts';
 import {
   adoptRevisionAnnotation,
   type HelmChart,
@@ -52,6 +53,7 @@ const namesItsNode = ({ metadata }: Pod): boolean =>
 /** A pod is scheduled again as it was admitted, so it needs no webhook. A finished one is on no node, where nothing can start it. */
 function unbindPod(pod: Pod, { successors, notes }: Context): void {
   const isFinished = isPodTerminal(pod);
+  const successor = successors.get(pod.spec.nodeName ?? '');
   delete pod.spec.ephemeralContainers;
   delete pod.status?.ephemeralContainerStatuses;
   if (isFinished || !namesItsNode(pod)) delete pod.spec.nodeName;
@@ -63,6 +65,8 @@ function unbindPod(pod: Pod, { successors, notes }: Context): void {
       pod,
     );
   pod.status = { phase: 'Pending', qosClass: pod.status?.qosClass };
+  // The scheduler tries this node first. It has the pod's images and host paths.
+  if (successor !== undefined && pod.spec.nodeName === undefined) pod.status.nominatedNodeName = successor;
 }
 
 function resetReadiness({ status }: Deployment): void {
@@ -141,6 +145,7 @@ function handOverChart(chart: HelmChart, { exported }: Context): void {
   chart.metadata.annotations = {
     ...chart.metadata.annotations,
     [managedByAnnotation]: helmControllerName,
+    ...(chartContent !== undefined && { [carriedChartAnnotation]: carriedChartMark(chartContent, chart.spec?.chart) }),
     ...(revision !== undefined && { [adoptRevisionAnnotation]: `${revision}/${chart.metadata.generation ?? 0}` }),
   };
   Object.assign(chart, { status: {} }, chartContent !== undefined && { spec: { ...chart.spec, chartContent } });

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { carriedContentOf, hasCarriedContent } from '../../../daemon/apimachinery/balsa/carried-chart.ts';
 import { fatesOf } from '../fates.ts';
 import { exportOf, fromAddon, fromRelease, object, ownedBy } from '../testing/old-cluster.ts';
 import { keepDefaultClasses } from './default-classes.ts';
@@ -10,11 +11,11 @@ import { exemptStartOfWebhooks } from './webhooks.ts';
 
 const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: ['example.com/slow'] };
 
-function plan(objects, { existing = {}, charts = {} } = {}) {
+function plan(objects, { existing = {}, charts = {}, nodes = new Map() } = {}) {
   const [exported, notes] = [{ ...exportOf(objects), charts }, new Notes()];
   const moving = fatesOf(exported).objects.filter(({ fate }) => fate.is === 'moves');
   const input = { exported, moving, notes, existing: new Map(Object.entries(existing)) };
-  const planned = planObjects({ ...input, skipped: new Set(), nodes: new Map() });
+  const planned = planObjects({ ...input, skipped: new Set(), nodes });
   exemptStartOfWebhooks(planned);
   return {
     exported,
@@ -117,10 +118,30 @@ t.test('a HelmChart gets its archive, and adopts only a deployed release', async
   const records = [record('a', '9', 'superseded'), record('a', '10', 'deployed'), record('b', '1', 'failed')];
   const { stored } = plan([chart('a'), chart('b'), ...records], { charts: { 'shop/a': 'H4sI' } });
   const managed = { 'helmcharts.cattle.io/managed-by': 'balsa' };
-  t.same(stored['HelmChart shop/a'].metadata.annotations, { ...managed, 'helm.balsa.io/adopt-revision': '10/2' });
+  t.has(stored['HelmChart shop/a'].metadata.annotations, { ...managed, 'helm.balsa.io/adopt-revision': '10/2' });
   t.same(stored['HelmChart shop/a'].spec, { chartContent: 'H4sI' });
   t.same(stored['HelmChart shop/b'].metadata.annotations, managed);
   t.equal(stored['HelmChart shop/b'].metadata.finalizers, undefined);
+});
+
+t.test("a HelmChart's archive stands in only for the chart that it named", async (t) => {
+  const old = object('helm.cattle.io/v1', 'HelmChart', 'shop/a', { spec: { chart: 'a-1.tgz' } });
+  const moved = plan([old], { charts: { 'shop/a': 'H4sI' } }).stored['HelmChart shop/a'];
+  const edited = [{ set: { a: 1 } }, { chart: 'a-2.tgz' }, { chartContent: 'mine' }].map((edit) => ({
+    ...moved,
+    spec: { ...moved.spec, ...edit },
+  }));
+  t.strictSame(edited.map(carriedContentOf), ['H4sI', undefined, undefined]);
+  t.strictSame(edited.map(hasCarriedContent), [true, true, false]);
+});
+
+t.test("a scheduled pod is nominated to its node's successor", async (t) => {
+  const pods = ['old', 'gone'].map((nodeName) => object('v1', 'Pod', `shop/${nodeName}`, { spec: { nodeName } }));
+  const { planned } = plan(pods, { nodes: new Map([['old', 'new']]) });
+  t.strictSame(
+    planned.map(({ object }) => object.status.nominatedNodeName),
+    ['new', undefined],
+  );
 });
 
 t.test('only a webhook that could block its own start gets an exemption', async (t) => {

@@ -6,6 +6,7 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
+import { carriedChartAnnotation, carriedChartMark } from '../../../daemon/apimachinery/balsa/carried-chart.ts';
 import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -102,6 +103,16 @@ await t.test('repositories, URLs and registries', async (t) => {
   }
   await deploy('password', { ...specs.password, version: '2.0.0' });
   t.match(await lab.helm('list'), /password\s+default\s+2\s.*deployed\s+demo-2.0.0/);
+});
+
+await t.test('an archive that an import has carried serves until spec.chart names another', async (t) => {
+  const chart = 'https://%{KUBERNETES_API}%/static/carried.tgz';
+  const annotations = { [carriedChartAnnotation]: carriedChartMark(chartContent, chart) };
+  for (const [version, named] of Object.entries({ '1.0.0': chart, '2.0.0': `http://${plain}/demo-2.0.0.tgz` })) {
+    await lab.apply('carried', { chart: named, chartContent }, { annotations });
+    t.match(await lab.outcome('carried'), /^Deployed/);
+    t.equal((await lab.rendered('carried'))?.data.version, version);
+  }
 });
 
 await t.test("values override each other in k3s's order, and go when they are removed", async (t) => {
