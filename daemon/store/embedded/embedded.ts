@@ -105,7 +105,7 @@ export interface RunningStore {
   handOver(): Promise<void>;
   /** Says so when this member has had no leader for longer than an election takes. */
   problem(): string | undefined;
-  /** The metrics that show a lost quorum and a slow disk, as text. */
+  /** The metrics that etcd's alerts and dashboards read, as text. */
   alertMetrics?(): Promise<string>;
   /** Fails every request from now on with `unavailable`, instead of letting it time out. Only `stop` is left to do. */
   refuseRequests(): void;
@@ -202,7 +202,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
       leaderlessSince !== undefined && performance.now() - leaderlessSince > electionGraceMs
         ? 'the store has no leader: this server does not reach a quorum'
         : undefined,
-    alertMetrics: () => storeMetrics(running, ['etcd_server_has_leader']),
+    alertMetrics: () => storeMetrics(running, 'etcd_'),
     refuseRequests: () => running.close(),
     stop: async () => {
       background.abort();

@@ -68,11 +68,11 @@ const figures: Readonly<Record<string, Figure>> = {
   },
 };
 
-/** In Prometheus' text format: the gauges of these names, and the histogram of fsyncs. */
-export function storeMetrics(store: EmbeddedStore, gauges: readonly string[] = Object.keys(figures)): Promise<string> {
+/** In Prometheus' text format: the gauges whose names have `prefix`, and the histogram of fsyncs. */
+export function storeMetrics(store: EmbeddedStore, prefix = ''): Promise<string> {
   const registry = new Registry();
   for (const [name, { help, value }] of Object.entries(figures)) {
-    if (gauges.includes(name)) new Gauge({ name, help, registers: [registry] }).set(value(store));
+    if (name.startsWith(prefix)) new Gauge({ name, help, registers: [registry] }).set(value(store));
   }
   const fsyncs = 'etcd_disk_wal_fsync_duration_seconds';
   publishHistogram(
