@@ -29,6 +29,8 @@ export interface PodState {
   wanted: Pod;
   /** Why the pod does not have those. */
   pendingResize: PendingResize | undefined;
+  /** By `performance.now()`, while the resize waits for free resources. */
+  resizeDeferredAt: number | undefined;
   /** The pod has been given other resources, and not all of them are in force yet. */
   resizing: boolean;
   /** What the runtime said to the new resources of a container, until it takes them. */
@@ -68,6 +70,7 @@ export function newPodState(pod: Pod): PodState {
     pod: allocated,
     wanted: pod,
     pendingResize: undefined,
+    resizeDeferredAt: undefined,
     // After a resize while no kubelet ran, the first status must keep the old resources: only they show what is to be applied.
     resizing: isConditionTrue(pod.status?.conditions, 'PodResizeInProgress') || unappliedResizes(allocated).length > 0,
     resizeError: undefined,

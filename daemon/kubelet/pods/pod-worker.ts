@@ -7,7 +7,7 @@ import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { type Refusal, shortagesFor } from './admission.ts';
-import { isResized, resizeProblem, withResourcesOf } from './allocation.ts';
+import { isResized, withResourcesOf } from './allocation.ts';
 import { releaseClaims, releasePod, removeContainers, removePod } from './clean-up.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { unsupportedByHost } from './host-support.ts';
@@ -19,6 +19,7 @@ import { isCritical, podsToPreempt } from './preemption.ts';
 import { pressureRefusal } from './pressure-admission.ts';
 import { reportStatus } from './report.ts';
 import { resizeMessage } from './resize-events.ts';
+import { resizeProblemInTurn } from './resize-order.ts';
 import { SyncError, syncPod } from './sync-pod.ts';
 import { forbiddenSysctl } from './sysctls.ts';
 import { unsupportedGroupsPolicy } from './unsupported-fields.ts';
@@ -38,7 +39,8 @@ export class PodWorker {
   readonly uid: string;
   readonly state: PodState;
   readonly #context: KubeletContext;
-  readonly #others: () => readonly Pod[];
+  readonly #otherStates: () => readonly PodState[];
+  readonly #others = (): Pod[] => this.#otherStates().map(({ pod }) => pod);
   readonly #preempt: (pods: readonly Pod[]) => Promise<void>;
   readonly #onGone: () => void;
   readonly #backOff = new BackOff(syncRetryMs.initial, syncRetryMs.max);
@@ -60,7 +62,7 @@ export class PodWorker {
     context: KubeletContext,
     pod: Pod,
     options: {
-      others: () => readonly Pod[];
+      others: () => readonly PodState[];
       /** Resolves when nothing of the pods runs any more. */
       preempt: (pods: readonly Pod[]) => Promise<void>;
       onGone: () => void;
@@ -70,7 +72,7 @@ export class PodWorker {
     this.uid = uidOf(pod);
     this.state = newPodState(pod);
     this.#context = context;
-    this.#others = options.others;
+    this.#otherStates = options.others;
     this.#preempt = options.preempt;
     this.#onGone = options.onGone;
     this.#removed = options.removed ?? false;
@@ -249,8 +251,9 @@ export class PodWorker {
   #allocate(): void {
     const { state } = this;
     const { wanted, pendingResize: before } = state;
-    const problem = resizeProblem(wanted, state.pod, this.#others(), this.#context.allocatable());
+    const problem = resizeProblemInTurn(state, this.#otherStates(), this.#context.allocatable());
     state.pendingResize = problem;
+    state.resizeDeferredAt = problem?.reason === 'Deferred' ? (state.resizeDeferredAt ?? performance.now()) : undefined;
     if (problem !== undefined) {
       if (problem.reason === before?.reason && problem.message === before?.message) return;
       const message = resizeMessage(problem.reason!, wanted, problem.message);

@@ -101,9 +101,7 @@ export class PodWorkers {
     const worker: PodWorker = new PodWorker(this.#context, pod, {
       removed,
       others: () =>
-        this.all
-          .filter((other) => other.uid !== uid && other.active && other.state.admitted)
-          .map(({ state }) => state.pod),
+        this.all.filter((other) => other.uid !== uid && other.active && other.state.admitted).map(({ state }) => state),
       preempt: (pods) => this.#preempt(pods),
       onGone: () => {
         this.#workers.delete(uid);

@@ -1,0 +1,33 @@
+// Deferred resizes get free resources in upstream's order, whichever pod's worker looks first.
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { qosClass } from '../container/qos.ts';
+import { type PendingResize, resizeProblem } from './allocation.ts';
+import type { PodState } from './pod-state.ts';
+
+type Resize = Pick<PodState, 'pod' | 'wanted' | 'resizeDeferredAt'>;
+
+const isGuaranteed = ({ wanted }: Resize): number => Number(qosClass(wanted) === 'Guaranteed');
+
+/** By priority, then by QoS class, then by the time waited. */
+const compareResizes = (one: Resize, other: Resize): number =>
+  (other.wanted.spec.priority ?? 0) - (one.wanted.spec.priority ?? 0) ||
+  isGuaranteed(other) - isGuaranteed(one) ||
+  (one.resizeDeferredAt ?? Number.MAX_VALUE) - (other.resizeDeferredAt ?? Number.MAX_VALUE);
+
+/** As `resizeProblem`, after the deferred resizes that come first and fit. */
+export function resizeProblemInTurn(
+  resize: Resize,
+  others: readonly Resize[],
+  allocatable: Readonly<Record<string, string>>,
+): PendingResize | undefined {
+  const granted = new Set<Resize>();
+  const podsBeside = (one: Resize): Pod[] =>
+    [resize, ...others]
+      .filter((other) => other !== one)
+      .map((other) => (granted.has(other) ? other.wanted : other.pod));
+  const problemOf = (one: Resize): PendingResize | undefined =>
+    resizeProblem(one.wanted, one.pod, podsBeside(one), allocatable);
+  const earlier = others.filter((other) => other.resizeDeferredAt !== undefined && compareResizes(other, resize) < 0);
+  for (const other of earlier.sort(compareResizes)) if (problemOf(other) === undefined) granted.add(other);
+  return problemOf(resize);
+}
