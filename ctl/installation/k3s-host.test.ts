@@ -105,6 +105,8 @@ t.test('the command line says who is first, and how the others join', async (t) 
   const other = machine('server --token weak', files).install(`server --server https://vip:6443 --token ${joinToken}`);
   t.match(other.config, { join: /^vip/, token: joinToken });
   t.same(other.named, []);
+  const copied = { 'k3s.env': 'K3S_DATASTORE_ENDPOINT=mysql://db', 'config.yaml': 'datastore-endpoint: ""' };
+  t.same(machine('server', copied).install('server').named, ['k3s.env: K3S_DATASTORE_ENDPOINT']);
   const vpn = machine('agent --vpn-auth name=tailscale', {}, 'k3s-node');
   t.match(vpn.install('agent').notes.find(({ isVital }) => isVital).reason, 'add --vpn-auth= to');
   t.same(vpn.install('agent --vpn-auth=').named, []);

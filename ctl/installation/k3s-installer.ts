@@ -99,7 +99,8 @@ function withMachine(
   const written = read(flags);
   const unset = only(
     mergeK3sSettings(variables, s3SettingsOf(environment, written, notes)),
-    (name) => !written.has(name),
+    // An earlier copy has cleared the database, and install.sh shows the warnings of its second run only.
+    (name) => !written.has(name) || (name === 'datastore-endpoint' && !lastText(written, name)),
   );
   const all = mergeK3sSettings(unset, written);
   // Servers that share config.yaml find each other by its database, unless the command line says how.
