@@ -1,11 +1,10 @@
 import { CommanderError } from 'commander';
+import { exitSoon } from '../daemon/lib/exit-soon.ts';
 import { allowSlowLinks } from '../daemon/lib/slow-links.ts';
 import { exitCodes, explainFailure } from './command-line/exit-codes.ts';
 import { withInstallWords } from './commands/install.ts';
 import { guardTerminal } from './output/terminal.ts';
 import { program } from './program.ts';
-
-const lingerMs = 1000;
 
 allowSlowLinks();
 guardTerminal(process.stdout);
@@ -20,5 +19,4 @@ try {
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
   else process.exitCode = explainFailure(error);
 }
-// grpc-js cannot abort a connection that a silent host has left half made, and that would keep the process for minutes.
-setTimeout(() => process.stdout.write('', () => process.stderr.write('', () => process.exit())), lingerMs).unref();
+exitSoon();

@@ -52,7 +52,7 @@ export const program = new Command('balsactl')
     "kubeconfig with the client certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)",
   )
   .option('--context <name>', 'context of the kubeconfig to use (default: the current one)')
-  .option('--server <host:port>', 'control API to call (default: the host of the kubeconfig, port 6440)')
+  .option('--server <host:port>', 'server or load balancer to call, also as a URL (default: from the kubeconfig)')
   .showHelpAfterError('hint: balsactl help <command>')
   .hook('preAction', implyNamespace)
   .exitOverride();

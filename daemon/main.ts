@@ -11,6 +11,7 @@ import { kebab } from './config/options.ts';
 import { warnOfReplacedFlags, warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, type GivenOptions, givenOptions, withSources } from './config/sources.ts';
 import { errorMessage } from './lib/errors.ts';
+import { exitSoon } from './lib/exit-soon.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
 import { waitForPlausibleClock } from './lib/plausible-clock.ts';
 import { recentLines } from './lib/recent-log-lines.ts';
@@ -129,6 +130,7 @@ async function reset(config: Config, logger: Logger): Promise<void> {
     ...(removed.length === 0 ? [] : [`Removed: ${removed.join(', ')}. To use one, ${rejoinAdvice}.`]),
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
+  exitSoon();
 }
 
 async function move(config: Config, file: string, logger: Logger): Promise<void> {
@@ -162,6 +164,7 @@ async function leaveCluster(config: Config): Promise<void> {
   process.stdout.write(
     `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,
   );
+  exitSoon();
 }
 
 async function stopNodeAndPods(config: Config): Promise<void> {

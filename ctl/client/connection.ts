@@ -1,19 +1,13 @@
 import { isIP } from 'node:net';
-import {
-  type ChannelCredentials,
-  type Client,
-  type ClientOptions,
-  credentials,
-  logVerbosity,
-  setLogVerbosity,
-} from '@grpc/grpc-js';
+import { type ChannelCredentials, type Client, type ClientOptions, logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { hostOf, hostPort } from '../../daemon/lib/host-port.ts';
-import { controlChannel } from '../../daemon/transport/grpc/channel-options.ts';
+import { hostOf, hostPort, unbracketHost } from '../../daemon/lib/host-port.ts';
+import { anyOf } from '../../daemon/transport/grpc/any-address.ts';
+import { type ControlAccess, controlAccess } from '../../daemon/transport/grpc/control-access.ts';
 import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
 import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type Address, addressesOfContext, addressesOfFlag, anyOf } from './addresses.ts';
+import { type Address, addressesOfContext, addressesOfFlag } from './addresses.ts';
 import { newKubeconfigAdvice } from './explain-connection.ts';
 import { explainingFailures } from './failure-interceptor.ts';
 import { describeKubeconfig, type FoundKubeconfig, findKubeconfig, type KubeconfigFlags } from './find-kubeconfig.ts';
@@ -33,19 +27,25 @@ export function kubeconfigOf(flags: ConnectionFlags): FoundKubeconfig {
   return found;
 }
 
-/** The flags of `atHost`: a server that does not answer is shown as that, and must not hold up the others. */
-const unexplained = new WeakSet<ConnectionFlags>();
+/** The flags of `atHost`. Their failures are not explained: a server that does not answer must not hold up the others. */
+const members = new WeakMap<ConnectionFlags, { readonly ip: string | undefined; readonly addresses: Address[] }>();
 
-/** The same server's port at another host: every server of a cluster takes the same certificate. */
-export function atHost(flags: ConnectionFlags, host: string): ConnectionFlags {
-  const moved = { ...flags, server: `${host}:${addressesOf(flags)[0]!.port}` };
+/** One server of the cluster: at its own address, or else through the API's port of another, which forwards the connection. */
+export function atHost(flags: ConnectionFlags, member: string): ConnectionFlags {
+  const host = unbracketHost(member);
+  const ip = isIP(host) === 0 ? undefined : host;
+  const known = addressesOf(flags);
+  const direct = { host, port: known.find(({ isApiPort }) => !isApiPort)!.port };
+  const forwarding = ip === undefined ? [] : known.filter(({ isApiPort }) => isApiPort || known.length === 1);
+  const moved = { ...flags, server: hostPort(host, direct.port) };
   kubeconfigs.set(moved, kubeconfigOf(flags));
-  unexplained.add(moved);
+  members.set(moved, { ip, addresses: known[0]!.isApiPort ? [...forwarding, direct] : [direct, ...forwarding] });
   return moved;
 }
 
 const addressesOf = (flags: ConnectionFlags): Address[] =>
-  flags.server === undefined ? addressesOfContext(kubeconfigOf(flags).context) : addressesOfFlag(flags.server);
+  members.get(flags)?.addresses ??
+  (flags.server === undefined ? addressesOfContext(kubeconfigOf(flags).context) : addressesOfFlag(flags.server));
 
 /** A proxy leads to one address: that of `--server`, or of the context's own cluster. */
 function routeOf(flags: ConnectionFlags): (Route & { readonly address: Address }) | undefined {
@@ -67,7 +67,7 @@ export function directApiServers(flags: ConnectionFlags): {
   return { urls: isIP(hostOf(server)) === 0 ? [server] : [...new Set([...servers, server])], tls: context };
 }
 
-function credentialsOf(kubeconfig: FoundKubeconfig): { pair: KeyPair; channel: ChannelCredentials } {
+function credentialsOf(kubeconfig: FoundKubeconfig, serverIp: string | undefined): ControlAccess & { pair: KeyPair } {
   const { server, ca, cert, key } = kubeconfig.context;
   const unusable = (problem: string): Error =>
     new Error(`cannot use ${describeKubeconfig(kubeconfig)}: ${problem}\nhint: ${newKubeconfigAdvice}`);
@@ -76,10 +76,7 @@ function credentialsOf(kubeconfig: FoundKubeconfig): { pair: KeyPair; channel: C
   if (cert === undefined || key === undefined)
     throw unusable('the user has no client certificate, which the control API asks for: it takes no tokens');
   try {
-    return {
-      pair: { cert, key },
-      channel: credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert)),
-    };
+    return { pair: { cert, key }, ...controlAccess({ ca, cert, key }, serverIp) };
   } catch (error) {
     throw unusable(pemProblem(kubeconfig.context) ?? errorMessage(error));
   }
@@ -89,14 +86,14 @@ function credentialsOf(kubeconfig: FoundKubeconfig): { pair: KeyPair; channel: C
 type ClientClass<C> = new (target: string, credentials: ChannelCredentials, options: ClientOptions) => C;
 
 /**
- * A client of the control API with the certificate of a kubeconfig. The server is `--server`, else the kubeconfig's host
- * at the control API's port, or another server that it names when that one cannot be reached. Throws an Error that says what is missing.
+ * A client of the control API with the certificate of a kubeconfig. The server is `--server`, else the kubeconfig's host,
+ * or another server that it names when that one cannot be reached. Throws an Error that says what is missing.
  */
 export function connect<C extends Client>(flags: ConnectionFlags, client: ClientClass<C>): C;
 export function connect(flags: ConnectionFlags): ControlClient;
 export function connect(flags: ConnectionFlags, client: ClientClass<Client> = ControlClient): Client {
   const kubeconfig = kubeconfigOf(flags);
-  const { pair, channel } = credentialsOf(kubeconfig);
+  const { pair, credentials, options } = credentialsOf(kubeconfig, members.get(flags)?.ip);
   const route = routeOf(flags);
   // grpc-js would log a proxy's failure beside the report.
   if (route !== undefined && process.env['GRPC_VERBOSITY'] === undefined) setLogVerbosity(logVerbosity.NONE);
@@ -108,9 +105,9 @@ export function connect(flags: ConnectionFlags, client: ClientClass<Client> = Co
     kubeconfig,
     client: pair,
   };
-  const connected: Client = new client(route?.target ?? anyOf(addresses), channel, {
-    interceptors: unexplained.has(flags) ? [] : [explainingFailures(attempt, () => connected.getChannel())],
-    ...controlChannel,
+  const connected: Client = new client(route?.target ?? anyOf(addresses), credentials, {
+    interceptors: members.has(flags) ? [] : [explainingFailures(attempt, () => connected.getChannel())],
+    ...options,
     ...route?.options,
     // A list is one message, and the default of 4 MiB is that of a few thousand pods.
     'grpc.max_receive_message_length': -1,

@@ -89,6 +89,7 @@ t.test('each cause has its own report, and its exit code', async (t) => {
   const serverOf = async (days: number) => portOf(createTlsServer(await serving('balsa-control', ca, days)));
   const cases: [RegExp, Partial<KubeconfigContext>, number?][] = [
     [/^5 busy$/, {}],
+    [/^5 busy$/, { controlPort: closed, server: `https://localhost:${control}` }],
     [/^5 cannot connect to 127.0.0.1:\d+: nothing listens/, { controlPort: closed }],
     [
       /nothing listens.*\n.*\nhint: the Kubernetes API answers/,

@@ -1,7 +1,7 @@
 // Says why the control API cannot be used: the cause, where the address and the credential come from, and the way out.
 
 import { type ChannelInterface, credentials, Metadata } from '@grpc/grpc-js';
-import { hostPort } from '../../daemon/lib/host-port.ts';
+import { hostPort, httpsUrl } from '../../daemon/lib/host-port.ts';
 import {
   acceptsAnyClient,
   type ConnectionFault,
@@ -12,6 +12,7 @@ import {
 } from '../../daemon/transport/connection-fault.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
 import { type HttpProxy, originOf } from '../../daemon/transport/http/proxy-environment.ts';
+import { serverNameFor } from '../../daemon/transport/shared-port/server-names.ts';
 import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
 import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type Address, defaultControlPort } from './addresses.ts';
@@ -33,6 +34,7 @@ interface Explanation {
   readonly hint: string;
 }
 
+const controlApi = { name: controlServerName, servername: serverNameFor('control') };
 const kubeletPort = 10250;
 const apiRelayPort = 6444;
 /** For the other ports of a host, which only add detail. */
@@ -64,7 +66,7 @@ async function hintFromOtherPorts(attempt: Attempt, { host, port }: Address): Pr
     return `the control API of this cluster is on port ${found}: use --server ${hostPort(host, found)}`;
   // An agent's own kubeconfig names its relay.
   if (hasApi && apiPort !== apiRelayPort)
-    return `the Kubernetes API answers on port ${apiPort} there, but balsactl needs a server's control API: open or forward port ${port} too, or give the server's address and --control-port as --server <host>:<port>. If balsad is just starting or stopping, try again`;
+    return `the Kubernetes API answers on port ${apiPort} there, so try --server ${httpsUrl(host, apiPort)}. A server of 0.3.0 or earlier needs its --control-port open (default ${defaultControlPort}). If balsad is just starting or stopping, try again`;
   if (hasKubelet)
     return 'that host runs a kubelet but no API, as an agent does: name a server with --server <host>, or run balsactl on one';
   return undefined;
@@ -129,16 +131,29 @@ export async function explainNoConnection(attempt: Attempt): Promise<string | un
   if (damage !== undefined) return report(attempt, [`the kubeconfig is damaged: ${damage}`], newKubeconfigAdvice);
   const kinds = Object.keys(faultRemedies);
   const probes = addresses.map(async (address) => {
-    const target = { ...address, proxy, client, ca: kubeconfig.context.ca, name: controlServerName };
+    const target = { ...address, proxy, client, ca: kubeconfig.context.ca, ...controlApi };
     const fault = await findConnectionFault(target);
-    return fault && { address, step: kinds.indexOf(fault.kind), ...(await explainFault(attempt, address, fault)) };
+    return fault && { address, fault, step: kinds.indexOf(fault.kind) };
   });
   const found = (await Promise.all(probes)).filter((each) => each !== undefined);
   if (found.length < addresses.length) return undefined;
+  // The API's port adds nothing if it fails no later than the control port, or if it is an earlier release's.
+  const addsNothing = (api: (typeof found)[number]): boolean =>
+    found.some(
+      ({ address, step }) =>
+        !address.isApiPort &&
+        address.host === api.address.host &&
+        (api.step <= step || api.fault.kind === 'other-name'),
+    );
   // The server that answered furthest tells the most.
-  found.sort((a, b) => b.step - a.step);
-  const causes = found.map(({ address, cause }) => `cannot connect to ${shown(address)}: ${cause}`);
-  return report(attempt, causes, found[0]!.hint);
+  const telling = found
+    .filter((each) => !(each.address.isApiPort && addsNothing(each)))
+    .sort((a, b) => b.step - a.step);
+  const explained = await Promise.all(
+    telling.map(async ({ address, fault }) => ({ address, ...(await explainFault(attempt, address, fault)) })),
+  );
+  const causes = explained.map(({ address, cause }) => `cannot connect to ${shown(address)}: ${cause}`);
+  return report(attempt, causes, explained[0]!.hint);
 }
 
 export const explainLostConnection = (attempt: Attempt): string =>
@@ -176,7 +191,7 @@ export async function explainNoQuorum(
 export async function explainJoinPort(attempt: Attempt): Promise<string | undefined> {
   const { addresses, proxy, kubeconfig, isServerFlag } = attempt;
   const address = addresses[0]!;
-  const target = { ...address, proxy, ca: kubeconfig.context.ca, name: controlServerName };
+  const target = { ...address, proxy, ca: kubeconfig.context.ca, ...controlApi };
   if (!isServerFlag || address.port === defaultControlPort || !(await acceptsAnyClient(target))) return undefined;
   const hint = (await hintFromOtherPorts(attempt, address)) ?? faultRemedies['not-tls'];
   return report(attempt, [`${shown(address)} is the port where nodes join, not the control API`], hint);

@@ -23,6 +23,7 @@ import { AuditedClient } from './audit/audited-client.ts';
 import type { TokenSettings } from './authentication/service-account-token.ts';
 import { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import type { Exchange } from './http/exchange.ts';
+import type { ListenerOptions } from './http/tls-listener.ts';
 import { InProcessClient } from './in-process-client.ts';
 import type { Fence } from './registry/fence.ts';
 import { type ApiEnv, type ApiParts, apiComponents } from './server/components.ts';
@@ -106,6 +107,7 @@ export interface ApiServerOptions {
   readonly statusForAgents?: () => Pick<ServerStatus, 'isLeader' | 'settings'>;
   /** Takes the requests below a path from the handler chain. It authenticates them itself. */
   readonly ownRoute?: { readonly path: string; handle(exchange: Exchange): Promise<void> };
+  readonly divert?: ListenerOptions['divert'];
   /** For the `etcd-readiness` check of `/readyz`: says why the store cannot serve requests, if so. */
   readonly storeProblem?: () => string | undefined;
   /** For the `components` check of `/readyz`: says which of the server's components have failed, if any. */

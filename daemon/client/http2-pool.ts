@@ -11,6 +11,7 @@ import { errorMessage } from '../lib/errors.ts';
 import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { connectTimeoutFor } from '../lib/slow-links.ts';
+import { balancedTls, isBalanced } from '../transport/shared-port/balanced-url.ts';
 import { defaultPing, type PingTimes, watchLiveness } from './http2-liveness.ts';
 import { type Departure, type ServerPicker, serversInTurn } from './server-picker.ts';
 
@@ -185,7 +186,9 @@ export class Http2Pool {
   }
 
   #adopt(session: ClientHttp2Session, server: string, cert: Connection['cert']): Connection {
-    const { ping: times = defaultPing, logger } = this.#options;
+    const { ping = defaultPing, logger } = this.#options;
+    // A load balancer ends idle connections, and answers the kernel's probes for a server that is gone.
+    const times = isBalanced(server) ? defaultPing : ping;
     const connection: Connection = {
       session,
       server,
@@ -235,7 +238,7 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     signal?.throwIfAborted();
     // Destroys the socket. `session.destroy` waits for it to connect, which takes two minutes to fail where packets are dropped.
     const connecting = new AbortController();
-    const socketOptions = { ...tls, ALPNProtocols: ['h2'], signal: connecting.signal };
+    const socketOptions = { ...tls, ...balancedTls(server), ALPNProtocols: ['h2'], signal: connecting.signal };
     const session = connect(server, socketOptions);
     const timeOut = (): void => failed(new Error(`no connection to ${server} in time`));
     let timer = setTimeout(

@@ -1,13 +1,16 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ChannelCredentials, credentials, type ServiceError, status } from '@grpc/grpc-js';
+import { type ServiceError, status } from '@grpc/grpc-js';
 import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';
-import { bracketHost, httpsUrl } from '../lib/host-port.ts';
-import { controlChannel } from '../transport/grpc/channel-options.ts';
+import { hostOf, httpsUrl } from '../lib/host-port.ts';
+import { anyOf } from '../transport/grpc/any-address.ts';
+import { type ControlAccess, controlAccess } from '../transport/grpc/control-access.ts';
+import { originOf } from '../transport/http/proxy-environment.ts';
+import { isBalanced } from '../transport/shared-port/balanced-url.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { reachableServers } from './join/reachable-servers.ts';
@@ -18,7 +21,7 @@ import { retryOnSlowStore } from './store-retry.ts';
 
 const drainSeconds = 120;
 
-/** Other servers than this node, by their addresses. */
+/** Other servers than this node, by the URLs of their API. */
 async function otherServers(
   config: Config,
   tls: { readonly ca: string; readonly cert: string; readonly key: string },
@@ -28,9 +31,9 @@ async function otherServers(
   try {
     const { items } = await retryOnSlowStore(() => client.list(endpointslices, { namespace: 'default' }));
     const advertised = { apiServers: apiServersOf(items), externalAddresses: externalAddressesOn(items) };
-    return (await reachableServers(advertised, known, tls.ca))
-      .map((server) => new URL(server).hostname)
-      .filter((server) => server !== bracketHost(config.nodeIp));
+    return (await reachableServers(advertised, known, tls.ca)).filter(
+      (server) => isBalanced(server) || hostOf(server) !== config.nodeIp,
+    );
   } finally {
     client.close();
   }
@@ -40,10 +43,11 @@ async function otherServers(
 async function removedBy(
   server: string,
   config: Config,
-  channel: ChannelCredentials,
+  { credentials, options }: ControlAccess,
   say: (text: string) => void,
 ): Promise<boolean> {
-  const client = new NodesClient(`${server}:${config.controlPort}`, channel, controlChannel);
+  const api = originOf(new URL(server));
+  const client = new NodesClient(anyOf([{ host: api.host, port: config.controlPort }, api]), credentials, options);
   let hasBegun = false;
   try {
     for await (const step of client.remove({ node: config.nodeName, drainSeconds, refuseWithVolumes: false })) {
@@ -82,9 +86,9 @@ export async function leave(config: Config, say: (text: string) => void): Promis
     throw new Error(
       'this is the only server: the cluster would end with it. To stop it, stop balsad; to give it up, save a snapshot and run balsad --clean --keep-volumes',
     );
-  const channel = credentials.createSsl(Buffer.from(ca), Buffer.from(pair.key), Buffer.from(pair.cert));
+  const access = controlAccess({ ca, ...pair });
   let isRemoved = false;
-  for (const server of servers) isRemoved ||= await removedBy(server, config, channel, say);
+  for (const server of servers) isRemoved ||= await removedBy(server, config, access, say);
   if (!isRemoved)
     throw new Error(`no other server answers (${servers.join(', ')}), and this node cannot remove itself`);
   markRemoved(config.dataDir);

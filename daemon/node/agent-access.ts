@@ -8,7 +8,7 @@ import { withNetworkView } from '../client/network-view-reader.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
-import { parseJoinAddress } from '../cluster/join/join-call.ts';
+import { parseJoinAddress } from '../cluster/join/join-address.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
 import { type MembershipCheck, startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';

@@ -5,7 +5,6 @@ import { nodes } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
 import { startApiRelay } from '../cluster/join/api-relay.ts';
-import { readMembership } from '../cluster/join/membership-file.ts';
 import { upgradeRoute } from '../cluster/upgrade/agent-route.ts';
 import { NodeUpgrader } from '../cluster/upgrade/node-upgrader.ts';
 import type { Config } from '../config/config.ts';
@@ -27,7 +26,6 @@ import { hostChecker } from '../kubelet/node/host-checks.ts';
 import { readPrivateRegistry } from '../kubelet/registries/private-registry.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { hostOf } from '../lib/host-port.ts';
 import { cidrOfAddress } from '../lib/ip.ts';
 import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
@@ -238,7 +236,7 @@ export const balancesOnNodes = (config: Config): boolean =>
 
 export function startServiceProxy(
   { access, addresses: nodeIps }: Needs<'addresses'>,
-  { config, logger }: Context,
+  { config, servers, logger }: Context & Pick<NodeContext, 'servers'>,
 ): Promise<Proxy> {
   const reserved = reservedBy(config, nodeIps);
   const nodeBalancer = (informers: SharedInformers, onChange: () => void): NodeBalancer =>
@@ -261,8 +259,7 @@ export function startServiceProxy(
     backend: config.proxyMode,
     nodePortCidrs: config.nodeportAddresses.flatMap((cidr) => (cidr === 'primary' ? nodeIps.map(cidrOfAddress) : cidr)),
     reserved,
-    // From the file, which is also there while the node runs from its checkpoint.
-    dialledServers: () => readMembership(config.dataDir)?.apiServers.map(hostOf) ?? [],
+    dialledServers: () => servers,
     health: { host: config.bindAddress, port: config.proxyHealthPort },
     logger,
   });
@@ -271,6 +268,7 @@ export function startServiceProxy(
 export function startClusterDns({ access }: Needs, { config, logger }: Context): Promise<Dns> {
   return startDns({
     client: access.clients.coredns,
+    nodesClient: access.clients['kube-proxy'],
     runDir: config.runDir,
     listen: { host: config.clusterDns, port: 53 },
     podRanges: { cluster: config.podCidr.split(','), node: () => configuredPodCidrs(config.dataDir) },

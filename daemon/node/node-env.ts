@@ -20,6 +20,7 @@ import type { ComponentContext, ComponentStatus, Stoppable } from '../lib/compon
 import type { Logger } from '../lib/logger.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
+import type { AcceptConnection } from '../transport/shared-port/port-router.ts';
 import type * as agent from './agent.ts';
 import type * as access from './agent-access.ts';
 import type { NodeDisks } from './disks.ts';
@@ -51,6 +52,9 @@ export interface NodeEnv {
     /** Set while the API server runs. */
     removal: NodeRemoval | undefined;
     kubeletDialer?: ApiServer['kubeletDialer'] | undefined;
+    /** Take connections from the API's port. A service that has stopped closes them. */
+    acceptJoin?: AcceptConnection;
+    acceptControl?: AcceptConnection;
     /** Set on a server that has had a quorum. */
     serverSettings?: ServerSettings;
     sharedPlugins?: SharedPlugins;

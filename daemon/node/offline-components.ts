@@ -13,6 +13,7 @@ import * as agent from './agent.ts';
 import * as routes from './routes.ts';
 
 export interface OfflineEnv {
+  readonly servers: string[];
   readonly config: Config;
   readonly client: CheckpointClient;
   readonly containerd: Containerd | undefined;

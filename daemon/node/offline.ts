@@ -86,7 +86,7 @@ export class OfflineMode {
     this.status = `no server answers: the node runs from its checkpoint of ${client.writtenAt}`;
     logger.warn(this.status);
     startup.onWaiting?.(this.status);
-    const env = { config, client, containerd };
+    const env = { config, servers, client, containerd };
     const manager = new ComponentManager(offlineComponents, {
       env,
       logger,

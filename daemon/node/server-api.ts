@@ -19,13 +19,14 @@ import { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import type { Config } from '../config/config.ts';
 import { nodeExternalIpsOf } from '../config/node-options.ts';
 import type { Stoppable } from '../lib/components/component.ts';
-import { httpsUrl } from '../lib/host-port.ts';
+import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import { isDiskFull } from '../lib/replace-file.ts';
 import type { BackupGateway } from '../restic/gateway.ts';
 import { gatewayPath } from '../restic/job-messages.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
+import { PortRouter } from '../transport/shared-port/port-router.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { eitherOf } from '../transport/tls/renewals.ts';
@@ -58,8 +59,16 @@ export async function startApi(
   ]);
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   let gateway: Promise<BackupGateway> | undefined;
+  const router = new PortRouter({
+    ownIp: config.nodeIp,
+    service: (name) => (name === 'join' ? node.acceptJoin : node.acceptControl),
+    serverIps: async () => (await running.store.members()).flatMap(({ peerUrls }) => peerUrls.map(hostOf)),
+    logger,
+  });
+  onStop(() => router.stop());
   const api = await startApiServer({
     ...apiOptionsOf(config),
+    divert: (serverName, socket) => router.divert(serverName, socket),
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),

@@ -13,7 +13,7 @@ import { claimManifest } from '../cluster/manifests/manifest-versions.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import type { Config } from '../config/config.ts';
 import type { Stoppable } from '../lib/components/component.ts';
-import { isWildcard } from '../lib/host-port.ts';
+import { hostOf, isWildcard } from '../lib/host-port.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import { version } from '../lib/version.ts';
 import { runCallersJob } from '../local-path/leader/copy/job-stream.ts';
@@ -46,7 +46,7 @@ export function startEarlyControl(
 ): EarlyControl {
   const { pki, removedNodes } = needs.certificates;
   const externalIp = config.nodeExternalIp.find((ip) => !isIpv6(ip) && ip !== config.nodeIp);
-  return openControlEarly({
+  const control = openControlEarly({
     config,
     snapshots: needs.snapshots,
     listen: { host: config.bindAddress, port: config.controlPort },
@@ -80,6 +80,8 @@ export function startEarlyControl(
     version,
     logger: log('control'),
   });
+  node.acceptControl = control.accept;
+  return control;
 }
 
 /** Gives the API to the control server and the snapshot schedule, which start without it. */
@@ -99,7 +101,7 @@ export function provideApi({ store, api }: NodeNeeds<'store' | 'api'>, { config,
 
 export async function startJoin(
   needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'api' | 'certificate-changes'>,
-  { config, settings, logger }: NodeContext,
+  { config, settings, node, servers, logger }: NodeContext,
 ): Promise<Stoppable & { readonly problem: string | undefined }> {
   const client = needs.api.clientFor(administrator);
   const { hasProviderConfig, set } = needs['secrets-encryption'];
@@ -112,13 +114,18 @@ export async function startJoin(
     config,
     pki: needs.certificates.pki,
     removedNodes: needs.certificates.removedNodes,
-    natAddressOf: (node) => needs.api.natAddressOf(node),
+    natAddressOf(name) {
+      const source = needs.api.natAddressOf(name);
+      // A tunnel that another server has forwarded does not tell the node's site.
+      return servers.some((url) => hostOf(url) === source) ? undefined : source;
+    },
     rotation: needs['certificate-changes'],
     secretsKeys: needs['secrets-encryption'],
     client,
     store: needs.store.running,
     logger,
   });
+  node.acceptJoin = server.accept;
   return { ...server, problem };
 }
 

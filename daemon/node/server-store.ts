@@ -6,7 +6,7 @@ import { leaveDiskFailureNote, removeDiskFailureNote } from '../cluster/disk-fai
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
 import { hasServed } from '../cluster/has-served.ts';
 import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
-import { parseJoinAddress } from '../cluster/join/join-call.ts';
+import { parseJoinAddress } from '../cluster/join/join-address.ts';
 import { ownClusterError } from '../cluster/join/join-client.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
@@ -19,7 +19,7 @@ import { RemovedNodes, removedNodesFile } from '../cluster/pki/removed-nodes.ts'
 import { ServerRotation } from '../cluster/pki/rotation.ts';
 import { waitForQuorum } from '../cluster/quorum.ts';
 import { diskAdvice, faultOfError } from '../lib/disk-health.ts';
-import { httpsUrl } from '../lib/host-port.ts';
+import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { every } from '../lib/periodic.ts';
@@ -174,7 +174,8 @@ export function checkServerMembership(
     servers: async () =>
       (await running.store.members())
         .filter(({ id }) => id !== running.memberId)
-        .flatMap(({ peerUrls }) => peerUrls.slice(0, 1)),
+        .flatMap(({ peerUrls }) => peerUrls.slice(0, 1))
+        .map((url) => httpsUrl(hostOf(url), config.apiPort)),
     joinPort: config.joinPort,
     clusterId: running.clusterId,
     onRemoved: (why) => endRemoved(config.dataDir, why),

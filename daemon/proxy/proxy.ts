@@ -40,7 +40,7 @@ export interface ProxyOptions extends NodePortOptions {
   readonly clusterPodCidr: string;
   readonly backend: ProxyMode;
   readonly reserved?: Reserved;
-  /** The addresses at which this node reaches the servers. Its pods are sent to the same. */
+  /** The URLs at which this node reaches the servers. Its pods are sent to the same. */
   readonly dialledServers?: () => readonly string[];
   /** Says which LoadBalancer Services this node serves on its own addresses. */
   readonly nodeBalancer?: ((informers: SharedInformers, onChange: () => void) => NodeBalancer) | undefined;
@@ -164,7 +164,13 @@ class ServiceProxy implements Proxy {
       logger,
     });
     this.#informers = options.informers ?? createSharedInformers(client, logger);
-    this.#translateApiEndpoints = apiEndpointTranslator(this.#informers, this.#table, options.dialledServers);
+    this.#translateApiEndpoints = apiEndpointTranslator({
+      informers: this.#informers,
+      table: this.#table,
+      dialledServers: options.dialledServers,
+      requestSync: () => this.#request(),
+      logger,
+    });
     this.#nodeBalancer = options.nodeBalancer?.(this.#informers, () => this.#request());
     this.#unsubscribe = this.#follow();
   }

@@ -3,7 +3,13 @@ import { X509Certificate } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { isIP, type Socket } from 'node:net';
-import { type ConnectionOptions, connect, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  connect,
+  type DetailedPeerCertificate,
+  type TLSSocket,
+} from 'node:tls';
 import { errorMessage } from '../lib/errors.ts';
 import { hostPort } from '../lib/host-port.ts';
 import { setClockAdvice } from '../lib/plausible-clock.ts';
@@ -47,6 +53,8 @@ export interface ProbeTarget {
   readonly ca?: string;
   /** The name that the server's certificate must have. Default: `host`. */
   readonly name?: string;
+  /** The TLS server name to send. Default: `name`. */
+  readonly servername?: string;
   /** For an HTTP/2 server that refuses clients in the handshake. Only a verified server is shown the certificate. */
   readonly client?: KeyPair;
 }
@@ -163,9 +171,15 @@ async function dial({ host, port, proxy }: ProbeTarget, signal: AbortSignal): Pr
 }
 
 async function handshake(target: ProbeTarget, options: ConnectionOptions, signal: AbortSignal): Promise<TLSSocket> {
-  const { host, name = host } = target;
+  const { host, name = host, servername = isIP(name) === 0 ? name : '' } = target;
   const plain = await dial(target, signal);
-  const socket = connect({ ...options, socket: plain, host: name, servername: isIP(name) === 0 ? name : '' });
+  const socket = connect({
+    ...options,
+    socket: plain,
+    host: name,
+    servername,
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+  });
   // A refusal may arrive after the probe has seen enough.
   socket.on('error', () => {});
   signal.addEventListener('abort', () => socket.destroy(), { once: true });

@@ -4,7 +4,7 @@ import {
   type IncomingMessage,
   ServerResponse,
 } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import {
   createServer as createTlsServer,
   type SecureContextOptions,
@@ -23,6 +23,7 @@ import { addAcceptors } from '../../transport/acceptors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
+import { peekServerName } from '../../transport/shared-port/client-hello.ts';
 import { keepPeerChains } from '../../transport/tls/peer-chain.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -55,6 +56,8 @@ export interface ListenerOptions {
   readonly onExchange: (exchange: Exchange) => void;
   /** Takes the connections that agents open as tunnels. */
   readonly onTunnel?: (socket: TLSSocket) => void;
+  /** Is offered each connection before its handshake. One that it takes outlives this listener. */
+  readonly divert?: ((serverName: string, socket: Socket) => boolean) | undefined;
   readonly logger: Logger;
 }
 
@@ -167,7 +170,6 @@ function createTls(options: ListenerOptions): TlsServer {
       rejectUnauthorized: false,
       // Node copies `ALPNProtocols` for each connection into its buffer pool, and each copy can keep 64 KiB of the pool alive.
       ALPNCallback: ({ protocols: offered }) => protocols.find((protocol) => offered.includes(protocol)),
-      ...socketOptions,
     }),
   );
   keepPeerChains(tls);
@@ -188,11 +190,21 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   const tls = createTls(options);
   /** Those too that have not said yet who they are: their host may never be heard of again. */
   const connections = new Set<Socket>();
-  tls.on('connection', (socket: Socket) => {
+  const diverted = new Set<Socket>();
+  const port = guardListeners(logger, createServer(socketOptions));
+  port.on('connection', (socket) => {
     // Only a few connections are accepted in each turn of the event loop, and thousands may be waiting.
     backgroundWork.skipSlice();
     connections.add(socket);
-    socket.on('close', () => connections.delete(socket));
+    socket.on('close', () => connections.delete(socket) || diverted.delete(socket));
+    socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
+    peekServerName(socket, (name) => {
+      if (name === undefined) handshakeErrors.inc();
+      else if (port.listening && options.divert?.(name, socket)) {
+        connections.delete(socket);
+        diverted.add(socket);
+      } else tls.emit('connection', socket);
+    });
   });
   const tunnels = new Set<Socket>();
   tls.on('secureConnection', (socket) => {
@@ -200,7 +212,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
     if (socket.alpnProtocol === 'h2') {
       const connection = serveHttp2(socket, http2, options);
-      if (!tls.listening) connection.drain();
+      if (!port.listening) connection.drain();
     } else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
       tunnels.add(socket.once('close', () => tunnels.delete(socket)));
       options.onTunnel?.(socket);
@@ -212,22 +224,23 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   });
 
   await new Promise<void>((resolve, reject) => {
-    tls.once('error', reject);
-    tls.listen({ port: options.port, host: options.host, backlog }, () => {
-      tls.off('error', reject);
+    port.once('error', reject);
+    port.listen({ port: options.port, host: options.host, backlog }, () => {
+      port.off('error', reject);
       resolve();
     });
   });
-  const servers = [tls, ...addAcceptors(tls, socketOptions, backlog)];
+  const servers = [port, ...addAcceptors(port, socketOptions, backlog)];
 
   return {
-    address: tls.address() as AddressInfo,
+    address: port.address() as AddressInfo,
     disconnect(localAddress) {
-      for (const socket of connections)
+      for (const socket of [...connections, ...diverted])
         if (socket.localAddress?.replace(/^::ffff:/, '') === localAddress) socket.destroy();
     },
     async close(graceMs) {
-      const closed = Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+      for (const server of servers) server.close();
+      const closed = Promise.all([...connections].map((socket) => new Promise((done) => socket.once('close', done))));
       for (const connection of http2) connection.drain();
       // A client that asked a moment ago keeps its connection for the next question.
       const idle = every(idleCheckMs, { logger }, () => {
@@ -243,6 +256,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       clearTimeout(timer);
       void idle.stop();
       http1.close();
+      tls.close();
     },
   };
 }

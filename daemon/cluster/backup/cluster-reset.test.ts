@@ -40,7 +40,7 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   const initialMembers = ['n1', 'n2', 'n3'].map((name) => ({ name, peerUrls: ['https://127.0.0.1:1'] }));
   const store = { dataDir: join(dataDir, 'store'), nodeName: 'n1', initialMembers, clusterToken: 'x', logger };
   const old = await startEmbeddedStore(store);
-  const survivor = { ...config, controlPort: 1 };
+  const survivor = { ...config, controlPort: 1, apiPort: 1 };
   await t.rejects(resetCluster(survivor, logger), /balsad is running with/);
   await old.stop();
   await t.rejects(resetCluster(survivor, logger), /has not received the cluster's data/);

@@ -10,6 +10,7 @@ import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import type { Member } from '../../store/store.ts';
 import { findConnectionFault } from '../../transport/connection-fault.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
+import { serverNameFor } from '../../transport/shared-port/server-names.ts';
 import { callPeer, type PeerAccess } from '../control/peer-control.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { hasMarker } from '../external-etcd/store-choice.ts';
@@ -37,10 +38,14 @@ export interface ClusterReset {
 }
 
 /** Whether a server shows a certificate of another CA. grpc-js reports that only as text. */
-async function hasOtherCa({ peerUrls: [url] }: Member, { port, tls }: PeerAccess): Promise<boolean> {
+async function hasOtherCa({ peerUrls: [url] }: Member, { port, apiPort = port, tls }: PeerAccess): Promise<boolean> {
   if (url === undefined) return false;
-  const target = { host: hostOf(url), port, ca: tls.ca, name: controlServerName };
-  return (await findConnectionFault(target, peerTimeoutMs))?.kind === 'other-ca';
+  const target = { host: hostOf(url), ca: tls.ca, name: controlServerName, servername: serverNameFor('control') };
+  const [own, shared] = await Promise.all(
+    [port, apiPort].map((each) => findConnectionFault({ ...target, port: each }, peerTimeoutMs)),
+  );
+  const isShared = shared?.certificate?.checkHost(controlServerName) !== undefined;
+  return (isShared ? shared : own)?.kind === 'other-ca';
 }
 
 /** Throws when another server has a leader, or newer data: a reset here would end it, and lose what it has. */
@@ -49,7 +54,7 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
   const admin = readPair(directory, 'admin');
   if (admin === undefined)
     throw new Error(`${directory} has no admin.crt and admin.key: start balsad once, then stop it`);
-  const access = { port: config.controlPort, tls: { ca: readCa(directory, 'ca'), ...admin } };
+  const access = { port: config.controlPort, apiPort: config.apiPort, tls: { ca: readCa(directory, 'ca'), ...admin } };
   const deadline = Date.now() + peerTimeoutMs;
   const asking = Promise.allSettled(
     others.map((member) =>

@@ -59,6 +59,7 @@ import { volumeHandlers } from '../../local-path/control-api/handlers.ts';
 import { volumesOn } from '../../local-path/control-api/stranded.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
+import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { rotateCas } from '../ca-rotation/rotate.ts';
@@ -83,6 +84,7 @@ import type { KubeletDialer } from './kubelet-target.ts';
 import { demoteMember, promoteMember, removeMember, transferLeader } from './members.ts';
 import { type NodeRemoval, removeNode } from './node-removal.ts';
 import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects, writeObject } from './objects.ts';
+import type { PeerAccess } from './peer-control.ts';
 import { exec, portForward } from './pod-streams.ts';
 import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
 import { changeSettings, listSettings } from './settings.ts';
@@ -134,6 +136,12 @@ async function* podLogs(caller: RestCaller, request: LogsRequest, signal: AbortS
   const { body } = await caller.stream({ method: 'GET', path, query, accept: '*/*', signal });
   for await (const chunk of body) yield chunk as Buffer;
 }
+
+const peersOf = ({ listen, api }: ControlServerOptions): PeerAccess => ({
+  port: listen.port,
+  apiPort: api.port,
+  tls: api.tls,
+});
 
 function removalOf(options: ControlServerOptions): NodeRemoval {
   const started = options.removal();
@@ -236,7 +244,7 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
 }
 
 function caHandlers(options: ControlServerOptions, { administrative, streaming }: CallAdapters): AuthoritiesServer {
-  const { store, rotation, listen, api } = options;
+  const { store, rotation } = options;
   const ownServer = (): OwnServer => {
     refuseOnTestCluster(store, 'CA rotation');
     return { memberId: store.memberId, client: removalOf(options).client, rotation };
@@ -246,7 +254,7 @@ function caHandlers(options: ControlServerOptions, { administrative, streaming }
       (caller, { force }, signal) => {
         requireAdministrator(caller.identity, 'rotate the CAs');
         const own = ownServer();
-        const send = stepSender(own, { port: listen.port, tls: api.tls });
+        const send = stepSender(own, peersOf(options));
         return rotateCas({ client: own.client, caller, store, send, force, signal });
       },
       { outlivesCertificate: true },
@@ -257,7 +265,7 @@ function caHandlers(options: ControlServerOptions, { administrative, streaming }
 
 /** Nodes, images, the CAs and the keys of Secrets. */
 function addAdministrationServices(server: Server, options: ControlServerOptions, adapters: CallAdapters): void {
-  const { store, listen, secretsKeys: keys } = options;
+  const { store, secretsKeys: keys } = options;
   const { callerOf, unary, administrative, streaming, duplex } = adapters;
   const nodes: NodesServer = {
     remove: (call) =>
@@ -276,7 +284,7 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
   const images: ImagesServer = { list: unary(listImages), import: duplex(importImages), remove: unary(removeImage) };
   server.addService(ImagesService, images);
   server.addService(AuthoritiesService, caHandlers(options, adapters));
-  const exchange = exchangeKeys(keys, store.memberId, { port: listen.port, tls: options.api.tls });
+  const exchange = exchangeKeys(keys, store.memberId, peersOf(options));
   const encryption = { store: store.store, keys, exchange };
   const manageKeys = 'manage the keys of Secrets';
   const secretsEncryption: SecretsEncryptionServer = {
@@ -322,7 +330,7 @@ function settingsHandlers(options: ControlServerOptions, { administrative }: Cal
 const routingOf = (options: ControlServerOptions): Omit<ReportRouting, 'ownReport'> => ({
   ownName: options.config.nodeName,
   store: options.store.store,
-  peers: { port: options.listen.port, tls: options.api.tls },
+  peers: peersOf(options),
   kubeletDialer: options.kubeletDialer,
 });
 
@@ -343,7 +351,7 @@ function upgradeHandlers(options: ControlServerOptions, { administrative }: Call
 /** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
 export async function startControlServer(
   options: ControlServerOptions,
-): Promise<{ port: number; stop(): Promise<void> }> {
+): Promise<{ port: number; accept: AcceptConnection; stop(): Promise<void> }> {
   const { logger, listen, tls } = options;
   const callers = createRestCallers(options.api);
   const adapters = callAdapters(callers, tls, options.isRevoked, logger);
@@ -360,10 +368,11 @@ export async function startControlServer(
   server.addService(ImportsService, importHandlers(options.store.store, logger, adapters));
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
   server.addService(SupportService, supportHandlers(options, adapters));
-  const { port, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
+  const { port, accept, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');
   return {
     port,
+    accept,
     async stop() {
       close();
       await new Promise<void>((resolve) => {

@@ -1,3 +1,4 @@
+import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
 import { type ControlServerOptions, startControlServer } from './control-server.ts';
 
 /** A start that takes longer is probably waiting for a quorum. */
@@ -7,13 +8,20 @@ const earlyAfterMs = 2000;
  * The control API of a server that is starting. It listens once `open` is called, which returns the port, or earlier when the start takes long: status,
  * snapshots and logs need no quorum. During a quick start the port stays closed, so that clients go on to another server.
  */
-export function openControlEarly(options: ControlServerOptions): { open(): Promise<number>; stop(): Promise<void> } {
+export function openControlEarly(options: ControlServerOptions): {
+  open(): Promise<number>;
+  accept: AcceptConnection;
+  stop(): Promise<void>;
+} {
   let server: ReturnType<typeof startControlServer> | undefined;
+  let accept: AcceptConnection = (socket) => socket.destroy();
   const open = async (): Promise<number> => {
     clearTimeout(timer);
     server ??= startControlServer(options);
     try {
-      return (await server).port;
+      const started = await server;
+      accept = started.accept;
+      return started.port;
     } catch (error) {
       server = undefined;
       throw error;
@@ -24,6 +32,7 @@ export function openControlEarly(options: ControlServerOptions): { open(): Promi
   }, earlyAfterMs);
   return {
     open,
+    accept: (socket) => accept(socket),
     async stop() {
       clearTimeout(timer);
       const listening = server;

@@ -1,13 +1,13 @@
 import { errorMessage } from '../../lib/errors.ts';
-import { hostOf } from '../../lib/host-port.ts';
 import { certificatesOf, isValidAt } from '../../transport/tls/bundle.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
 import { caOf } from './ca-check.ts';
-import { type Caller, callJoinServer, defaultJoinPort, type JoinAddress, JoinError } from './join-call.ts';
+import { apiUrlOf, type JoinAddress, joinAddressOf } from './join-address.ts';
+import { type Caller, callJoinServer, JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
 
 export interface KnownServers {
-  /** URLs of the servers, as they are now; only the hosts count. */
+  /** URLs of the servers' Kubernetes API, as they are now. */
   readonly servers: readonly string[];
   readonly joinPort: number | undefined;
   /** What `--join` names: perhaps a server's new address. */
@@ -28,9 +28,9 @@ export class UnknownCaError extends Error {
 }
 
 /** The join API of each server. A `--join` that is none of them comes first: it is newer than the list, or else costs a timeout. */
-function joinAddresses({ servers, joinPort = defaultJoinPort, join }: KnownServers): JoinAddress[] {
-  const known = servers.map((server) => ({ host: hostOf(server), port: joinPort }));
-  return join === undefined || known.some(({ host }) => host === join.host) ? known : [join, ...known];
+function joinAddresses({ servers, joinPort, join }: KnownServers): JoinAddress[] {
+  const known = servers.map((server) => joinAddressOf(server, joinPort));
+  return join === undefined || known.some((address) => apiUrlOf(address) === apiUrlOf(join)) ? known : [join, ...known];
 }
 
 /** The CA to hold a server to. A copy that is not valid now stands for its key: the server shows the renewed certificate. */

@@ -1,44 +1,16 @@
 import type { TLSSocket } from 'node:tls';
 import { errorMessage } from '../../lib/errors.ts';
-import { hostOf, httpsUrl } from '../../lib/host-port.ts';
+import { httpsUrl } from '../../lib/host-port.ts';
 import { setClockAdvice } from '../../lib/plausible-clock.ts';
-import { dialTls } from '../../transport/dial.ts';
-import { controlServerName } from '../../transport/grpc/channel-options.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
+import { dateCodes, dialJoinApi, type JoinAddress, unknownCaCodes } from './join-address.ts';
 
-export const defaultJoinPort = 6441;
 /** A join waits for a change of the store's members, which needs a quorum. */
 const deadlineMs = 30_000;
 /** A kept connection may lead to a host that is gone. */
 const keptDeadlineMs = 5000;
 const maxResponseBytes = 4 << 20;
-
-export interface JoinAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** Reads the value of `--join`. An https:// URL is that of the API, as in a kubeconfig or K3S_URL, so its port does not count. */
-export function parseJoinAddress(text: string): JoinAddress {
-  if (text.startsWith('https://') && URL.canParse(text)) return { host: hostOf(text), port: defaultJoinPort };
-  const url = `balsa://${text}`;
-  if (text.includes('://') || !URL.canParse(url))
-    throw new Error(`--join: ${JSON.stringify(text)} is not <host>[:<port>]`);
-  const { port } = new URL(url);
-  return { host: hostOf(url), port: port === '' ? defaultJoinPort : Number(port) };
-}
-
-/** Node's codes for a server's certificate that no trusted CA has signed. */
-const unknownCaCodes: ReadonlySet<string> = new Set([
-  'CERT_SIGNATURE_FAILURE',
-  'DEPTH_ZERO_SELF_SIGNED_CERT',
-  'SELF_SIGNED_CERT_IN_CHAIN',
-  'UNABLE_TO_GET_ISSUER_CERT',
-  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
-  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-]);
-const dateCodes: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
 
 interface JoinFailure {
   /** One of `grpcStatus`. */
@@ -134,8 +106,7 @@ class JoinConnection {
 
   async #connect(timeoutMs: number): Promise<GrpcSession> {
     const { host, port } = this.#address;
-    const options = { host, port, ca: this.#ca, servername: controlServerName, ALPNProtocols: ['h2'] };
-    const socket = await dialTls(options, timeoutMs);
+    const socket = await dialJoinApi(this.#address, { ca: this.#ca, ALPNProtocols: ['h2'] }, timeoutMs);
     const session = new GrpcSession({ url: httpsUrl(host, port), socket, isThirdParty: true, maxResponseBytes });
     this.#open = { socket, session };
     return session;

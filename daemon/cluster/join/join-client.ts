@@ -30,10 +30,11 @@ import { retryOnSlowStore } from '../store-retry.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { caOf } from './ca-check.ts';
 import { withDualStackAddress } from './dual-stack.ts';
-import { type Caller, callJoinServer, JoinError, parseJoinAddress } from './join-call.ts';
+import { apiUrlOf, isOwnJoinAddress, parseJoinAddress } from './join-address.ts';
+import { type Caller, callJoinServer, JoinError } from './join-call.ts';
 import { explainJoinFailure, sourcesNote } from './join-failure.ts';
 import { type ClusterConfig, type Membership, readMembership, writeMembership } from './membership-file.ts';
-import { reachableServers, requireReachableServer } from './reachable-servers.ts';
+import { chooseServerUrls, requireReachableServer } from './reachable-servers.ts';
 import { keepReplacedKeys } from './replaced-keys.ts';
 import { tokenForSecret } from './secret-proof.ts';
 import { bearerOf, type JoinToken, parseToken } from './token.ts';
@@ -89,8 +90,9 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission, l
   const requests = made.map(({ name, csr }) => ({ name, csr }));
   const reply = await askAsAgent(config, call, admission, requests);
   if (reply.settings === undefined) throw new Error('the server names no settings of the cluster');
-  const apiServers = await reachableServers(reply.settings, [], reply.ca);
-  await requireReachableServer(apiServers, parseJoinAddress(config.join).host, reply.ca);
+  const address = parseJoinAddress(config.join);
+  const apiServers = await chooseServerUrls(reply.settings, [], reply.ca, apiUrlOf(address));
+  await requireReachableServer(apiServers, address.host, reply.ca);
   rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
   keepReplacedKeys(config.dataDir, [{ path: 'ca.crt', text: reply.ca }], logger);
   writeCertificates(pkiDir(config), made, reply);
@@ -101,7 +103,7 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission, l
     settings: readSettings(reply.settings),
     apiServers,
     disable: reply.settings.disabledParts,
-    joinPort: parseJoinAddress(config.join).port,
+    joinPort: address.port,
   };
 }
 
@@ -176,7 +178,7 @@ async function enrolWhenAvailable(
 ): Promise<Membership> {
   const address = parseJoinAddress(config.join);
   const role = config.role.includes('server') ? 'server' : 'agent';
-  if (role === 'server' && address.host === config.nodeIp && address.port === config.joinPort)
+  if (role === 'server' && isOwnJoinAddress(address, config))
     throw new Error("that is this node's own address: start the first server without --join");
   for (let failures = 0; ; failures++) {
     try {
@@ -202,10 +204,9 @@ function atCurrentAddress(known: Membership, { nodeIp, storePeerPort }: Config):
   return { ...known, nodeIp, store: { ...store, members } };
 }
 
-function hintFor({ join: server, apiPort, controlPort, k3s }: Config, error: unknown): string {
-  for (const [api, port] of Object.entries({ API: apiPort, 'control API': controlPort }))
-    if (!server.includes('://') && server.endsWith(`:${port}`))
-      return `\nhint: ${port} is the port of the ${api}: leave it out, to use the join port`;
+function hintFor({ join: server, controlPort, k3s }: Config, error: unknown): string {
+  if (!server.includes('://') && server.endsWith(`:${controlPort}`))
+    return `\nhint: ${controlPort} is the port of the control API: leave it out`;
   if (k3s !== undefined && error instanceof JoinError && error.isRefusal)
     return "\nhint: in k3s's words, that is the servers' token, or for an agent their agent-token if they have one";
   return '';

@@ -4,25 +4,31 @@ import { errorMessage } from '../../lib/errors.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { type FaultKind, faultRemedies, findConnectionFault } from '../../transport/connection-fault.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
-import { defaultJoinPort, JoinError, parseJoinAddress } from './join-call.ts';
+import { serverNameFor } from '../../transport/shared-port/server-names.ts';
+import { defaultJoinPort, parseJoinAddress } from './join-address.ts';
+import { JoinError } from './join-call.ts';
 
 /** The join itself has had its full timeout. */
 const probeTimeoutMs = 5000;
 
 const remedies: Readonly<Record<FaultKind, string>> = {
   ...faultRemedies,
-  'other-name': `give the server's --join-port (default ${defaultJoinPort})`,
-  refused: `balsad is stopped or still starting there, that host is an agent, or its --join-port is another (default ${defaultJoinPort})`,
+  'not-tls': 'correct the address or the port. A load balancer must pass TLS through, to a server that has started',
+  'other-name': `give the address of a Balsa server's API. One of 0.3.0 or earlier needs its --join-port open (default ${defaultJoinPort})`,
+  refused: 'balsad is stopped or still starting there, that host is an agent, or its API has another port',
 };
 
 /** Returns the server's words if it has answered, and otherwise the cause that a probe finds, with the way out. */
 export async function explainJoinFailure({ join }: Config, error: unknown): Promise<string> {
   if (!(error instanceof JoinError && error.isUnavailable)) return errorMessage(error);
-  const address = parseJoinAddress(join);
-  const fault = await findConnectionFault({ ...address, name: controlServerName }, probeTimeoutMs);
-  if (fault === undefined) return error.message;
-  const cause = fault.kind === 'other-name' ? 'that port is not the join port' : fault.cause;
-  return `${hostPort(address.host, address.port)} cannot be reached: ${cause}; ${remedies[fault.kind]}`;
+  const { host, port: joinPort, apiPort = joinPort } = parseJoinAddress(join);
+  const target = { host, name: controlServerName, servername: serverNameFor('join') };
+  const ports = [...new Set([apiPort, joinPort])];
+  const faults = await Promise.all(ports.map((port) => findConnectionFault({ ...target, port }, probeTimeoutMs)));
+  const [fault] = faults;
+  if (fault === undefined || faults.includes(undefined)) return error.message;
+  const cause = fault.kind === 'other-name' ? 'that port takes no joins' : fault.cause;
+  return `${hostPort(host, apiPort)} cannot be reached: ${cause}; ${remedies[fault.kind]}`;
 }
 
 /** A line that says where the address and the token were set, unless on the command line. */

@@ -161,7 +161,7 @@ t.test("a joining server believes neither the agents' secret nor its own proof",
 });
 
 const askAt = (joinPort: number, ca: string) =>
-  askServers({ servers: [`https://${host}`], joinPort }, ca, (call) =>
+  askServers({ servers: [`https://${host}:${joinPort}`], joinPort }, ca, (call) =>
     call(JoinService.checkReplaced, { clusterId: 7n }),
   );
 

@@ -9,6 +9,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
 import { type CallStatus, GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
+import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
 import { live } from '../../transport/tls/live.ts';
 import { UnfinishedRequests } from '../../transport/unfinished-requests.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
@@ -88,10 +89,12 @@ function statusOfFailure({ logger }: JoinContext, error: unknown): CallStatus {
 }
 
 /** Serves `balsa.join.v1`: TLS, with the CA in the chain, and no client certificate: a token admits the caller. */
-export async function startJoinServer(options: JoinServerOptions): Promise<{ port: number; stop(): Promise<void> }> {
+export async function startJoinServer(
+  options: JoinServerOptions,
+): Promise<{ port: number; accept: AcceptConnection; stop(): Promise<void> }> {
   const { listen, pki, logger } = options;
   const context: JoinContext = { ...options, addresses: new NodeAddresses(options.client, options.natAddressOf) };
-  const { address, stop } = await startGrpcServer({
+  const { address, accept, stop } = await startGrpcServer({
     ...listen,
     tls: live({
       cert: () => `${pki.leaves.control.cert}${pki.cas.ca.cert}`,
@@ -109,5 +112,5 @@ export async function startJoinServer(options: JoinServerOptions): Promise<{ por
     logger,
   });
   logger.info({ port: address.port }, 'join server listening');
-  return { port: address.port, stop };
+  return { port: address.port, accept, stop };
 }

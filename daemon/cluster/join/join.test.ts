@@ -25,7 +25,8 @@ import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
-import { callJoinServer, parseJoinAddress } from './join-call.ts';
+import { parseJoinAddress } from './join-address.ts';
+import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
 import { type MembershipCheck, startMembershipCheck } from './membership-check.ts';
@@ -329,8 +330,8 @@ t.test('a node is told when its clock is wrong', async (t) => {
   t.match(told(301), /clock is 5m1s ahead of this server's/);
 });
 
-t.test("the API's URL leads to the join port, and a token of k3s is named", async (t) => {
-  t.same(parseJoinAddress('https://[fd00::1]:6443/'), { host: 'fd00::1', port: 6441 });
+t.test("the API's URL leads to both ports, and a token of k3s is named", async (t) => {
+  t.same(parseJoinAddress('https://[fd00::1]:6443/'), { host: 'fd00::1', port: 6441, apiPort: 6443 });
   t.same(parseJoinAddress('server:7441'), { host: 'server', port: 7441 });
   t.throws(() => parseJoinAddress('http://server'), /is not <host>/);
   t.throws(() => parseToken('K10::server:password'), /a token of k3s/);

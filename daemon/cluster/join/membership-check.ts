@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
-import { hostOf } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import type { KeyPair } from '../../transport/tls/certificate.ts';
 import type { AgentSettings } from '../../transport/tunnel/server-status.ts';
 import { proveHolder } from './agent-certificates.ts';
 import { askServers, UnknownCaError } from './ask-servers.ts';
-import { defaultJoinPort, type JoinAddress, JoinError, KeptJoinConnection } from './join-call.ts';
-import { reachableServers } from './reachable-servers.ts';
+import { apiUrlOf, type JoinAddress, joinAddressOf } from './join-address.ts';
+import { JoinError, KeptJoinConnection } from './join-call.ts';
+import { chooseServerUrls } from './reachable-servers.ts';
 import { askIfReplaced } from './replaced-store.ts';
 
 export interface MembershipCheckOptions {
@@ -87,7 +87,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): Membershi
     if (stopped) return;
     if (settings !== undefined && told === undefined) take(settings);
     if (settings !== undefined && options.onServers !== undefined) {
-      const found = await reachableServers(settings, servers, options.ca());
+      const found = await chooseServerUrls(settings, servers, options.ca(), known.join && apiUrlOf(known.join));
       if (stopped) return;
       const [answering] = found;
       if (answering !== undefined && !servers.includes(answering)) options.onServers(found);
@@ -98,7 +98,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): Membershi
   const askAsServer = (server: string): Promise<void> =>
     askAnyOf([server]).catch(async (error: unknown) => {
       if (!isLockedOut(error)) throw error;
-      const address = { host: hostOf(server), port: options.joinPort ?? defaultJoinPort };
+      const address = joinAddressOf(server, options.joinPort);
       const reason = await askIfReplaced(address, options.ca(), clusterId).catch((err: unknown) => {
         logger.debug({ err, server }, 'that server does not prove that it has replaced this store');
         throw error;

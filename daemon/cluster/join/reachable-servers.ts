@@ -2,7 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { externalAddressesOf } from '../../apimachinery/balsa/server-addresses.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { dialTls } from '../../transport/dial.ts';
+import { controlServerName } from '../../transport/grpc/channel-options.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
+import { balancedTls, balancedUrl, isBalanced } from '../../transport/shared-port/balanced-url.ts';
+import { commonNameOf } from '../../transport/tls/subject.ts';
 
 export interface AdvertisedServers {
   readonly apiServers: readonly string[];
@@ -27,7 +30,7 @@ const answers = (host: string, port: number, ca: string, signal: AbortSignal | u
 
 /**
  * One URL for each server, in the same order: the one in use while it answers, else the first that does of its own address and
- * its external ones. A server with one address is not probed, nor is one that `isReached`.
+ * its external ones. A server with one address is not probed, nor is one that `isReached`. A load balancer in use stays in use.
  */
 export function reachableServers(
   { apiServers, externalAddresses }: AdvertisedServers,
@@ -36,8 +39,10 @@ export function reachableServers(
   signal?: AbortSignal,
   isReached: (server: string) => boolean = () => false,
 ): Promise<string[]> {
+  const balancer = inUse.find(isBalanced);
   const choose = async (server: string): Promise<string> => {
     const { host, port } = originOf(new URL(server));
+    if (balancer !== undefined) return balancedUrl(balancer, host);
     const all = [host, ...externalAddressesOf(host, externalAddresses)];
     if (all.length === 1) return server;
     const hosts = [...new Set([...inUse.map(hostOf).filter((used) => all.includes(used)), ...all])];
@@ -48,14 +53,52 @@ export function reachableServers(
   return Promise.all(apiServers.map(choose));
 }
 
+/** Resolves at the first answer. */
+function anyAnswers(servers: readonly string[], ca: string): Promise<boolean> {
+  const probes = servers.map(async (server) => {
+    const { host, port } = originOf(new URL(server));
+    const socket = await dialTls({ host, port, ca, ...balancedTls(server) }, probeTimeoutMs);
+    // A join port's certificate has the server's address too.
+    const isJoinPort = commonNameOf(socket.getPeerCertificate().subject) === controlServerName;
+    socket.destroySoon();
+    if (isJoinPort) throw new Error(`${server} is not the API`);
+  });
+  return Promise.any(probes).then(
+    () => true,
+    () => false,
+  );
+}
+
+/**
+ * As `reachableServers`, and decides whether to go through a load balancer: the one at `joinUrl`, or the one in use. It is used
+ * only if no server answers directly.
+ */
+export async function chooseServerUrls(
+  advertised: AdvertisedServers,
+  inUse: readonly string[],
+  ca: string,
+  joinUrl: string | undefined,
+): Promise<string[]> {
+  const direct = await reachableServers(
+    advertised,
+    inUse.filter((url) => !isBalanced(url)),
+    ca,
+  );
+  const through = (balancer: string): string[] =>
+    advertised.apiServers.map((url) => balancedUrl(balancer, hostOf(url)));
+  // First, so that an outage that ends between the two probes does not look like a firewall.
+  const isBalancer = joinUrl !== undefined && !direct.includes(joinUrl) && (await anyAnswers(through(joinUrl), ca));
+  const balancer = isBalancer ? joinUrl : inUse.find(isBalanced);
+  return balancer === undefined || (await anyAnswers(direct, ca)) ? direct : through(balancer);
+}
+
 /** Throws if an agent joins through an address that the servers do not advertise, and reaches none that they do. */
 export async function requireReachableServer(servers: readonly string[], joinedAt: string, ca: string): Promise<void> {
   const isSameHost = joinedAt === '127.0.0.1';
   if (isSameHost || servers.map(hostOf).includes(joinedAt)) return;
-  const origins = servers.map((server) => originOf(new URL(server)));
   for (let probe = 0; probe < joinProbes; probe++) {
     if (probe > 0) await delay(joinProbeIntervalMs);
-    if ((await Promise.all(origins.map(({ host, port }) => answers(host, port, ca, undefined)))).includes(true)) return;
+    if (await anyAnswers(servers, ca)) return;
   }
   throw new Error(
     `the cluster advertises its API at ${servers.join(', ')}, which does not answer from here: open that port, or restart the server with an address that this node reaches as --node-ip (behind NAT, as --node-external-ip)`,

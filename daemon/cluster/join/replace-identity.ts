@@ -20,7 +20,8 @@ import { rememberedSettingsName } from '../settings/node-settings.ts';
 import { storedFilesDirectory } from '../settings/server-settings.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { nodeOf, proveHolder } from './agent-certificates.ts';
-import { JoinError, parseJoinAddress } from './join-call.ts';
+import { isOwnJoinAddress, parseJoinAddress } from './join-address.ts';
+import { JoinError } from './join-call.ts';
 import { checkRejoin, enrol } from './join-client.ts';
 import { readMembership, writeMembership } from './membership-file.ts';
 import { tokenForSecret } from './secret-proof.ts';
@@ -61,8 +62,7 @@ export function rejoinConfig(config: Config): Config {
   const { dataDir, sources = {} } = config;
   if (!['pki', 'cluster.json', 'store'].some((name) => existsSync(join(dataDir, name))))
     throw new Error(`${dataDir} holds no node: give the node's --data-dir, or use balsad join for a new one`);
-  const server = parseJoinAddress(config.join);
-  if (server.host === config.nodeIp && server.port === config.joinPort)
+  if (isOwnJoinAddress(parseJoinAddress(config.join), config))
     throw new Error(
       `${config.join} is this node: name another server. The only server needs balsactl snapshot restore instead`,
     );

@@ -6,7 +6,8 @@ import { type CheckReplacedResponse, JoinService } from '../../../proto/generate
 import { succeeds } from '../backup/former-servers.ts';
 import { isSuccessor, readSuccessors, replacedClusterIds } from '../pki/ca-successors.ts';
 import { chainOf } from './ca-check.ts';
-import { callJoinServer, type JoinAddress } from './join-call.ts';
+import type { JoinAddress } from './join-address.ts';
+import { callJoinServer } from './join-call.ts';
 import type { JoinContext } from './join-context.ts';
 import { Refusal } from './refusal.ts';
 

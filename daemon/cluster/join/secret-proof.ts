@@ -5,10 +5,10 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { JoinService, type ProveSecretResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
-import { dialTls } from '../../transport/dial.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
-import { type JoinAddress, joinErrorOf } from './join-call.ts';
+import { dialJoinApi, type JoinAddress } from './join-address.ts';
+import { joinErrorOf } from './join-call.ts';
 import type { JoinToken, TokenRole } from './token.ts';
 import { type JoinSecret, tokenFileFlags } from './token-file.ts';
 
@@ -41,8 +41,9 @@ async function exchangeProofs(
   signal: AbortSignal | undefined,
 ): Promise<ProveSecretResponse & { binding: Buffer }> {
   // The proof verifies the server, as its CA is not known yet.
-  const socket = await dialTls(
-    { ...address, rejectUnauthorized: false, minVersion: 'TLSv1.3', ALPNProtocols: ['h2'] },
+  const socket = await dialJoinApi(
+    address,
+    { rejectUnauthorized: false, minVersion: 'TLSv1.3', ALPNProtocols: ['h2'] },
     timeoutMs,
     signal,
   );

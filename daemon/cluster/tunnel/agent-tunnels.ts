@@ -7,6 +7,7 @@ import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
+import { balancedTls, isBalanced } from '../../transport/shared-port/balanced-url.ts';
 import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
@@ -30,6 +31,8 @@ export interface AgentTunnelOptions {
 
 const silenceIntervalMs = 5000;
 const idleIntervals = 10;
+/** A load balancer ends idle connections, and answers the kernel's probes for a server that is gone. */
+const balancedIdleIntervals = 1;
 const connectTimeoutMs = 5000;
 const retryLimits = { initialMs: 200, maxMs: 3000 };
 /** A tunnel that ends sooner counts as a failed attempt. */
@@ -110,7 +113,7 @@ export class AgentTunnels {
     const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns, 'http/1.1'] };
     try {
       const socket = await dialTls(
-        { ...options, checkServerIdentity: checkApiServerIdentity },
+        { ...options, checkServerIdentity: checkApiServerIdentity, ...balancedTls(server.url) },
         connectTimeoutMs,
         dialing.signal,
       );
@@ -150,7 +153,7 @@ export class AgentTunnels {
     });
     server.current = tunnel;
     this.#open.add(tunnel);
-    keepAlive(tunnel, silenceIntervalMs, idleIntervals, this.#clock);
+    keepAlive(tunnel, silenceIntervalMs, isBalanced(server.url) ? balancedIdleIntervals : idleIntervals, this.#clock);
   }
 
   #retry(server: Server, error: unknown): void {

@@ -64,7 +64,6 @@ function translateTokens(translation: Translation): void {
   if (agentToken !== undefined) useToken(translation, agentToken, ['agent']);
 }
 
-/** The URL's port is that of the API. Nodes join at the join port of the same host. */
 function translateServer(translation: Translation): void {
   const server = translation.value('server');
   if (server === undefined) return;
@@ -77,7 +76,8 @@ function translateServer(translation: Translation): void {
   const nodeIp = translation.option('nodeIp') ?? (translation.host && defaultNodeIp());
   const isOwn = [nodeIp, translation.option('nodeName')].includes(hostOf(url));
   if (isOwn && translation.isOn('cluster-init')) return;
-  translation.set('join', { ...server, text: new URL(url).hostname });
+  const { hostname, port, origin } = new URL(url);
+  translation.set('join', { ...server, text: port === '6443' ? hostname : origin });
 }
 
 export function translateJoin(translation: Translation): void {

@@ -7,7 +7,7 @@ export const clusterOptions = {
       scope: 'node',
       kind: 'string',
       fallback: '',
-      help: "server to join, as host[:join port] or as the API's https:// URL; on a node that has already joined, a server's new address",
+      help: "server or load balancer to join, as host[:port] or as the API's https:// URL; on a node that has already joined, a server's new address",
     },
     {
       name: 'token',

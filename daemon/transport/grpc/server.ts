@@ -12,6 +12,7 @@ import type { Headers } from '../http2/headers.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import { servePlain } from '../http2/plain-exchange.ts';
 import { type Http2Stream, ignoring, type StreamHandler } from '../http2/stream.ts';
+import type { AcceptConnection } from '../shared-port/port-router.ts';
 import { followRenewals, type Renewals } from '../tls/renewals.ts';
 import { isClientRevoked, type Revocations } from '../tls/revocations.ts';
 import { commonNameOf } from '../tls/subject.ts';
@@ -103,6 +104,7 @@ export interface GrpcServerOptions {
 
 export interface GrpcServer {
   readonly address: { readonly host: string; readonly port: number };
+  readonly accept: AcceptConnection;
   stop(): Promise<void>;
 }
 
@@ -176,6 +178,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   server.on('error', (error) => logger.error({ err: error }, 'the listener failed'));
   return {
     address: { host, port: (server.address() as AddressInfo).port },
+    accept: (socket) => void (server.listening ? server.emit('connection', socket) : socket.destroy()),
     stop: () =>
       new Promise((resolve) => {
         server.close(() => resolve());

@@ -1,0 +1,24 @@
+import { checkServerIdentity } from 'node:tls';
+import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
+import { serverNameFor } from '../shared-port/server-names.ts';
+import { controlChannel, controlServerName } from './channel-options.ts';
+
+export interface ControlAccess {
+  readonly credentials: ChannelCredentials;
+  readonly options: ClientOptions;
+}
+
+/** For a client of the control API, at its own port or at the API's. With `serverIp`, only that server is accepted. */
+export function controlAccess(
+  { ca, cert, key }: { readonly ca: string; readonly cert: string; readonly key: string },
+  serverIp?: string,
+): ControlAccess {
+  return {
+    credentials: credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert), {
+      checkServerIdentity: (_, certificate) =>
+        checkServerIdentity(controlServerName, certificate) ??
+        (serverIp === undefined ? undefined : checkServerIdentity(serverIp, certificate)),
+    }),
+    options: { ...controlChannel, 'grpc.ssl_target_name_override': serverNameFor('control', serverIp) },
+  };
+}

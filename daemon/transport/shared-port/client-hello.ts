@@ -1,0 +1,56 @@
+// Reads the server name of a TLS connection before any TLS server has it (RFC 8446, 4.1.2; RFC 6066, 3).
+import type { Socket } from 'node:net';
+
+const handshakeRecord = 22;
+const recordHeaderBytes = 5;
+const maxRecordBytes = 16_384;
+/** After the headers of the record and the message, the version and the random. */
+const sessionIdOffset = 43;
+const serverNameExtension = 0;
+/** As Node's timeout for a handshake. */
+const helloTimeoutMs = 120_000;
+
+/** Returns the name in the first record: empty if it has none or is no ClientHello, undefined while it is incomplete. */
+export function serverNameIn(bytes: Buffer): string | undefined {
+  if (bytes[0] !== handshakeRecord) return '';
+  if (bytes.length < recordHeaderBytes) return undefined;
+  const length = bytes.readUInt16BE(3);
+  if (length > maxRecordBytes) return '';
+  const end = recordHeaderBytes + length;
+  if (bytes.length < end) return undefined;
+  const afterVector = (at: number, lengthBytes: number): number =>
+    at + lengthBytes > end ? end : Math.min(end, at + lengthBytes + bytes.readUIntBE(at, lengthBytes));
+  const cipherSuites = afterVector(sessionIdOffset, 1);
+  const compressionMethods = afterVector(cipherSuites, 2);
+  const extensions = afterVector(compressionMethods, 1);
+  for (let at = extensions + 2; at + 2 <= end; at = afterVector(at + 2, 2)) {
+    if (bytes.readUInt16BE(at) !== serverNameExtension) continue;
+    // After the extension's type and length, the list's length and the name's type.
+    const name = at + 7;
+    return bytes.toString('latin1', name + 2, afterVector(name, 2));
+  }
+  return '';
+}
+
+/**
+ * Calls back once: with the server name, the socket paused and its bytes put back; or with undefined if the socket has closed.
+ * It holds one TLS record at most, as a TLS server would.
+ */
+export function peekServerName(socket: Socket, done: (name: string | undefined) => void): void {
+  let received: Buffer | undefined;
+  const timer = setTimeout(() => socket.destroy(), helloTimeoutMs).unref();
+  const finish = (name: string | undefined): void => {
+    clearTimeout(timer);
+    socket.off('data', onData).off('close', onClose);
+    done(name);
+  };
+  const onClose = (): void => finish(undefined);
+  const onData = (chunk: Buffer): void => {
+    received = received === undefined ? chunk : Buffer.concat([received, chunk]);
+    const name = serverNameIn(received);
+    if (name === undefined) return;
+    socket.pause().unshift(received);
+    finish(name);
+  };
+  socket.on('data', onData).on('close', onClose);
+}

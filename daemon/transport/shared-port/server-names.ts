@@ -1,0 +1,24 @@
+// The API's port also leads to the join API, the control API and the other servers. A client chooses by TLS server name (SNI).
+
+export type PortService = 'api' | 'join' | 'control';
+
+export interface PortRoute {
+  readonly service: PortService;
+  /** The `serverLabel` of the wanted server. Undefined: the server that gets the connection. */
+  readonly server: string | undefined;
+}
+
+export const defaultApiPort = 6443;
+
+/** A server's own IP address as a DNS label. */
+export const serverLabel = (ip: string): string => `ip-${ip.replace(/[.:]/g, '-')}`;
+
+/** No host has a name below `.invalid`, so no client of the Kubernetes API sends one. No certificate has these names either. */
+export const serverNameFor = (service: PortService, serverIp?: string): string =>
+  `${serverIp === undefined ? '' : `${serverLabel(serverIp)}.`}${service}.balsa.invalid`;
+
+/** The inverse of `serverNameFor`. Undefined for any other name. */
+export function routeOfServerName(name: string): PortRoute | undefined {
+  const [, server, service] = /^(?:(ip-[0-9a-f-]+)\.)?(api|join|control)\.balsa\.invalid$/.exec(name) ?? [];
+  return service === undefined ? undefined : { service: service as PortService, server };
+}

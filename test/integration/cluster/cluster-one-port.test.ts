@@ -1,0 +1,132 @@
+// Three servers behind HAProxy. An agent and balsactl reach one port of HAProxy, and all their other packets are dropped.
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import t from 'tap';
+import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { serverNameFor } from '../../../daemon/transport/shared-port/server-names.ts';
+import type { Namespace } from '../../harness/namespace.ts';
+import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+
+requireRoot();
+t.setTimeout(1_200_000);
+t.jobs = 1;
+
+const cluster = createTestCluster(t, 4);
+const [first, second, third, agent] = cluster.nodes as [TestNode, TestNode, TestNode, TestNode];
+const servers = [first, second, third];
+const balancer = cluster.outside();
+const url = `https://${balancer.address}:7443`;
+const startTimeoutMs = 240_000;
+
+function write(name: string, text: string): string {
+  writeFileSync(join(first.directory, name), text, { mode: 0o600 });
+  return join(first.directory, name);
+}
+
+const firewall = (host: Namespace, ...rules: string[]) =>
+  host.exec(['nft', '-f', '-'], {
+    input: `table ip firewall {\nchain input {\ntype filter hook input priority -10\n${rules.join('\n')}\n}\n}\n`,
+  });
+
+// One server gets all connections while it is up, as with a virtual IP, so no client finds the others by trying again.
+const haproxyConfig = `defaults
+  mode tcp
+  timeout connect 2s
+  timeout client 30s
+  timeout server 30s
+listen api
+  bind :6443,:7443
+  default-server check inter 500ms rise 1
+${servers.map((node) => `  server ${node.name} ${node.namespace.address}:6443 ${node === first ? '' : 'backup'}`).join('\n')}
+`;
+
+const pod = `
+apiVersion: v1
+kind: Pod
+metadata: { name: probe }
+spec:
+  terminationGracePeriodSeconds: 0
+  containers: [{ name: main, image: balsa.local/demo:v1, command: [sh, -c, 'echo started; sleep 3600'] }]
+`;
+
+async function balsactl(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await agent.balsactl(...args);
+  if (code !== 0) throw new Error(`balsactl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
+  return stdout;
+}
+
+const through = (server: TestNode, ...args: string[]) =>
+  eventually(`kubectl ${args[0]} through ${server.name}`, () => server.kubectl(args), 120_000);
+
+await t.test('servers and an agent join through the load balancer', async (t) => {
+  const fromAgent = `ip saddr ${agent.namespace.address}`;
+  await firewall(balancer, `${fromAgent} tcp dport != 7443 drop`, 'tcp dport { 6440, 6441 } drop');
+  for (const { namespace } of servers) await firewall(namespace, `${fromAgent} drop`, 'tcp dport { 6440, 6441 } drop');
+  await balancer.exec(['haproxy', '-D', '-f', write('haproxy.cfg', haproxyConfig)]);
+  const secret = `--server-token-file=${write('secret', randomBytes(32).toString('hex'))}`;
+  for (const server of servers) server.configure('--role=server', secret);
+  await first.start(startTimeoutMs);
+  await second.start(startTimeoutMs, [`--join=${balancer.address}`]);
+  await third.start(startTimeoutMs, [`--join=${balancer.address}:6443`]);
+  writeFileSync(
+    agent.kubeconfig,
+    writeKubeconfig('balsa', 'admin', { ...readKubeconfig(first.kubeconfig), server: url }),
+  );
+  await agent.start(startTimeoutMs, ['agent', '--server', url, '--token', await agent.createToken()]);
+  t.match(await balsactl('get', 'nodes'), new RegExp(`${agent.name} +Ready`));
+});
+
+await t.test('each server reaches a pod, and the pod reaches the API', async (t) => {
+  await first.apply(pod);
+  await first.kubectl(['wait', '--for=condition=Ready', 'pod/probe', '--timeout=110s']);
+  for (const server of servers) {
+    t.equal(await through(server, 'logs', 'probe'), 'started\n');
+    t.equal(await through(server, 'exec', 'probe', '--', 'echo', 'here'), 'here\n');
+  }
+  await t.resolves(
+    through(first, 'exec', 'probe', '--', 'sh', '-c', 'nc -w 3 $KUBERNETES_SERVICE_HOST 443 </dev/null'),
+  );
+});
+
+await t.test('balsactl asks each member, and streams', async (t) => {
+  for (const flags of [[], [`--server=${url}`], [`--server=${balancer.address}:7443`]])
+    await eventually(
+      'all members answer',
+      async () => !(await balsactl(...flags, 'status')).includes('does not answer'),
+    );
+  const archive = fileURLToPath(new URL('../../../dist/images/demo.tar', import.meta.url));
+  t.match(await balsactl(`--server=${url}`, 'image', 'import', archive), /imported on/);
+  await t.resolves(balsactl('snapshot', 'save', join(agent.directory, 'snapshot')));
+});
+
+await t.test('the control API wants a client certificate in the handshake', async (t) => {
+  const name = `${serverNameFor('control')}:7443`;
+  const curl = ['curl', '-sSk', '--noproxy', '*', '--resolve', `${name}:${balancer.address}`, `https://${name}`];
+  const [cert, key] = [join(first.dataDir, 'pki/admin.crt'), join(first.dataDir, 'pki/admin.key')];
+  await t.resolves(agent.namespace.exec([...curl, '--cert', cert, '--key', key]));
+  await t.rejects(agent.namespace.exec(curl));
+});
+
+await t.test('the agent restarts without --join, and renews its certificates in a CA rotation', async (t) => {
+  await agent.stop();
+  await agent.start(startTimeoutMs);
+  const certificate = () => readFileSync(join(agent.dataDir, 'pki/kubelet.crt'), 'utf8');
+  const before = certificate();
+  await balsactl('ca', 'rotate');
+  t.not(certificate(), before);
+});
+
+await t.test('the server that had all connections is lost', async (t) => {
+  first.namespace.connect(false);
+  await first.kill();
+  for (const server of [second, third]) t.equal(await through(server, 'logs', 'probe'), 'started\n');
+});
+
+await t.test('the agent leaves', async (t) => {
+  const began = performance.now();
+  await agent.balsad('leave');
+  t.ok(performance.now() - began < 120_000, 'before the kernel gives up on the dropped port');
+  t.equal(await second.kubectl(['get', 'nodes', '-o', 'name']), '');
+});
