@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decode, encode } from 'dns-packet';
 import t from 'tap';
-import { configmaps, events, services } from '../apimachinery/types/resources.ts';
+import { configmaps, events, nodes, services } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
@@ -163,4 +163,40 @@ t.test('the file of --resolv-conf must exist', async (t) => {
   for (const _ of [1, 2]) t.throws(resolvers, /--resolv-conf: ENOENT/);
   writeFileSync(file, '\uFEFFnameserver 192.0.2.1\r\n');
   t.same(resolvers(), ['192.0.2.1']);
+});
+
+t.test("a node has its own name, and can take nobody else's", async (t) => {
+  const outside = await startUpstream(t, '192.0.2.1');
+  const dns = new TestDns(t);
+  const service = 'web.default.svc.cluster.local';
+  dns.client.seed(services, { metadata: { name: 'web', namespace: 'default' }, spec: { clusterIP: '10.96.0.20' } });
+  dns.client.seed(configmaps, {
+    metadata: key,
+    data: { 'a.override': `hosts {\n192.0.2.9 nas\n}\nforward . ${ownAddress}:${outside}` },
+  });
+  const addresses = [
+    { type: 'Hostname', address: 'claimed' },
+    ...['x\nclosed .', '10.0.0.7', '10.0.0.8'].map((address) => ({ type: 'InternalIP', address })),
+  ];
+  const role = { 'node-role.kubernetes.io/worker': '' };
+  const all = { edge: {}, nas: {}, localhost: {}, 'git.example': {}, 'a.corp.example': role, [service]: role };
+  for (const [name, labels] of Object.entries(all))
+    dns.client.seed(nodes, { metadata: { name, labels }, status: { addresses } });
+  await (await dns.start()).synced;
+  const ask = async (name: string, type = 'A') => {
+    const { rcode, answers } = await dns.ask(name, type);
+    return answers.map(({ data }) => data).join() || rcode;
+  };
+  await soon('the node', async () => (await ask('Edge')) === '10.0.0.7');
+  t.equal(await ask('edge', 'AAAA'), 'NOERROR');
+  t.same([await ask('a.corp.example'), await ask('nas'), await ask(service)], ['10.0.0.7', '192.0.2.9', '10.96.0.20']);
+  for (const name of ['claimed', 'localhost', 'git.example', 'x.edge']) t.equal(await ask(name), '192.0.2.1', name);
+  t.equal(await ask('a.corp.example', 'TXT'), '192.0.2.1', 'other types are forwarded');
+  await dns.client.update(nodes, {
+    ...(await dns.client.get(nodes, { name: 'git.example' })),
+    metadata: { name: 'git.example', labels: role },
+  });
+  await soon('its role', async () => (await ask('git.example')) === '10.0.0.7');
+  await dns.client.delete(nodes, { name: 'edge' });
+  await soon('its removal', async () => (await ask('edge')) === '192.0.2.1');
 });

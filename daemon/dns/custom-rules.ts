@@ -195,7 +195,11 @@ function addServer(directive: Directive, servers: Map<string, Server>, context: 
   }
 }
 
-function linesOf(zone: string, { rewrites, templates, hosts: entries, forwards, isIncomplete }: Server): string[] {
+function linesOf(
+  zone: string,
+  { rewrites, templates, hosts: entries, forwards, isIncomplete }: Server,
+  ofNodes: readonly string[],
+): string[] {
   const isClosed = zone !== '.' && !isIncomplete && forwards.length === 0;
   return [
     `zone ${zone}`,
@@ -203,13 +207,18 @@ function linesOf(zone: string, { rewrites, templates, hosts: entries, forwards, 
     ...templates.flatMap((one) => templateRules(one, zone)),
     ...new Set(entries),
     ...templates.flatMap((one) => noDataRules(one, zone, isClosed)),
+    ...(zone === '.' ? ofNodes : []),
     ...forwards,
     ...(zone === '.' ? [] : [isClosed ? 'closed .' : 'forward .']),
   ];
 }
 
 /** Reads the keys `*.server` (blocks for domains) and `*.override` (plug-ins for all other names), as k3s does. Never throws. */
-export function customRules(data: Readonly<Record<string, string>>, names: ClusterNames): CustomRules {
+export function customRules(
+  data: Readonly<Record<string, string>>,
+  names: ClusterNames,
+  nodeRules: readonly string[] = [],
+): CustomRules {
   const warnings: string[] = [];
   const servers = new Map<string, Server>();
   const overrides: (() => void)[] = [];
@@ -232,6 +241,11 @@ export function customRules(data: Readonly<Record<string, string>>, names: Clust
     }
   }
   for (const add of overrides) add();
-  const lines = [...servers].sort(([a], [b]) => b.length - a.length).flatMap(([zone, server]) => linesOf(zone, server));
+  // The first line ends the rules for the cluster's own names: no node can take one, and many nodes do not slow them.
+  const ofNodes = nodeRules.length === 0 ? [] : [`system .${names.domain}`, ...nodeRules];
+  if (ofNodes.length > 0 && !servers.has('.')) servers.set('.', newServer());
+  const lines = [...servers]
+    .sort(([a], [b]) => b.length - a.length)
+    .flatMap(([zone, server]) => linesOf(zone, server, ofNodes));
   return { text: lines.map((line) => `${line}\n`).join(''), warnings };
 }

@@ -9,18 +9,20 @@ import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { nativeProgram } from '../lib/native-addon.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { addServiceAddress, keepServiceAddress } from '../netlink/service-address.ts';
-import { followCustomConfig } from './custom-config.ts';
 import { metricsPort } from './dns-service.ts';
 import { hostResolvers } from './host-resolvers.ts';
 import { MetricsListener, type PodNetworkRanges } from './metrics-listener.ts';
 import { PortSharing, takesOver } from './port-sharing.ts';
 import { dnsDirectory, Responder } from './responder.ts';
+import { followRules } from './rules-source.ts';
 import { ZoneDirectory } from './zone-directory.ts';
 import { apexFile, isValidName, rulesFile, upstreamsFile } from './zone-format.ts';
 import { ZoneWriter } from './zone-writer.ts';
 
 export interface DnsOptions {
   readonly client: ApiClient;
+  /** Reads the nodes, which the role of CoreDNS may not. Default: `client`. */
+  readonly nodesClient?: ApiClient;
   readonly runDir: string;
   /** The address of the DNS Service, which becomes one of this host, or an address the host has. */
   readonly listen: { readonly host: string; readonly port: number };
@@ -88,8 +90,6 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const podListener =
     options.podRanges && new MetricsListener(options.podRanges, { port: metricsPort, registry, logger });
   let metricsServer: { close(): void } | undefined;
-  /** Undefined until the API has been read: the rules of an earlier balsad stay. */
-  let rules: Buffer | undefined;
   let isSynced = false;
   let isWritten = false;
   let isStopped = false;
@@ -116,7 +116,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
         metricsServer = await serveMetrics({ host: listen.host, port: metricsPort, registry, logger });
       }
       try {
-        writeRulesAndUpstreams(directory, rules, resolvers);
+        writeRulesAndUpstreams(directory, rules.read(), resolvers);
       } finally {
         // The cluster's names do not depend on the host's resolv.conf.
         await sharing?.sync();
@@ -126,12 +126,10 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     },
     logger,
   });
+  const rules = followRules({ client, domain, address: listen.host, logger }, options.nodesClient ?? client, () =>
+    serving.request(),
+  );
   serving.request();
-  // It has informers of its own, so that the cluster's names do not wait for it.
-  const custom = followCustomConfig({ client, domain, address: listen.host, logger }, ({ text }) => {
-    rules = Buffer.from(text);
-    serving.request();
-  });
   const address = provideService ? keepServiceAddress(listen.host, logger) : undefined;
   const synced = informers.start().then(async () => {
     // Informers that are stopped stop waiting too. Their empty caches must not replace the zone.
@@ -153,7 +151,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
       isStopped = true;
       excludeMetrics();
       sharing?.stop();
-      await Promise.all([zone.stop(), serving.stop(), custom.stop(), address?.stop()]);
+      await Promise.all([zone.stop(), serving.stop(), rules.stop(), address?.stop()]);
       await informers.stop();
       responder.release();
       metricsServer?.close();

@@ -21,7 +21,7 @@ const u16 = (value: number): string => String.fromCharCode((value >> 8) & 255, v
 const u32 = (value: number): string => u16(value >>> 16) + u16(value);
 const sized = (text: string): string => String.fromCharCode(text.length) + text;
 
-const typeCodes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, SRV: 33 };
+export const typeCodes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, SRV: 33 };
 const classIn = u16(1);
 const questionPointer = '\xc0\x0c';
 

@@ -1,0 +1,53 @@
+// Nodes' names in the cluster DNS, as k3s's NodeHosts gives them.
+import { isIP } from 'node:net';
+import { addressesInUse } from '../apimachinery/node-addresses.ts';
+import type { Node } from '../apimachinery/types/core-v1.ts';
+import { nodes } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { createSharedInformers } from '../client/shared-informers.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import type { Logger } from '../lib/logger.ts';
+import { inBackground } from '../lib/uncaught-errors.ts';
+import { isValidName, typeCodes } from './zone-format.ts';
+
+const ttlSeconds = 30;
+const families = [
+  { family: 4, type: typeCodes.A },
+  { family: 6, type: typeCodes.AAAA },
+];
+
+/** Whoever has a join token chooses a node's name, which may be `github.com`. Only an administrator can give a node a role. */
+function isPublished({ metadata: { name = '', labels = {} } }: Node): boolean {
+  if (!isValidName(name) || /^localhost(\.|$)/.test(name)) return false;
+  return !name.includes('.') || Object.keys(labels).some((key) => key.startsWith('node-role.kubernetes.io/'));
+}
+
+/** A node writes its own status, so it gets neither the host name in there nor reverse names. Templates leave MX and TXT to upstream. */
+function rulesOf(node: Node): string[] {
+  const ips = [...addressesInUse([node])];
+  if (ips.length === 0 || !isPublished(node)) return [];
+  const name = `.${node.metadata.name}`;
+  return families.map(({ family, type }) => {
+    const records = ips.filter((ip) => isIP(ip) === family).map((ip) => ` ${type} ${ttlSeconds} ${ip}`);
+    return `template ${name} ${type} exact ${name} 0${records.join('')}`;
+  });
+}
+
+export interface NodeHosts extends Stoppable {
+  /** The responder's lines. Undefined until the nodes have been read. */
+  rules(): readonly string[] | undefined;
+}
+
+export function followNodeHosts(client: ApiClient, logger: Logger, onChange: () => void): NodeHosts {
+  const informers = createSharedInformers(client, logger);
+  const informer = informers.informer(nodes);
+  const onUpdate = (node: Node, old: Node): void => {
+    if (rulesOf(node).join() !== rulesOf(old).join()) onChange();
+  };
+  informer.addHandler({ onAdd: onChange, onUpdate, onDelete: onChange });
+  inBackground(logger, informers.start().then(onChange));
+  return {
+    rules: () => (informer.hasSynced() ? informer.lister.list().flatMap(rulesOf) : undefined),
+    stop: () => informers.stop(),
+  };
+}
