@@ -2,6 +2,7 @@
 import { gunzipSync } from 'node:zlib';
 import { type FieldSet, pathsOf } from '../../../daemon/api/patch/field-set.ts';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
+import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 
@@ -55,6 +56,8 @@ function fieldsNotAsApplied(object: KubernetesObject): string[] {
   try {
     const text = gunzipSync(Buffer.from(record, 'base64'), { maxOutputLength: maxAppliedBytes }).toString();
     const { apiVersion: _, status: __, stringData: ___, metadata, ...applied } = JSON.parse(text);
+    // A ReplicaSet inherits the annotation of its Deployment.
+    if (controllerOf(object)?.apiVersion === 'apps/v1') return [];
     const marks = { labels: metadata?.labels, annotations: metadata?.annotations };
     return differingFields({ ...applied, metadata: marks }, object, isAsApplied);
   } catch {
@@ -62,11 +65,21 @@ function fieldsNotAsApplied(object: KubernetesObject): string[] {
   }
 }
 
+/** The API tracks no managers of an object that was created empty, as the controllers' ServiceAccounts are. */
+function untrackedFields({ apiVersion: _, kind, metadata = {}, ...fields }: KubernetesObject): string[] {
+  if (kind !== 'ServiceAccount' || metadata.managedFields?.length || metadata.annotations?.[appliedAnnotation])
+    return [];
+  const marks = (['labels', 'annotations'] as const).flatMap((map) =>
+    Object.keys(metadata[map] ?? {}).map((key) => `metadata.${map}.${key}`),
+  );
+  return [...Object.keys(fields), ...marks];
+}
+
 /** Such as `spec.replicas`. A field stands for those below it. */
 export function editedFields(object: KubernetesObject): string[] {
-  const paths = [...new Set([...fieldsOfUsers(object), ...fieldsNotAsApplied(object)])].filter(
-    (path) => !/^status\b/.test(path) && !recordAnnotations.test(path),
-  );
+  const paths = [
+    ...new Set([...fieldsOfUsers(object), ...fieldsNotAsApplied(object), ...untrackedFields(object)]),
+  ].filter((path) => !/^status\b/.test(path) && !recordAnnotations.test(path));
   const isBelow = (path: string, other: string): boolean =>
     path.startsWith(`${other}.`) || path.startsWith(`${other}[`);
   return paths.filter((path) => !paths.some((other) => isBelow(path, other)));

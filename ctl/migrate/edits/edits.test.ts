@@ -136,6 +136,14 @@ t.test("edits of k3s's manifest files are found by their content", async (t) => 
   });
 });
 
+t.test('an edit of a ServiceAccount without managers is named', async (t) => {
+  const named = (fields) => move([object('v1', 'ServiceAccount', 'kube-system/svclb', fields)]).named;
+  t.strictSame(named({}), {});
+  t.strictSame(named({ imagePullSecrets: [{ name: 'hub' }] }), {
+    'edited-default': ['ServiceAccount kube-system/svclb: imagePullSecrets'],
+  });
+});
+
 t.test('nothing that runs k3s-upgrade moves', async (t) => {
   const upgrade = { image: 'mirror.test/k3s-upgrade:v1' };
   const objects = [

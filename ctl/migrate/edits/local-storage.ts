@@ -15,7 +15,7 @@ import { editedFields } from './edited-fields.ts';
 const k3sDataDir = '/var/lib/rancher/k3s';
 /** The lines of the scripts that releases of k3s have shipped. */
 const shippedLine =
-  /^(#.*|set -eu|(mkdir -m 0777 -p|chmod 70[01]|rm -rf) "?\$\S+|while getopts .*|do|done|case \$opt in|\w\)|\w+=\$OPTARG|;;|esac|)$/;
+  /^(#.*|set -eu|(mkdir -m 0777 -p|chmod 70[01]|rm\s-rf) "?\$\S+|while getopts .*|do|done|case \$opt in|\w\)|\w+=\$OPTARG|;;|esac|)$/;
 
 const isPackaged = (key: string) => (object: KubernetesObject) =>
   keyOf(object) === key && addonOf(object) === 'local-storage';

@@ -21,10 +21,14 @@ const pollMs = 1000;
 const silenceTimeoutMs = 20_000;
 const workloads = [persistentvolumeclaims, deployments, statefulsets, daemonsets, cronjobs, jobs, pods];
 
-/** The hold stops all self-healing, so it is not for a cluster that is in use. Add-ons, such as Traefik, may be there. */
+/** The hold stops all self-healing, so it is not for a cluster that is in use. Add-ons and static pods may be there. */
 export async function requireNewCluster(target: Target): Promise<void> {
   for (const type of workloads) {
-    const found = (await target.list(type)).find(({ metadata }) => metadata?.namespace !== 'kube-system');
+    const found = (await target.list(type)).find(
+      ({ metadata }) =>
+        metadata?.namespace !== 'kube-system' &&
+        !(type === pods && metadata?.annotations?.['kubernetes.io/config.mirror']),
+    );
     if (found !== undefined)
       throw new Error(
         `nothing was imported: this cluster is in use, as it has the ${type.kind} ${keyOf(found)}. An import needs a new cluster; check that balsactl reaches that one`,
