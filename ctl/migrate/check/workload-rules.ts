@@ -55,6 +55,16 @@ export const workloadRules: readonly Rule[] = [
         .map(({ object, spec }) => `${describeObject(object)}: ${spec.runtimeClassName}`),
   },
   {
+    id: 'gpu-operator',
+    severity: 'attention',
+    what: "These configure k3s's containerd, whose files Balsa does not read",
+    wayOut: "give NVIDIA's GPU Operator the values of docs/guide/devices.md",
+    find: ({ workloads }) =>
+      workloads
+        .filter(({ spec }) => spec.volumes?.some(({ hostPath }) => hostPath?.path.includes('/agent/etc/containerd')))
+        .map(({ object }) => describeObject(object)),
+  },
+  {
     id: 'runs-again',
     severity: 'attention',
     what: 'These have not finished, and start again from their beginning',
