@@ -174,6 +174,7 @@ await t.test('exec ends with a command that leaves its input unread', async (t) 
 
 await t.test('DNS', async (t) => {
   t.match(await inPod('own', 'nslookup', '-type=a', 'nas.home.'), '192.0.2.3');
+  t.match(await inPod('own', 'nslookup', '-type=a', `${server.name}.`), server.namespace.address);
   t.match(await inPod('preloaded', 'cat', '/etc/resolv.conf'), /search corp.example\nnameserver 192.0.2.53/);
   t.match(await event('coredns-custom', /"log" is ignored/), { type: 'Warning' });
 });
