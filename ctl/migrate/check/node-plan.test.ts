@@ -18,14 +18,24 @@ const balancer = 'https://lb.test:6443';
 
 t.test('servers become one cluster, whatever their flags', async (t) => {
   for (const flags of [[], ['--server', balancer]])
-    t.strictSame(installs([1, 2, 3].map((number) => node(number, ['server', ...flags]))), ['n1: server --server=', 'n2,n3: server --server https://192.0.2.1:6443']);
-  t.strictSame(installs([node(1, ['server'], { K3S_URL: balancer }), node(2, ['server', '--https-listen-port=443'])]), ['n2: server --server=', 'n1: server --server https://192.0.2.2:443']);
-  t.strictSame(installs([node(1, ['server'], { K3S_DATASTORE_ENDPOINT: '********' })]), ['n1: server --server= --datastore-endpoint=']);
+    t.strictSame(installs([1, 2, 3].map((number) => node(number, ['server', ...flags]))), [
+      'n1: server --server=',
+      'n2,n3: server --server https://192.0.2.1:6443',
+    ]);
+  t.strictSame(installs([node(1, ['server'], { K3S_URL: balancer }), node(2, ['server', '--https-listen-port=443'])]), [
+    'n2: server --server=',
+    'n1: server --server https://192.0.2.2:443',
+  ]);
+  t.strictSame(installs([node(1, ['server'], { K3S_DATASTORE_ENDPOINT: '********' })]), [
+    'n1: server --server= --datastore-endpoint=',
+  ]);
 });
 
 t.test('an agent joins at its load balancer, unless pods hold that address', async (t) => {
   const joining = (url, ...more) => installs([node(1, ['server']), node(2, ['agent'], { K3S_URL: url }), ...more])[1];
-  const kubeVip = object('v1', 'Pod', 'kube-system/vip', { spec: { hostNetwork: true, containers: [{ image: 'kube-vip:1' }] } });
+  const kubeVip = object('v1', 'Pod', 'kube-system/vip', {
+    spec: { hostNetwork: true, containers: [{ image: 'kube-vip:1' }] },
+  });
   t.equal(joining(balancer), `n2: agent --server ${balancer}`);
   t.equal(joining(balancer, kubeVip), 'n2: agent --server https://192.0.2.1:6443');
   t.equal(joining('https://a;reboot'), 'n2: agent --server https://192.0.2.1:6443');

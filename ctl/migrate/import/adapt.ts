@@ -16,12 +16,13 @@ import type { DaemonSet, Deployment } from '../../../daemon/apimachinery/types/a
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
-import { configmaps, daemonsets, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { configmaps, daemonsets, nodes, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
 import { nodeAddressesOf } from '../traefik-need.ts';
+import { runsOnClosedNode } from './closed-nodes.ts';
 import type { Notes } from './notes.ts';
 
 interface Context {
@@ -51,9 +52,10 @@ const namesItsNode = ({ metadata }: Pod): boolean =>
   ) ?? false;
 
 /** A pod is scheduled again as it was admitted, so it needs no webhook. A finished one is on no node, where nothing can start it. */
-function unbindPod(pod: Pod, { successors, notes }: Context): void {
+function unbindPod(pod: Pod, { exported, successors, notes }: Context): void {
   const isFinished = isPodTerminal(pod);
   const successor = successors.get(pod.spec.nodeName ?? '');
+  const staysBound = runsOnClosedNode(pod, objectsOf(exported, nodes));
   delete pod.spec.ephemeralContainers;
   delete pod.status?.ephemeralContainerStatuses;
   if (isFinished || !namesItsNode(pod)) delete pod.spec.nodeName;
@@ -65,8 +67,10 @@ function unbindPod(pod: Pod, { successors, notes }: Context): void {
       pod,
     );
   pod.status = { phase: 'Pending', qosClass: pod.status?.qosClass };
+  if (successor === undefined || pod.spec.nodeName !== undefined) return;
+  if (staysBound) pod.spec.nodeName = successor;
   // The scheduler tries this node first. It has the pod's images and host paths.
-  if (successor !== undefined && pod.spec.nodeName === undefined) pod.status.nominatedNodeName = successor;
+  else pod.status.nominatedNodeName = successor;
 }
 
 function resetReadiness({ status }: Deployment): void {

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { carriedContentOf, hasCarriedContent } from '../../../daemon/apimachinery/balsa/carried-chart.ts';
+import { surveyOf } from '../check/survey.ts';
 import { fatesOf } from '../fates.ts';
 import { exportOf, fromAddon, fromRelease, object, ownedBy } from '../testing/old-cluster.ts';
 import { keepDefaultClasses } from './default-classes.ts';
@@ -181,10 +182,13 @@ t.test("users' labels and taints reach the node's successor, and the default cla
   const writes = [];
   const write = async (...args) => writes.push(args.at(-1));
   const target = { list: async ({ resource }) => present[resource] ?? [], patch: write, store: write };
-  await copyNodeSettings(target, exported, new Map([['old', 'new']]), notes);
+  await copyNodeSettings(target, surveyOf(exported), new Map([['old', 'new']]), notes);
   await keepDefaultClasses(target, exported, planned);
   t.same(writes, [
-    { metadata: { resourceVersion: undefined, labels: { disk: 'ssd' } }, spec: { taints: [taints[0]] } },
+    {
+      metadata: { resourceVersion: undefined, labels: { disk: 'ssd' }, annotations: {} },
+      spec: { taints: [taints[0]] },
+    },
     { metadata: isDefault('false') },
   ]);
 });

@@ -3,13 +3,11 @@ import { copyJson } from '../../../daemon/apimachinery/json-value.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
-import type { PersistentVolume, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { nodes as nodeType } from '../../../daemon/apimachinery/types/resources.ts';
-import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { type ClusterExport, type ResourceType, resourceName } from '../export-file.ts';
 import { isRbac, withRightsOfComponents } from '../rbac/policy.ts';
 import { isOfTraefikRelease } from '../traefik-need.ts';
 import { adapter } from './adapt.ts';
-import { runsOnClosedNode } from './closed-nodes.ts';
 import type { Notes } from './notes.ts';
 
 export interface TypedObject {
@@ -140,8 +138,6 @@ export function planObjects({ exported, moving, existing, skipped, nodes, notes 
       delete object.metadata![field];
     if (isTaken) mergeNamespace(object, found);
     adapt(type, object);
-    if (resourceName(type) === 'pods' && runsOnClosedNode(one.object as Pod, objectsOf(exported, nodeType)))
-      (object as Pod).spec.nodeName ??= nodes.get((one.object as Pod).spec.nodeName ?? '');
     return [{ type, object }];
   });
   for (const { type, object } of planned) {
