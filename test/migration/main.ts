@@ -6,6 +6,7 @@ import { enterOwnHost } from '../harness/own-host.ts';
 import { programsIn, requireRoot } from '../harness/test-node.ts';
 import { maxKills } from './kills.ts';
 import { destinations } from './move.ts';
+import { wholeNumbers } from './options.ts';
 import { preparePrograms } from './source/programs.ts';
 import { runTrial } from './trial.ts';
 
@@ -19,9 +20,8 @@ const { values: options } = parseArgs({
     dist: { type: 'string', default: 'dist' },
   },
 });
-const [seed, kills, megabytes] = [options.seed, options.kills, options.megabytes].map(Number);
-if (![seed, kills, megabytes].every((value) => Number.isInteger(value) && value >= 0) || kills > maxKills)
-  throw new Error(`--seed, --megabytes and --kills take whole numbers, the last up to ${maxKills}`);
+const [seed, kills, megabytes] = wholeNumbers(options, 'seed', 'kills', 'megabytes');
+if (kills > maxKills) throw new Error(`--kills takes at most ${maxKills}`);
 const chosen = destinations.filter((name) => name === (options.to ?? name));
 if (chosen.length === 0) throw new Error(`--to takes ${destinations.join(' or ')}`);
 requireRoot();

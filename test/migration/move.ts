@@ -116,8 +116,11 @@ export class Move {
   }
 
   /** Resolves when the objects are stored and the volumes are copied. */
-  import(signal?: AbortSignal): Promise<CommandResult> {
+  import(signal?: AbortSignal, ...flags: string[]): Promise<CommandResult> {
     const server = `--server=${this.target.namespace.address}:6440`;
-    return this.balsactl([`--kubeconfig=${this.target.kubeconfig}`, server, 'migrate', 'import', this.#file], signal);
+    return this.balsactl(
+      [`--kubeconfig=${this.target.kubeconfig}`, server, 'migrate', 'import', this.#file, ...flags],
+      signal,
+    );
   }
 }

@@ -14,7 +14,7 @@ const prefix = '10.77.0';
 export const benchAddresses = Array.from({ length: 6 }, (_, index) => `${prefix}.${200 + index}`);
 
 /** What the kubelet writes at its start unless it finds these values. They hold for the whole host. */
-const kubeletSysctls = {
+export const kubeletSysctls = {
   'vm/overcommit_memory': 1,
   'vm/panic_on_oom': 0,
   'kernel/panic': 10,
@@ -69,22 +69,22 @@ export function shieldHost(scope: Scope): void {
 export class Testbed {
   readonly #scope: Scope;
   readonly #programs: Programs;
-  readonly #switch = new Switch('switch', prefix);
+  readonly wires = new Switch('switch', prefix);
 
   constructor(scope: Scope, programs = builtPrograms) {
     this.#programs = programs;
     this.#scope = scope;
-    scope.teardown(() => this.#switch.destroy());
-    run('ip', 'link', 'add', 'bench0', 'type', 'veth', 'peer', 'name', 'bench', 'netns', this.#switch.name);
+    scope.teardown(() => this.wires.destroy());
+    run('ip', 'link', 'add', 'bench0', 'type', 'veth', 'peer', 'name', 'bench', 'netns', this.wires.name);
     scope.teardown(() => run('ip', 'link', 'delete', 'bench0'));
-    run('ip', '-n', this.#switch.name, 'link', 'set', 'bench', 'master', 'br0', 'up');
+    run('ip', '-n', this.wires.name, 'link', 'set', 'bench', 'master', 'br0', 'up');
     for (const address of benchAddresses) run('ip', 'address', 'add', `${address}/24`, 'dev', 'bench0');
     run('ip', 'link', 'set', 'bench0', 'up');
   }
 
   /** Returns a host on which nothing runs yet. Its run directory is a tmpfs, as /run is. */
   host(name: string): TestNode {
-    const host = new TestNode(this.#switch.plug(name), [], this.#programs);
+    const host = new TestNode(this.wires.plug(name), [], this.#programs);
     this.#scope.teardown(() => host.destroy());
     mkdirSync(host.runDir);
     run('mount', '-t', 'tmpfs', 'balsa-bench', host.runDir);

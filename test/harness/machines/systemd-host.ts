@@ -5,13 +5,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { debianRoot, installOnHost } from '../../../scripts/lib/debian.ts';
 import type { Switch } from '../namespace.ts';
-import { makeCgroups, removeCgroup } from '../own-cgroups.ts';
+import { makeCgroups, removeCgroup, weighAsHost } from '../own-cgroups.ts';
 import { eventually } from '../test-node.ts';
 import { NamespaceMachine } from './machine.ts';
 
 /** A minimal Debian that systemd has booted, with its own processes, network and cgroups. */
 export interface SystemdHost extends NamespaceMachine {
   readonly address: string;
+  /** Its root directory, as a path of this machine. */
+  readonly root: string;
   /** Kills every process at once, and boots again. Further commands go to the result. */
   reset(): Promise<NamespaceMachine>;
   destroy(): Promise<void>;
@@ -26,6 +28,7 @@ mount -o remount,bind,rw /proc/sys/net
 exec /lib/systemd/systemd`;
 
 function startSystem(name: string, nspawn: readonly string[], cgroups: readonly string[]) {
+  weighAsHost(cgroups);
   const enterCgroups = cgroups.map((path) => `echo $$ > ${path}/cgroup.procs`).join('\n');
   const child = spawn('sh', ['-ec', `${enterCgroups}\nexec "$@"`, 'sh', ...nspawn, 'sh', '-ec', init], {
     env: { ...process.env, SYSTEMD_SECCOMP: '0' },
@@ -50,15 +53,21 @@ function startSystem(name: string, nspawn: readonly string[], cgroups: readonly 
   };
 }
 
-/** Boots `suite` as the host `name`, with `shared` at /mnt, read-only. */
+/** Downloads what a host needs, and returns its cached root. */
+export function prepareSystemdHost(suite: string, morePackages: readonly string[]): string {
+  installOnHost(['systemd-container']);
+  return debianRoot(suite, [...packages, ...morePackages]);
+}
+
+/** Boots `suite` as the host `name`, with `shared` at /mnt, and `more.directories` at their own paths, all read-only. */
 export async function bootSystemdHost(
   suite: string,
   name: string,
   wires: Switch,
   shared: string,
+  more: { packages: readonly string[]; directories: readonly string[] } = { packages: [], directories: [] },
 ): Promise<SystemdHost> {
-  installOnHost(['systemd-container']);
-  const pristine = debianRoot(suite, packages);
+  const pristine = prepareSystemdHost(suite, more.packages);
   const directory = mkdtempSync(join(tmpdir(), 'balsa-systemd-'));
   const root = join(directory, 'root');
   // A copy: containers' overlays cannot lie on an overlay.
@@ -80,6 +89,7 @@ export async function bootSystemdHost(
     `--hostname=${name}`,
     `--network-namespace-path=/run/netns/${id}`,
     `--bind-ro=${shared}:/mnt`,
+    ...more.directories.map((path) => `--bind-ro=${path}`),
     '--register=no',
     '--keep-unit',
     '--capability=all',
@@ -105,7 +115,7 @@ export async function bootSystemdHost(
     return system.booted();
   };
   try {
-    return Object.assign(await system.booted(), { address: network.address, destroy, reset });
+    return Object.assign(await system.booted(), { address: network.address, root, destroy, reset });
   } catch (error) {
     await destroy();
     throw error;

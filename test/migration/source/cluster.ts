@@ -1,31 +1,29 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { namespaces } from '../../../daemon/apimachinery/types/resources.ts';
+import { namespaces, nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { errorMessage } from '../../../daemon/lib/errors.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import type { ServerProcess } from '../../bench/common/processes.ts';
+import { type ServerProcess, startServer } from '../../bench/common/processes.ts';
 import { shieldSysctls, Testbed } from '../../bench/common/testbed.ts';
 import { createCgroupRoot } from '../../bench/node/kubelet.ts';
 import { programPath } from '../../differential/programs.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { isOnOwnHost } from '../../harness/own-host.ts';
 import { eventually, type TestNode } from '../../harness/test-node.ts';
-import { createOwnObjects, deployAddons, templateValues } from './addons.ts';
-import { directKubeconfig, startApi, startControllers, writeCredentials } from './control-plane.ts';
-import { reconcileHelmCharts } from './helm-charts.ts';
+import { createOwnObjects, stageCharts, stageManifests } from './addons.ts';
+import { startApi, startControllers } from './control-plane.ts';
+import { leaderControllers, runControllers, type Server } from './controllers.ts';
+import { newCredentials, writeCredentials } from './credentials.ts';
+import { listFlag } from './flags.ts';
 import * as k3s from './layout.ts';
 import { provisionClaims } from './local-path.ts';
 import { killNode, startAgent, startContainerd } from './node.ts';
-import { reconcileLoadBalancers } from './service-lb.ts';
+import { markNode } from './node-marks.ts';
 
 export const timeoutMs = 300_000;
-const reconcileIntervalMs = 500;
-
-const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const supervisor = fileURLToPath(new URL('supervisor.ts', import.meta.url));
 
 export interface SourceOptions {
   /**
@@ -46,25 +44,32 @@ export class SourceCluster {
   readonly testbed: Testbed;
   readonly host: TestNode;
   readonly client: HttpsClient;
-  readonly installedCharts = new Set<string>();
   readonly #options: SourceOptions;
-  readonly #disabled: readonly string[];
+  readonly #server: Server;
   #processes: ServerProcess[] = [];
   #stopReconciling: (() => Promise<void>) | undefined;
 
   constructor(scope: Scope, options: SourceOptions = {}) {
     if (!isOnOwnHost()) throw new Error("the source cluster would use this host's /var/lib/rancher: call enterOwnHost");
     this.#options = options;
-    this.#disabled = [...(options.nodeArgs ?? []).join(' ').matchAll(/--disable[= ](\S+)/g)].flatMap(([, names]) =>
-      names.split(','),
-    );
     shieldSysctls(scope);
     createCgroupRoot(scope);
     this.testbed = new Testbed(scope);
     this.host = this.testbed.host(options.nodeName ?? 'old');
-    writeCredentials(this.host.namespace.address);
-    const admin = readKubeconfig(directKubeconfig);
+    const { name, directory, namespace } = this.host;
+    writeCredentials(newCredentials([namespace.address]), 'server');
+    const admin = readKubeconfig(k3s.directKubeconfig);
     this.client = createHttpsClient({ servers: [admin.server], tls: admin });
+    this.#server = {
+      name,
+      directory,
+      address: namespace.address,
+      client: this.client,
+      disabled: listFlag(options.nodeArgs ?? [], 'disable'),
+      applied: new Map(),
+      helm: (args) => this.helm(args),
+      start: (program, command) => startServer(...namespace.enter(command), directory, program),
+    };
     scope.teardown(async () => {
       await this.killAll();
       await this.client.close();
@@ -72,7 +77,7 @@ export class SourceCluster {
   }
 
   async #run(program: string, args: readonly string[], input?: string): Promise<string> {
-    const env = { ...process.env, HOME: this.host.directory, KUBECONFIG: directKubeconfig };
+    const env = { ...process.env, HOME: this.host.directory, KUBECONFIG: k3s.directKubeconfig };
     const command = this.host.namespace.enter([programPath(program), ...args]);
     const { code, stdout, stderr } = await runCommand(...command, { input, env, timeout: timeoutMs });
     if (code !== 0) throw new Error(`${program} ${args.join(' ')}: exit ${code}\n${stderr}`);
@@ -93,28 +98,19 @@ export class SourceCluster {
   }
 
   async #writeFiles(): Promise<void> {
-    cpSync(beside('manifests'), k3s.manifestsDir, { recursive: true });
-    mkdirSync(`${k3s.staticDir}/charts`, { recursive: true });
-    const charts = readdirSync(beside('charts')).map((name) => beside(`charts/${name}`));
-    await this.helm(['package', `--destination=${k3s.staticDir}/charts`, ...charts]);
-    if (this.#options.dataDir) cpSync(this.#options.dataDir, k3s.dataDir, { recursive: true, dereference: true });
-    for (const name of this.#disabled)
-      for (const path of [name, `${name}.yaml`]) rmSync(join(k3s.manifestsDir, path), { recursive: true, force: true });
-    for (const name of readdirSync(k3s.manifestsDir, { recursive: true, encoding: 'utf8' })) {
-      if (!name.endsWith('.yaml')) continue;
-      const path = join(k3s.manifestsDir, name);
-      writeFileSync(
-        path,
-        readFileSync(path, 'utf8').replace(/%\{(\w+)\}%/g, (all, key) => templateValues[key] ?? all),
-      );
-    }
+    stageManifests(this.#server);
+    await stageCharts(this.#server);
+    if (this.#options.dataDir === undefined) return;
+    cpSync(this.#options.dataDir, k3s.dataDir, { recursive: true, dereference: true });
+    stageManifests(this.#server, k3s.manifestsDir);
   }
 
   /** Starts it, new or on the files that `killAll` has left. Resolves when the node is Ready and the HelmCharts are installed. */
   async start(): Promise<void> {
-    const { agent = true, nodeArgs = [] } = this.#options;
+    const { agent = true, nodeArgs = [], dataDir } = this.#options;
     const isNew = !existsSync(k3s.manifestsDir);
-    this.#processes = await startApi(this.host);
+    const server = this.#server;
+    this.#processes = [...(await startApi(server)), await server.start('supervisor', ['node', supervisor])];
     if (isNew) await this.#writeFiles();
     if (agent) await startContainerd(this.host);
     // kube-controller-manager exits unless the API is healthy within 10 s.
@@ -123,42 +119,22 @@ export class SourceCluster {
     await eventually('kube-apiserver is ready', isReady, timeoutMs, 500).catch((cause) => {
       throw new Error(this.#processes.map((each) => each.tail()).join('\n'), { cause });
     });
-    if (isNew) await createOwnObjects(this);
-    this.#processes.push(...(await startControllers(this.host)));
-    await Promise.all([agent && startAgent(this.host, this.client, ['server', ...nodeArgs]), isNew && this.#deploy()]);
-    this.#reconcile();
-  }
-
-  async #deploy(): Promise<void> {
-    await deployAddons(this);
-    // A chart fails until the CRDs of another are served.
-    await eventually('the HelmCharts are installed', async () => (await reconcileHelmCharts(this)) ?? true, timeoutMs);
-  }
-
-  /** Does the work of k3s's own controllers until `killAll`. */
-  #reconcile(): void {
-    const { dataDir } = this.#options;
+    if (isNew) await createOwnObjects(server);
+    this.#processes.push(...(await startControllers(server)));
+    if (agent) await startAgent(this.host, this.client);
+    else if (isNew) {
+      const metadata = { name: server.name, labels: { 'kubernetes.io/hostname': server.name } };
+      await this.client.create(nodes, { metadata }, { fieldManager: 'k3s' });
+    }
+    await markNode(server, ['server', ...nodeArgs]);
+    // A manifest or a chart fails until the CRDs of another are served.
+    for (const controller of leaderControllers)
+      await eventually(controller.name, async () => (await controller(server)) ?? true, timeoutMs);
     const hasProvisioner = dataDir !== undefined && existsSync(join(dataDir, 'server/manifests/local-storage.yaml'));
-    const controllers = [
-      reconcileHelmCharts,
-      ...(this.#disabled.includes('servicelb') ? [] : [reconcileLoadBalancers]),
+    this.#stopReconciling = runControllers(server, [
+      ...leaderControllers,
       ...(hasProvisioner ? [] : [provisionClaims]),
-    ];
-    let isStopped = false;
-    const loops = controllers.map(async (controller) => {
-      let lastError = '';
-      while (!isStopped) {
-        await controller(this).catch((error) => {
-          if (errorMessage(error) !== lastError) console.error(`${controller.name}: ${errorMessage(error)}`);
-          lastError = errorMessage(error);
-        });
-        await delay(reconcileIntervalMs);
-      }
-    });
-    this.#stopReconciling = async () => {
-      isStopped = true;
-      await Promise.all(loops);
-    };
+    ]);
   }
 
   /** As `k3s-killall.sh`. */

@@ -1,68 +1,37 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { clientCertificate, newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
-import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { type ServerProcess, startServer } from '../../bench/common/processes.ts';
+import { join } from 'node:path';
+import type { ServerProcess } from '../../bench/common/processes.ts';
 import { programPath } from '../../differential/programs.ts';
 import { memberFlags } from '../../harness/etcd-member.ts';
-import { debianEtcdDirectory } from '../../harness/test-etcd.ts';
-import type { TestNode } from '../../harness/test-node.ts';
+import type { Server } from './controllers.ts';
 import * as k3s from './layout.ts';
 
-/** Leads past the supervisor, from any host. */
-export const directKubeconfig = `${k3s.dataDir}/server/cred/admin.kubeconfig`;
-
-export function writeWithDirectory(path: string, content: string | Buffer): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content, { mode: 0o600 });
+/** Runs a component under the name `k3s`, which client-go makes the manager of the fields that it writes. */
+export function startKubernetes(server: Server, name: string, flags: object): Promise<ServerProcess> {
+  const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+  return server.start(name, ['bash', '-c', 'GOGC=400 exec -a k3s "$@"', 'bash', programPath(name), ...args]);
 }
 
-export function writeCredentials(address: string): void {
-  const ca = newCa('k3s-server-ca');
-  const names = `IP:127.0.0.1,IP:10.43.0.1,IP:${address},DNS:localhost,DNS:kubernetes.default.svc`;
-  const admin = clientCertificate(ca, 'system:admin', ['system:masters']);
-  for (const [name, { cert, key }] of Object.entries({ ca, admin, serving: servingCertificate(ca, names) })) {
-    writeWithDirectory(`${k3s.tlsDir}/${name}.crt`, cert);
-    writeWithDirectory(`${k3s.tlsDir}/${name}.key`, key);
-  }
-  for (const [path, server] of [
-    [k3s.adminKubeconfig, `https://127.0.0.1:${k3s.supervisorPort}`],
-    [directKubeconfig, `https://${address}:${k3s.apiserverPort}`],
-  ])
-    writeWithDirectory(path, writeKubeconfig('default', 'default', { server, ca: ca.cert, ...admin }));
-}
-
-function start(host: TestNode, name: string, command: readonly string[]): Promise<ServerProcess> {
-  return startServer(...host.namespace.enter(command), host.directory, name);
-}
-
-function startKubernetes(host: TestNode, name: string, flags: object): Promise<ServerProcess> {
-  return start(host, name, [programPath(name), ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)]);
-}
-
-/** Starts etcd, kube-apiserver and the supervisor, without waiting for them. */
-export function startApi(host: TestNode): Promise<ServerProcess[]> {
+/** Starts etcd and kube-apiserver, without waiting for them. */
+export function startApi(server: Server): Promise<ServerProcess[]> {
   const etcd = { name: 'one', peer: '127.0.0.1:2380', clientUrl: 'http://127.0.0.1:2379' };
-  const supervisor = fileURLToPath(new URL('supervisor.ts', import.meta.url));
   return Promise.all([
-    start(host, 'etcd', [
-      join(debianEtcdDirectory(), 'etcd'),
+    server.start('etcd', [
+      'etcd',
       ...memberFlags({ ...etcd, dataDir: `${k3s.dataDir}/server/db/etcd`, cluster: [etcd] }),
       `--listen-peer-urls=http://${etcd.peer}`,
     ]),
-    startKubernetes(host, 'kube-apiserver', {
+    startKubernetes(server, 'kube-apiserver', {
       'etcd-servers': etcd.clientUrl,
       'secure-port': k3s.apiserverPort,
-      'advertise-address': host.namespace.address,
-      'tls-cert-file': `${k3s.tlsDir}/serving.crt`,
-      'tls-private-key-file': `${k3s.tlsDir}/serving.key`,
-      'client-ca-file': `${k3s.tlsDir}/ca.crt`,
-      'kubelet-client-certificate': `${k3s.tlsDir}/admin.crt`,
-      'kubelet-client-key': `${k3s.tlsDir}/admin.key`,
+      'advertise-address': server.address,
+      'tls-cert-file': `${k3s.tlsDir}/serving-kube-apiserver.crt`,
+      'tls-private-key-file': `${k3s.tlsDir}/serving-kube-apiserver.key`,
+      'client-ca-file': `${k3s.tlsDir}/server-ca.crt`,
+      'kubelet-client-certificate': `${k3s.tlsDir}/client-admin.crt`,
+      'kubelet-client-key': `${k3s.tlsDir}/client-admin.key`,
       'kubelet-preferred-address-types': 'InternalIP',
-      'service-account-key-file': `${k3s.tlsDir}/serving.key`,
-      'service-account-signing-key-file': `${k3s.tlsDir}/serving.key`,
+      'service-account-key-file': `${k3s.tlsDir}/serving-kube-apiserver.key`,
+      'service-account-signing-key-file': `${k3s.tlsDir}/serving-kube-apiserver.key`,
       'service-account-issuer': `https://kubernetes.default.svc.${k3s.clusterDomain}`,
       'api-audiences': `https://kubernetes.default.svc.${k3s.clusterDomain},k3s`,
       'service-cluster-ip-range': k3s.serviceCidr,
@@ -70,24 +39,23 @@ export function startApi(host: TestNode): Promise<ServerProcess[]> {
       'anonymous-auth': false,
       'allow-privileged': true,
     }),
-    start(host, 'supervisor', [process.execPath, '--import=tsx', supervisor]),
   ]);
 }
 
-export function startControllers(host: TestNode): Promise<ServerProcess[]> {
-  const common = { kubeconfig: directKubeconfig, 'secure-port': 0, 'leader-elect': false };
+export function startControllers(server: Server): Promise<ServerProcess[]> {
+  const common = { kubeconfig: k3s.directKubeconfig, 'secure-port': 0, 'leader-elect': false };
   return Promise.all([
-    startKubernetes(host, 'kube-scheduler', common),
-    startKubernetes(host, 'kube-controller-manager', {
+    startKubernetes(server, 'kube-scheduler', common),
+    startKubernetes(server, 'kube-controller-manager', {
       ...common,
       controllers: '*,tokencleaner,-service,-route,-cloud-node-lifecycle',
       'use-service-account-credentials': true,
-      'service-account-private-key-file': `${k3s.tlsDir}/serving.key`,
-      'root-ca-file': `${k3s.tlsDir}/ca.crt`,
+      'service-account-private-key-file': `${k3s.tlsDir}/serving-kube-apiserver.key`,
+      'root-ca-file': `${k3s.tlsDir}/server-ca.crt`,
       'allocate-node-cidrs': true,
       'cluster-cidr': k3s.podCidr,
       'service-cluster-ip-range': k3s.serviceCidr,
-      'flex-volume-plugin-dir': join(host.directory, 'flex'),
+      'flex-volume-plugin-dir': join(server.directory, 'flex'),
       'kube-api-qps': 200,
     }),
   ]);

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { type HelmChart, helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
-import type { SourceCluster } from './cluster.ts';
-import { writeWithDirectory } from './control-plane.ts';
+import type { Server } from './controllers.ts';
+import { writeWithDirectory } from './credentials.ts';
 import { staticDir } from './layout.ts';
-import { inObjectSet } from './object-set.ts';
+import { applyObjects, inObjectSet } from './object-set.ts';
 
 /** What k3s-io/helm-controller creates for a HelmChart. The Job's pod only succeeds. */
 function objectsOf({ apiVersion, kind, metadata, spec }: HelmChart, values: Record<string, string>): object[] {
@@ -47,13 +47,13 @@ function objectsOf({ apiVersion, kind, metadata, spec }: HelmChart, values: Reco
   ];
 }
 
-async function install(cluster: SourceCluster, { metadata, spec }: HelmChart, values: string[]): Promise<void> {
+async function install(server: Server, { metadata, spec }: HelmChart, values: string[]): Promise<void> {
   const file = (suffix: string, content: string | Buffer): string => {
-    const path = join(cluster.host.directory, 'helm', `${metadata.name}${suffix}`);
+    const path = join(server.directory, 'helm', `${metadata.name}${suffix}`);
     writeWithDirectory(path, content);
     return path;
   };
-  await cluster.helm([
+  await server.helm([
     ...['upgrade', '--install', '--server-side=false', metadata.name],
     spec.chartContent
       ? file('.tgz', Buffer.from(spec.chartContent, 'base64'))
@@ -71,21 +71,34 @@ async function install(cluster: SourceCluster, { metadata, spec }: HelmChart, va
 }
 
 /** Installs each HelmChart with the real helm, again when its values have changed, and leaves what k3s's controller leaves. */
-export async function reconcileHelmCharts(cluster: SourceCluster): Promise<void> {
-  const { client } = cluster;
+export async function reconcileHelmCharts(server: Server): Promise<void> {
+  const { client } = server;
+  const fieldManager = `helm-controller@${server.name}`;
+  const failures: string[] = [];
   const configs = (await client.list(helmchartconfigs)).items;
   // A chart's CRDs come in a chart whose name is longer.
   for (const chart of (await client.list(helmcharts)).items.toReversed()) {
     const { name, namespace, uid } = chart.metadata;
     const config = configs.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace);
-    const wanted = JSON.stringify([uid, chart.spec, config?.spec]);
-    if (cluster.installedCharts.has(wanted)) continue;
+    const wanted = JSON.stringify([chart.spec, config?.spec]);
+    // It was installed before this process started.
+    if (chart.status && !server.applied.has(uid)) server.applied.set(uid, wanted);
+    if (server.applied.get(uid) === wanted) continue;
     const values = {
       ...(chart.spec.valuesContent && { HelmChartValuesContent: chart.spec.valuesContent }),
       ...(config?.spec?.valuesContent && { HelmChartConfigValuesContent: config.spec.valuesContent }),
     };
-    await install(cluster, chart, Object.values(values));
-    await cluster.apply('k3s', inObjectSet(chart, objectsOf(chart, values), 'helm-controller-chart-registration'));
+    try {
+      await install(server, chart, Object.values(values));
+    } catch (error) {
+      failures.push(error.message);
+      continue;
+    }
+    await applyObjects(
+      client,
+      fieldManager,
+      inObjectSet(chart, objectsOf(chart, values), 'helm-controller-chart-registration'),
+    );
     const metadata = {
       annotations: { 'helmcharts.cattle.io/managed-by': 'helm-controller' },
       finalizers: ['wrangler.cattle.io/on-helm-chart-remove'],
@@ -100,7 +113,7 @@ export async function reconcileHelmCharts(cluster: SourceCluster): Promise<void>
       },
       { type: 'Failed', status: 'False' },
     ];
-    const options = { type: 'merge', fieldManager: 'k3s' } as const;
+    const options = { type: 'merge', fieldManager } as const;
     await client.patch(helmcharts, { name, namespace }, { metadata }, options);
     await client.patch(
       helmcharts,
@@ -108,6 +121,7 @@ export async function reconcileHelmCharts(cluster: SourceCluster): Promise<void>
       { status: { jobName, conditions } },
       { ...options, subresource: 'status' },
     );
-    cluster.installedCharts.add(wanted);
+    server.applied.set(uid, wanted);
   }
+  if (failures.length > 0) throw new Error(failures.join('\n'));
 }

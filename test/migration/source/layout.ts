@@ -1,6 +1,8 @@
-/** k3s's default paths, ports and address ranges. */
-export const dataDir = '/var/lib/rancher/k3s';
-export const storageDir = `${dataDir}/storage`;
+// k3s's paths, ports and address ranges: its defaults, unless this process is a host's `k3s` and has a flag.
+import { ownFlag } from './flags.ts';
+
+export const dataDir = ownFlag('data-dir') ?? '/var/lib/rancher/k3s';
+export const storageDir = ownFlag('default-local-storage-path') ?? `${dataDir}/storage`;
 export const manifestsDir = `${dataDir}/server/manifests`;
 export const staticDir = `${dataDir}/server/static`;
 export const tlsDir = `${dataDir}/server/tls`;
@@ -9,12 +11,15 @@ export const kubeletDir = '/var/lib/kubelet';
 export const runDir = '/run/k3s';
 export const configDir = '/etc/rancher/k3s';
 export const adminKubeconfig = `${configDir}/k3s.yaml`;
+/** Leads past the supervisor, from any host. */
+export const directKubeconfig = `${dataDir}/agent/kubelet.kubeconfig`;
+export const containerdSocket = `${runDir}/containerd/containerd.sock`;
 
-export const supervisorPort = 6443;
+export const supervisorPort = Number(ownFlag('https-listen-port') ?? 6443);
 export const apiserverPort = 6444;
 
-export const podCidr = '10.42.0.0/16';
+export const podCidr = ownFlag('cluster-cidr') ?? '10.42.0.0/16';
 export const nodePodCidr = '10.42.0.0/24';
-export const serviceCidr = '10.43.0.0/16';
-export const clusterDns = '10.43.0.10';
-export const clusterDomain = 'cluster.local';
+export const serviceCidr = ownFlag('service-cidr') ?? '10.43.0.0/16';
+export const clusterDns = ownFlag('cluster-dns') ?? serviceCidr.replace(/\d+\/.*/, '10');
+export const clusterDomain = ownFlag('cluster-domain') ?? 'cluster.local';

@@ -1,18 +1,22 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import type { SourceCluster } from './cluster.ts';
+import type { Server } from './controllers.ts';
 import { storageDir } from './layout.ts';
 
 const provisioner = 'rancher.io/local-path';
 
-/** Gives each scheduled claim the directory and PersistentVolume that rancher/local-path-provisioner gives it in k3s. */
-export async function provisionClaims({ client }: SourceCluster): Promise<void> {
+/** Gives each claim of this node the directory and PersistentVolume that rancher/local-path-provisioner gives it in k3s. */
+export async function provisionClaims({ client, name: ownNode }: Server): Promise<void> {
   const existing = new Set((await client.list(persistentvolumes)).items.map(({ metadata }) => metadata.name));
   for (const { metadata, spec } of (await client.list(persistentvolumeclaims)).items) {
     const { uid, namespace, resourceVersion, annotations = {} } = metadata;
     const name = `pvc-${uid}`;
     const node = annotations['volume.kubernetes.io/selected-node'];
-    if (annotations['volume.kubernetes.io/storage-provisioner'] !== provisioner || !node || existing.has(name))
+    if (
+      annotations['volume.kubernetes.io/storage-provisioner'] !== provisioner ||
+      node !== ownNode ||
+      existing.has(name)
+    )
       continue;
     const path = `${storageDir}/${name}_${namespace}_${metadata.name}`;
     mkdirSync(path, { recursive: true, mode: 0o700 });

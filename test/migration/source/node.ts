@@ -1,6 +1,5 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { procFile, withDescendants } from '../../bench/common/processes.ts';
@@ -8,10 +7,9 @@ import { startKubelet, startRuntime } from '../../bench/node/kubelet.ts';
 import { killProcesses } from '../../harness/commands.ts';
 import { unmountBelow } from '../../harness/namespace.ts';
 import { eventually, type TestNode } from '../../harness/test-node.ts';
-import { directKubeconfig } from './control-plane.ts';
 import * as k3s from './layout.ts';
 
-const socket = `${k3s.runDir}/containerd/containerd.sock`;
+const socket = k3s.containerdSocket;
 
 /** Starts containerd, with Balsa's images and those of k3s's directory for them. */
 export async function startContainerd(host: TestNode): Promise<void> {
@@ -28,36 +26,18 @@ export async function startContainerd(host: TestNode): Promise<void> {
   }
 }
 
-/** Starts the kubelet and kube-proxy, and marks the Node as k3s, its flannel and its cloud controller do. */
-export async function startAgent(host: TestNode, client: ApiClient, nodeArgs: readonly string[]): Promise<void> {
-  const server = { client, kubeconfig: directKubeconfig };
-  const { name, address } = host.namespace;
+/** Starts the kubelet and kube-proxy. */
+export async function startAgent(host: TestNode, client: ApiClient): Promise<void> {
+  const server = { client, kubeconfig: k3s.directKubeconfig };
+  const { name } = host.namespace;
   const masquerade = `-t nat -A POSTROUTING -s ${k3s.podCidr} ! -d ${k3s.podCidr} -m comment --comment flanneld -j MASQUERADE`;
   await host.namespace.exec(['iptables', ...masquerade.split(' ')]);
   await startKubeProxy(host, server, { mode: 'iptables', clusterCIDR: k3s.podCidr });
-  const settings = { clusterDNS: [k3s.clusterDns], authentication: { x509: { clientCAFile: `${k3s.tlsDir}/ca.crt` } } };
-  await startKubelet(host, server, socket, settings, [`--root-dir=${k3s.kubeletDir}`, `--provider-id=k3s://${name}`]);
-  const metadata = {
-    finalizers: ['wrangler.cattle.io/node'],
-    labels: {
-      'beta.kubernetes.io/instance-type': 'k3s',
-      'node.kubernetes.io/instance-type': 'k3s',
-      'node-role.kubernetes.io/control-plane': 'true',
-    },
-    annotations: {
-      'alpha.kubernetes.io/provided-node-ip': address,
-      'flannel.alpha.coreos.com/backend-data': '{"VNI":1,"VtepMAC":"02:00:00:00:00:01"}',
-      'flannel.alpha.coreos.com/backend-type': 'vxlan',
-      'flannel.alpha.coreos.com/kube-subnet-manager': 'true',
-      'flannel.alpha.coreos.com/public-ip': address,
-      'k3s.io/hostname': name,
-      'k3s.io/internal-ip': address,
-      'k3s.io/node-args': JSON.stringify(nodeArgs),
-      'k3s.io/node-config-hash': `${'A'.repeat(52)}====`,
-      'k3s.io/node-env': '{}',
-    },
+  const settings = {
+    clusterDNS: [k3s.clusterDns],
+    authentication: { x509: { clientCAFile: `${k3s.tlsDir}/server-ca.crt` } },
   };
-  await client.patch(nodes, { name }, { metadata }, { type: 'merge', fieldManager: 'k3s' });
+  await startKubelet(host, server, socket, settings, [`--root-dir=${k3s.kubeletDir}`, `--provider-id=k3s://${name}`]);
 }
 
 /** Does to the node what `k3s-killall.sh` does: its pods get no time to end. */

@@ -5,11 +5,10 @@ import { programPath } from '../../differential/programs.ts';
 import { isOnOwnHost } from '../../harness/own-host.ts';
 import { debianEtcdDirectory } from '../../harness/test-etcd.ts';
 
-/** Installs the programs while there is a network, and puts the shipped stack, kubectl and helm on the PATH. */
+/** Installs the programs while there is a network, and puts the shipped stack, etcd, kubectl and helm on the PATH. */
 export async function preparePrograms(): Promise<void> {
   if (isOnOwnHost()) return;
   nodeProgram('kubelet');
-  debianEtcdDirectory();
   Object.assign(process.env, await shippedStack());
-  process.env['PATH'] = [dirname(programPath('helm')), process.env['PATH']].join(delimiter);
+  process.env['PATH'] = [dirname(programPath('helm')), debianEtcdDirectory(), process.env['PATH']].join(delimiter);
 }

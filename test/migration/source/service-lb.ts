@@ -1,7 +1,7 @@
 import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import type { SourceCluster } from './cluster.ts';
-import { inObjectSet } from './object-set.ts';
+import type { Server } from './controllers.ts';
+import { applyObjects, inObjectSet } from './object-set.ts';
 
 /** As in k3s, its pod takes the Service's ports on the host. It relays TCP with `nc`, where k3s's writes iptables rules. */
 function daemonSetOf({ metadata, spec }: Service): object {
@@ -33,15 +33,19 @@ function daemonSetOf({ metadata, spec }: Service): object {
 }
 
 /** Gives each new LoadBalancer Service what k3s's ServiceLB gives it. */
-export async function reconcileLoadBalancers(cluster: SourceCluster): Promise<void> {
-  const { client } = cluster;
+export async function reconcileLoadBalancers({ client, address, disabled }: Server): Promise<void> {
+  if (disabled.includes('servicelb')) return;
   for (const service of (await client.list(services)).items) {
     const { metadata, spec, status } = service;
     if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass || status?.loadBalancer?.ingress) continue;
-    await cluster.apply('k3s', inObjectSet({ ...service, apiVersion: 'v1', kind: 'Service' }, [daemonSetOf(service)]));
+    await applyObjects(
+      client,
+      'k3s',
+      inObjectSet({ ...service, apiVersion: 'v1', kind: 'Service' }, [daemonSetOf(service)]),
+    );
     const patch = {
       metadata: { finalizers: ['service.kubernetes.io/load-balancer-cleanup'] },
-      status: { loadBalancer: { ingress: [{ ip: cluster.host.namespace.address }] } },
+      status: { loadBalancer: { ingress: [{ ip: address }] } },
     };
     const key = { name: metadata.name, namespace: metadata.namespace };
     await client.patch(services, key, patch, { type: 'merge', fieldManager: 'k3s', subresource: 'status' });

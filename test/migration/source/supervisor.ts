@@ -1,17 +1,27 @@
 /** k3s's port 6443, as a program: serves /static/, and passes the administrator's other requests to kube-apiserver. It logs writes. */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { createServer, request } from 'node:https';
+import { createSecureServer } from 'node:http2';
+import { request } from 'node:https';
 import { join, normalize } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { adminKubeconfig, apiserverPort, staticDir, supervisorPort, tlsDir } from './layout.ts';
+import { apiserverPort, directKubeconfig, staticDir, supervisorPort, tlsDir } from './layout.ts';
 
-const { ca, cert, key } = readKubeconfig(adminKubeconfig);
-const serving = { cert: readFileSync(`${tlsDir}/serving.crt`), key: readFileSync(`${tlsDir}/serving.key`) };
+const { ca, cert, key, server } = readKubeconfig(directKubeconfig);
+const serving = {
+  cert: readFileSync(`${tlsDir}/serving-kube-apiserver.crt`),
+  key: readFileSync(`${tlsDir}/serving-kube-apiserver.key`),
+};
 
-createServer({ ...serving, ca, requestCert: true, rejectUnauthorized: false }, (incoming, response) => {
+const endToEnd = (headers: object) =>
+  Object.fromEntries(
+    Object.entries(headers).filter(([name]) => !/^(:|connection|keep-alive|transfer-encoding)/.test(name)),
+  );
+
+const options = { ...serving, ca, requestCert: true, rejectUnauthorized: false, allowHTTP1: true };
+createSecureServer(options, (incoming, response) => {
   const { url = '/', method, headers } = incoming;
   if (method !== 'GET') console.log(method, url);
   if (url.startsWith('/static/')) {
@@ -22,13 +32,24 @@ createServer({ ...serving, ca, requestCert: true, rejectUnauthorized: false }, (
     return;
   }
   const identity = (incoming.socket as TLSSocket).authorized ? { cert, key } : {};
-  const target = { host: '127.0.0.1', port: apiserverPort, servername: 'localhost', ca, ...identity };
-  const outgoing = request({ ...target, method, path: url, headers }, async (answer) => {
-    if (/^\/version\b/.test(url) && answer.statusCode === 200) {
-      const version = (await json(answer)) as { gitVersion: string };
-      response.setHeader('content-type', 'application/json');
-      response.end(JSON.stringify({ ...version, gitVersion: `${version.gitVersion}+k3s1` }));
-    } else answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
-  });
+  const target = { host: new URL(server).hostname, port: apiserverPort, servername: 'localhost', ca, ...identity };
+  const outgoing = request(
+    {
+      ...target,
+      method,
+      path: url,
+      headers: {
+        ...endToEnd(headers),
+        ...(method === 'DELETE' && !headers['content-length'] && { 'transfer-encoding': 'chunked' }),
+      },
+    },
+    async (answer) => {
+      if (/^\/version\b/.test(url) && answer.statusCode === 200) {
+        const version = (await json(answer)) as { gitVersion: string };
+        response.setHeader('content-type', 'application/json');
+        response.end(JSON.stringify({ ...version, gitVersion: `${version.gitVersion}+k3s1` }));
+      } else answer.pipe(response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers)));
+    },
+  );
   incoming.pipe(outgoing).on('error', (error) => response.destroy(error));
 }).listen(supervisorPort);

@@ -9,4 +9,6 @@ metadata: {name: traefik, namespace: kube-system}
 spec:
   chart: https://%{KUBERNETES_API}%/static/charts/traefik-0.1.0.tgz
   set: {global.systemDefaultRegistry: '%{SYSTEM_DEFAULT_REGISTRY_RAW}%'}
-  valuesContent: 'priorityClassName: system-cluster-critical'
+  valuesContent: |-
+    providers: {kubernetesIngress: {publishedService: {enabled: true}}}
+    priorityClassName: system-cluster-critical
