@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { hostOf, unbracketHost } from '../../daemon/lib/host-port.ts';
+import { defaultApiPort } from '../../daemon/lib/tls-server-names.ts';
 import { originOf } from '../../daemon/transport/http/proxy-environment.ts';
-import { defaultApiPort } from '../../daemon/transport/shared-port/server-names.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 export interface Address {

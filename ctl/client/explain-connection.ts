@@ -2,6 +2,7 @@
 
 import { type ChannelInterface, credentials, Metadata } from '@grpc/grpc-js';
 import { hostPort, httpsUrl } from '../../daemon/lib/host-port.ts';
+import { serverNameFor } from '../../daemon/lib/tls-server-names.ts';
 import {
   acceptsAnyClient,
   type ConnectionFault,
@@ -12,7 +13,6 @@ import {
 } from '../../daemon/transport/connection-fault.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
 import { type HttpProxy, originOf } from '../../daemon/transport/http/proxy-environment.ts';
-import { serverNameFor } from '../../daemon/transport/shared-port/server-names.ts';
 import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
 import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type Address, defaultControlPort } from './addresses.ts';
@@ -137,13 +137,11 @@ export async function explainNoConnection(attempt: Attempt): Promise<string | un
   });
   const found = (await Promise.all(probes)).filter((each) => each !== undefined);
   if (found.length < addresses.length) return undefined;
-  // The API's port adds nothing if it fails no later than the control port, or if it is an earlier release's.
+  // The API's port adds nothing if it fails at an earlier step than the control port, or if it is an earlier release's.
   const addsNothing = (api: (typeof found)[number]): boolean =>
     found.some(
       ({ address, step }) =>
-        !address.isApiPort &&
-        address.host === api.address.host &&
-        (api.step <= step || api.fault.kind === 'other-name'),
+        !address.isApiPort && address.host === api.address.host && (api.step < step || api.fault.kind === 'other-name'),
     );
   // The server that answered furthest tells the most.
   const telling = found

@@ -7,11 +7,11 @@ import {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
+import { balancedTls, isBalanced } from '../lib/balanced-url.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { connectTimeoutFor } from '../lib/slow-links.ts';
-import { balancedTls, isBalanced } from '../transport/shared-port/balanced-url.ts';
 import { defaultPing, type PingTimes, watchLiveness } from './http2-liveness.ts';
 import { type Departure, type ServerPicker, serversInTurn } from './server-picker.ts';
 
@@ -238,7 +238,12 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     signal?.throwIfAborted();
     // Destroys the socket. `session.destroy` waits for it to connect, which takes two minutes to fail where packets are dropped.
     const connecting = new AbortController();
-    const socketOptions = { ...tls, ...balancedTls(server), ALPNProtocols: ['h2'], signal: connecting.signal };
+    const socketOptions = {
+      ...tls,
+      ...balancedTls(server, tls.checkServerIdentity),
+      ALPNProtocols: ['h2'],
+      signal: connecting.signal,
+    };
     const session = connect(server, socketOptions);
     const timeOut = (): void => failed(new Error(`no connection to ${server} in time`));
     let timer = setTimeout(

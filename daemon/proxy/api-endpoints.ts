@@ -3,11 +3,11 @@ import { asDialled } from '../apimachinery/balsa/server-addresses.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import type { SharedInformers } from '../client/informer.ts';
+import { isBalanced } from '../lib/balanced-url.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { hostOf } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { originOf } from '../transport/http/proxy-environment.ts';
-import { isBalanced } from '../transport/shared-port/balanced-url.ts';
 import type { ServiceTable } from './service-table.ts';
 
 interface TranslatorOptions {

@@ -5,10 +5,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
+import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { serverNameIn } from '../../transport/shared-port/client-hello.ts';
 import { PortRouter } from '../../transport/shared-port/port-router.ts';
-import { serverNameFor } from '../../transport/shared-port/server-names.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { listen } from './tls-listener.ts';
 

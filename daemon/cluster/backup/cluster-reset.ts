@@ -5,12 +5,12 @@ import { ControlClient, type StatusResponse } from '../../../proto/generated/bal
 import type { Config } from '../../config/options.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { serverNameFor } from '../../lib/tls-server-names.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { snapshotLabel } from '../../store/snapshot/snapshot-file.ts';
 import type { Member } from '../../store/store.ts';
 import { findConnectionFault } from '../../transport/connection-fault.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
-import { serverNameFor } from '../../transport/shared-port/server-names.ts';
 import { callPeer, type PeerAccess } from '../control/peer-control.ts';
 import { claimDataFormat } from '../data-format.ts';
 import { hasMarker } from '../external-etcd/store-choice.ts';

@@ -1,13 +1,13 @@
 // Where a server's join API is, and how to connect to it.
 import { type ConnectionOptions, checkServerIdentity, type TLSSocket } from 'node:tls';
 import type { Config } from '../../config/options.ts';
+import { isBalanced } from '../../lib/balanced-url.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
+import { defaultApiPort, serverNameFor } from '../../lib/tls-server-names.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
-import { isBalanced } from '../../transport/shared-port/balanced-url.ts';
-import { defaultApiPort, serverNameFor } from '../../transport/shared-port/server-names.ts';
 
 export const defaultJoinPort = 6441;
 /** The join port is tried too when the API's port has been silent for this long. */

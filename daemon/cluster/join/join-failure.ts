@@ -2,9 +2,9 @@
 import { type Config, kebab } from '../../config/options.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostPort } from '../../lib/host-port.ts';
+import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { type FaultKind, faultRemedies, findConnectionFault } from '../../transport/connection-fault.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
-import { serverNameFor } from '../../transport/shared-port/server-names.ts';
 import { defaultJoinPort, parseJoinAddress } from './join-address.ts';
 import { JoinError } from './join-call.ts';
 

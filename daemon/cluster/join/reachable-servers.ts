@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { externalAddressesOf } from '../../apimachinery/balsa/server-addresses.ts';
+import { balancedTls, balancedUrl, isBalanced } from '../../lib/balanced-url.ts';
 import { hostOf, httpsUrl } from '../../lib/host-port.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
-import { balancedTls, balancedUrl, isBalanced } from '../../transport/shared-port/balanced-url.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 
 export interface AdvertisedServers {

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { backoffMs } from '../../lib/backoff.ts';
+import { balancedTls, isBalanced } from '../../lib/balanced-url.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -7,7 +8,6 @@ import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
-import { balancedTls, isBalanced } from '../../transport/shared-port/balanced-url.ts';
 import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
@@ -113,7 +113,7 @@ export class AgentTunnels {
     const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns, 'http/1.1'] };
     try {
       const socket = await dialTls(
-        { ...options, checkServerIdentity: checkApiServerIdentity, ...balancedTls(server.url) },
+        { ...options, checkServerIdentity: checkApiServerIdentity, ...balancedTls(server.url, checkApiServerIdentity) },
         connectTimeoutMs,
         dialing.signal,
       );

@@ -1,6 +1,6 @@
 import { checkServerIdentity } from 'node:tls';
 import { type ChannelCredentials, type ClientOptions, credentials } from '@grpc/grpc-js';
-import { serverNameFor } from '../shared-port/server-names.ts';
+import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { controlChannel, controlServerName } from './channel-options.ts';
 
 export interface ControlAccess {

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { unmappedIp } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { routeOfServerName, serverLabel } from '../../lib/tls-server-names.ts';
 import { dialTcp } from '../dial.ts';
-import { routeOfServerName, serverLabel } from './server-names.ts';
 
 /** Takes a TCP connection as if it had come to the service's own port: the handshake and all checks are still ahead. */
 export type AcceptConnection = (socket: Socket) => void;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { serverNameFor } from '../../../daemon/transport/shared-port/server-names.ts';
+import { serverNameFor } from '../../../daemon/lib/tls-server-names.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
@@ -96,8 +96,8 @@ await t.test('balsactl asks each member, and streams', async (t) => {
       'all members answer',
       async () => !(await balsactl(...flags, 'status')).includes('does not answer'),
     );
-  const archive = fileURLToPath(new URL('../../../dist/images/demo.tar', import.meta.url));
-  t.match(await balsactl(`--server=${url}`, 'image', 'import', archive), /imported on/);
+  const archive = fileURLToPath(new URL('../../../dist/images/pause.tar', import.meta.url));
+  t.match(await balsactl(`--server=${url}`, 'image', 'import', '--name=example.test/own:v1', archive), /imported on/);
   await t.resolves(balsactl('snapshot', 'save', join(agent.directory, 'snapshot')));
 });
 

@@ -1,7 +1,6 @@
 // An agent that reaches the servers only through a load balancer knows each as `https://<load balancer>/?server=<its IP address>`.
-import type { ConnectionOptions } from 'node:tls';
-import { checkApiServerIdentity } from '../tls/api-server-identity.ts';
-import { serverNameFor } from './server-names.ts';
+import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import { serverNameFor } from './tls-server-names.ts';
 
 export const balancedUrl = (balancer: string, serverIp: string): string =>
   `${new URL(balancer).origin}/?server=${serverIp}`;
@@ -9,11 +8,14 @@ export const balancedUrl = (balancer: string, serverIp: string): string =>
 export const isBalanced = (url: string): boolean => url.includes('/?server=');
 
 /** The TLS options that choose the URL's server and verify it, so the load balancer needs no `--tls-san`. None for another URL. */
-export function balancedTls(url: string): Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'> {
+export function balancedTls(
+  url: string,
+  check = checkServerIdentity,
+): Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'> {
   const serverIp = new URL(url).searchParams.get('server');
   if (serverIp === null) return {};
   return {
     servername: serverNameFor('api', serverIp),
-    checkServerIdentity: (_, certificate) => checkApiServerIdentity(serverIp, certificate),
+    checkServerIdentity: (_, certificate) => check(serverIp, certificate),
   };
 }
