@@ -131,7 +131,8 @@ export async function importCluster(program: Command, file: string, flags: Impor
     const differs = tellDifferences(differences);
     const objects = stored === undefined ? 'This export was imported before' : `Imported ${stored.length} objects`;
     const waiting = volumes.waiting.length > 0 ? `, ${volumes.waiting.length} waiting` : '';
-    const text = `${objects}; volumes: ${volumes.copied.length} copied${waiting}. Next: balsactl status`;
+    const verdict = differs ? 'The clusters differ' : 'The comparison of the clusters found nothing else';
+    const text = `${objects}; volumes: ${volumes.copied.length} copied${waiting}. ${verdict}. Next: balsactl status`;
     tell(flags, text, {
       objects: stored?.length ?? 0,
       notes: run.notes.list(),
