@@ -128,8 +128,11 @@ async function editOne(editor: Editor, target: Default, mark: string): Promise<E
     random,
   );
   if (!isChange({ before, after })) return { ...edit, after };
+  // kube-apiserver resets the annotation of these within a minute.
+  const isMandatory = ['exempt', 'catch-all'].includes(target.key);
   for (const key of Object.keys(after.metadata.annotations ?? {}))
-    if (key.includes('/autoupdate') && random.chance(0.5)) setMetadata(after, 'annotations', key, 'false');
+    if (key.includes('/autoupdate') && random.chance(0.5) && !isMandatory)
+      setMetadata(after, 'annotations', key, 'false');
   return {
     ...edit,
     ...(isNode && { setting }),

@@ -63,7 +63,7 @@ export class Guide {
     await Promise.all(hosts.map((host) => this.#run(host, command)));
   }
 
-  /** Asks the last server for the plan, and runs it. Only an import that is repeated later may fail. */
+  /** Asks the last server for the plan, and runs it. An import or a copy may exit with 1, unless it is the last. */
   async move(): Promise<void> {
     const server = this.#site.hosts.findLast(({ role }) => role === 'server');
     const check = blockWith('migrate check').find((each) => each.includes('migrate check'));
@@ -76,7 +76,9 @@ export class Guide {
     const steps = plan.flatMap(({ nodes, commands }) =>
       nodes.flatMap((node) => commands.map((command) => ({ host: hostOf(node), command }))),
     );
-    const earlyImports = steps.filter(({ command }) => command.includes('migrate import')).slice(0, -1);
+    const early = ['migrate import', 'migrate volumes'].flatMap((name) =>
+      steps.filter(({ command }) => command.includes(name)).slice(0, -1),
+    );
     for (const step of steps) {
       const { host, command } = step;
       assert.ok(text.includes(command), `migrate check prints ${command} only as JSON`);
@@ -88,7 +90,7 @@ export class Guide {
         command,
         /migrate (import|volumes)|balsactl status/.test(command) ? [0, 1] : [0],
       );
-      if (code !== 0 && !earlyImports.includes(step)) this.failed.push(`${host.name}: ${command}`);
+      if (code !== 0 && !early.includes(step)) this.failed.push(`${host.name}: ${command}`);
     }
   }
 
@@ -107,10 +109,7 @@ export class Guide {
   async finish(): Promise<void> {
     for (const host of this.#site.hosts) {
       await this.#run(host, `sudo ${host.unit.replace('.service', '-uninstall.sh')}`);
-      await this.#run(
-        host,
-        /To finish.*balsactl install/.test(page) ? 'sudo balsactl install' : 'sudo systemctl restart balsad',
-      );
+      await this.#run(host, /To finish.*`(sudo .*?)`/.exec(page)[1]);
     }
   }
 }

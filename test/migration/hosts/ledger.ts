@@ -20,7 +20,11 @@ export const ledgerCommand = [
   'sh',
   '-ec',
   `mkdir -p /www/cgi-bin; ln -sf /data/rows /www/rows
-printf '#!/bin/sh\\necho\\necho $QUERY_STRING >>/data/rows && echo stored' >/www/cgi-bin/add; chmod +x /www/cgi-bin/add
+cat >/www/cgi-bin/add <<'END'
+#!/bin/sh
+echo $QUERY_STRING >>/data/rows && printf '\\r\\nstored\\n'
+END
+chmod +x /www/cgi-bin/add
 exec httpd -f -p 8080 -h /www`,
 ];
 

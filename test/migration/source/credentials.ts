@@ -24,7 +24,7 @@ export function writeWithDirectory(path: string, content: string | Buffer): void
 
 /** kube-apiserver runs at the first of the API's `addresses`. */
 export function newCredentials(addresses: readonly string[]): Credentials {
-  const ca = newCa('k3s-server-ca');
+  const ca = newCa('k3s-server-ca@1700000000');
   const ips = ['127.0.0.1', '10.43.0.1', ...addresses].map((address) => `IP:${address}`);
   const serving = servingCertificate(ca, `${ips},DNS:localhost,DNS:kubernetes,DNS:kubernetes.default.svc`);
   return {
