@@ -9,7 +9,7 @@ t.test('any server of a kubeconfig will do', async (t) => {
   for (const [server, servers, target] of [
     [two[0], undefined, 'ipv4:10.0.0.1:6440,10.0.0.1:6443'],
     [two[0], two, 'ipv4:10.0.0.1:6440,10.0.0.2:6440,10.0.0.1:6443,10.0.0.2:6443'],
-    [shared, two, 'ipv4:10.0.0.1:6440,10.0.0.2:6440,10.0.0.9:6440,10.0.0.9:6443,10.0.0.1:6443,10.0.0.2:6443'],
+    [shared, two, 'ipv4:10.0.0.1:6440,10.0.0.2:6440,10.0.0.9:6440,10.0.0.1:6443,10.0.0.2:6443,10.0.0.9:6443'],
     [six[0], six, 'ipv6:[fd00::1]:6440,[fd00::2]:6440,[fd00::1]:6443,[fd00::2]:6443'],
     ['https://cluster.example:6443', two, 'any-of:cluster.example:6440,cluster.example:6443'],
   ] as const)

@@ -54,6 +54,6 @@ export function addressesOfContext({
   const named = hostOf(server);
   const family = isIP(named);
   const hosts = family === 0 ? [named] : [...new Set([...servers.map(hostOf), named])];
-  const apis = [...new Set([server, ...(family === 0 ? [] : servers)])].map(apiAddressOf);
+  const apis = [...new Set([...(family === 0 ? [] : servers), server])].map(apiAddressOf);
   return [...hosts.map((host) => ({ host, port })), ...apis].filter(({ host }) => isIP(host) === family);
 }

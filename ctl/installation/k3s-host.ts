@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
 import { defaultK3sConfig, defaultK3sDataDir, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
 import { isNewNode, type K3sCommand } from '../../daemon/config/k3s/load.ts';
-import { type K3sNote, type K3sRole, k3sConfigFiles, lastText } from '../../daemon/config/k3s/settings.ts';
+import {
+  type K3sNote,
+  type K3sRole,
+  k3sConfigFiles,
+  lastText,
+  readK3sConfigFiles,
+} from '../../daemon/config/k3s/settings.ts';
 import { k3sUserFiles, type UserFile, unknownFile } from '../../daemon/config/k3s/user-files.ts';
 import { type Config, environmentName } from '../../daemon/config/options.ts';
 import { givenOptions } from '../../daemon/config/sources.ts';
@@ -90,6 +96,17 @@ function withWayOut(note: K3sNote, { k3s }: Config, service: K3sService | undefi
 const unreadServices = (services: readonly K3sService[], reason: string): K3sNote[] =>
   services.map(({ file }) => ({ source: file, reason }));
 
+/** An earlier installation may have copied them from a unit that is gone now. */
+function droppedKeys(installed: Variables, { k3s }: Config): K3sNote[] {
+  const before = readK3sConfigFiles(k3sConfigFiles(installed[environmentName('k3sConfig')] ?? ''), []);
+  return [...before.keys()]
+    .filter((name) => lastText(before, name) && !k3s!.settings.has(name))
+    .map((name) => ({
+      source: name,
+      reason: `only the last installation had it: to keep it, install again with --${name}`,
+    }));
+}
+
 function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: boolean): HostPlan {
   const { flags, command, environment } = request;
   const services = findK3sServices(root);
@@ -103,7 +120,8 @@ function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: bool
   notes.push(...config.k3s!.notes.map((note) => withWayOut(note, config, service)));
   const copies = new K3sCopies(config.k3s!.dataDir, true);
   // From its first start on, the node's files and variables are the user's to edit or remove.
-  if (!isNew) return { config, copies, variables: {}, notes };
+  if (!isNew)
+    return { config, copies, variables: {}, notes: [...notes, ...(service ? [] : droppedKeys(installed, config))] };
   const present = { ...installed, ...inheritedProxy(installed, environment) };
   const variables = copiedVariables(service?.environment ?? new Map(), config.k3s!.settings, present, copies);
   const hasOwnPods = flags['podManifestPath'] !== undefined || podsVariable in installed;

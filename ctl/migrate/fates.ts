@@ -3,6 +3,7 @@ import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { services } from '../../daemon/apimachinery/types/resources.ts';
+import { withoutInstaller } from './edits/edited-fields.ts';
 import { editedLocalStorage } from './edits/local-storage.ts';
 import { type ClusterExport, describeObject, objectsOf, type ResourceType, resourceName } from './export-file.ts';
 import { defaultPolicy, isEditedRbac, isRbac, roleNameOf } from './rbac/policy.ts';
@@ -122,7 +123,10 @@ export function fatesOf(exported: ClusterExport): Fates {
 
   const objects = all.map((one): FatedObject => {
     const part = replacedBy(one);
-    if (part !== undefined && !(isRbac(one.object) && isEditedRbac(one.object)))
+    if (
+      part !== undefined &&
+      !(isRbac(one.object) && isEditedRbac(withoutInstaller(one.object, exported.source.distribution)))
+    )
       return { ...one, fate: { is: 'replaced', part } };
     return { ...one, fate: { is: isRecreated[resourceName(one.type)]?.(one.object) ? 'recreated' : 'moves' } };
   });

@@ -50,12 +50,20 @@ export function isOfTraefikRelease(object: KubernetesObject): boolean {
   return namespace === 'kube-system' && (isHook || releases.includes(release ?? ''));
 }
 
+/** A removed port has no manager, and a user's helm has the same one as k3s's. */
+function hasOtherPorts(object: KubernetesObject): boolean {
+  if (object.kind !== 'Service' || keyOf(object) !== 'kube-system/traefik') return false;
+  const { ports, type = 'LoadBalancer' } = (object as Service).spec;
+  return type !== 'LoadBalancer' || (ports !== undefined && ports.map(({ port }) => port).join() !== '80,443');
+}
+
 const selectsTraefik = ({ metadata, spec }: Service): boolean =>
   metadata.namespace === 'kube-system' && spec.selector?.['app.kubernetes.io/name'] === 'traefik';
 
 function needs({ group, resource }: ResourceType, object: KubernetesObject): boolean {
   if (isOfTraefikRelease(object))
     return (
+      hasOtherPorts(object) ||
       (isBundledChart(object) && hasEditedValues(object as HelmChart)) ||
       (object.kind !== 'CustomResourceDefinition' && editedFields(object).some((path) => path.startsWith('spec')))
     );

@@ -66,6 +66,11 @@ export function formatReport({
     ...section('Needs attention:', findingLines(findings, 'attention')),
     ...section('Will not work:', findingLines(findings, 'fails')),
     ...section("The new cluster's first server needs:", [flags.join(' ')]),
+    ...(plan.length === 0
+      ? []
+      : [
+          "Only this machine's files were read. On each other node, sudo balsactl doctor names what will not be taken over.",
+        ]),
     ...section(
       'To move on the same machines, install the archive on each with --no-start, and then:',
       plan.flatMap(({ what, nodes, commands }, index) => [

@@ -1,10 +1,10 @@
 // Users' changes to the distribution's own objects that do not arrive.
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 import type { ConfigMap } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { nodes, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { corednsEdits, isTuning } from '../edits/corefile.ts';
-import { editedFields } from '../edits/edited-fields.ts';
+import { editedFields, withoutInstaller } from '../edits/edited-fields.ts';
 import { unhonouredLocalPathConfig } from '../edits/local-storage.ts';
 import { objectsOf } from '../export-file.ts';
 import { settingsLeftOn } from '../node-settings.ts';
@@ -39,14 +39,18 @@ const corefileLines = (survey: Survey): string[] =>
     .filter((object) => describeObject(object) === 'ConfigMap kube-system/coredns')
     .flatMap((map) => corednsEdits(map as ConfigMap, objectsOf(survey.exported, nodes)));
 
-function editsLeftBehind({ fates }: Survey): string[] {
+function editsLeftBehind({ fates, exported }: Survey): string[] {
   return fates.objects.flatMap(({ object, fate }) => {
     if (fate.is === 'moves' || reported.test(object.kind ?? '')) return [];
     if (fate.is === 'replaced' && fate.part === k3sUpgrades) return [];
-    const fields = editedFields(object);
+    const fields = editedFields(withoutInstaller(object, exported.source.distribution));
     return fields.length === 0 ? [] : `${describeObject(object)}: ${fields.join(', ')}`;
   });
 }
+
+/** kube-apiserver creates the default roles only then. */
+const usesRbac = (fates: Survey['fates']): boolean =>
+  [...oldPolicyOf(fates).keys()].some((name) => name.startsWith('ClusterRole system:controller:'));
 
 function deletedDefaults({ fates }: Survey): string[] {
   const present = new Set(fates.objects.map(({ object }) => describeObject(object)));
@@ -56,7 +60,7 @@ function deletedDefaults({ fates }: Survey): string[] {
   // A component's role and binding come as a pair, and older releases lack both.
   const hasPartner = (name: string): boolean =>
     present.has(name.includes('Binding ') ? name.replace('Binding ', ' ') : name.replace(' ', 'Binding '));
-  const ofRbac = [...(oldPolicyOf(fates).size > 0 ? defaultPolicy() : [])]
+  const ofRbac = [...(usesRbac(fates) ? defaultPolicy() : [])]
     .filter(([name, object]) => (isOfComponent(object) ? hasPartner(name) : !name.endsWith('metrics-reader')))
     .map(([name]) => name);
   return [...ofAddons, ...ofRbac].filter((name) => !present.has(name));
@@ -88,7 +92,28 @@ export const editRules: readonly Rule[] = [
     what: "These rights change, because Balsa's default roles and bindings differ from the old cluster's",
     wayOut:
       'to keep a default role or binding as it is, give it the annotation rbac.authorization.kubernetes.io/autoupdate=false before the export, or edit it afterwards',
-    find: ({ fates }) => accessChanges(fates, expectedPolicyOf(fates)),
+    find: ({ fates }) => (usesRbac(fates) ? accessChanges(fates, expectedPolicyOf(fates)) : []),
+  },
+  {
+    id: 'no-rbac',
+    severity: 'attention',
+    what: 'The old cluster does not enforce RBAC. In Balsa, all users and these accounts have only the rights of their bindings',
+    wayOut: 'bind roles to those that use the API',
+    find: ({ fates, moving }) => (usesRbac(fates) ? [] : objectsOf(moving, serviceaccounts).map(describeObject)),
+  },
+  {
+    id: 'component-config',
+    severity: 'attention',
+    what: "These configure the old cluster's components, and are not read",
+    wayOut: 'give Balsa the options that you have set there: see docs/reference/configuration.md',
+    find: (survey) =>
+      replacedObjects(survey)
+        .map(describeObject)
+        .filter((name) =>
+          /^(ConfigMap kube-system\/(kubeadm-config|kubelet-config|kube-proxy|worker-config)|ClusterConfig )/.test(
+            name,
+          ),
+        ),
   },
   {
     id: 'component-role',

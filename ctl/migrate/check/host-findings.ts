@@ -6,7 +6,7 @@ export function hostFindings(): Finding[] {
   const notes = k3sHostNotes();
   const subjectsOf = (areVital: boolean): string[] =>
     notes.filter(({ isVital = false }) => isVital === areVital).map(({ source, reason }) => `${source}: ${reason}`);
-  const wayOut = 'as each line says. On the other nodes, balsactl install names theirs';
+  const wayOut = 'as each line says';
   return [
     {
       id: 'refused-on-host',

@@ -9,7 +9,11 @@ import type { Rule, Survey } from './finding.ts';
 
 function notesOf(node: Node): K3sNote[] {
   try {
-    return translateK3sArguments(k3sArgsOf(node)).notes;
+    return translateK3sArguments(k3sArgsOf(node)).notes.map((note) =>
+      note.source === '--datastore-endpoint'
+        ? { source: note.source, reason: "the plan leaves it out: Balsa's servers store the objects themselves" }
+        : note,
+    );
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return [{ source: 'k3s.io/node-args', reason: error.message }];
@@ -28,7 +32,7 @@ export const k3sOptionRules: readonly Rule[] = [
     id: 'refused-k3s-option',
     severity: 'fails',
     what: 'Balsa does not start with these options of k3s',
-    wayOut: 'give balsactl install each with another or an empty value, as the plan does for --datastore-endpoint',
+    wayOut: 'give balsactl install each with another or an empty value',
     find: (survey) => options(survey, true),
   },
   {

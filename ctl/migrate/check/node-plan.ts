@@ -109,7 +109,7 @@ export function nodePlanOf(exported: ClusterExport): PlanStep[] {
       : [
           onFirst('Import. It exits with 1 while pods wait for the next step', `${importCommand} --timeout 1s`),
           {
-            what: `Copy volumes and images. <admin.kubeconfig> is a copy of /var/lib/balsa/admin.kubeconfig of ${keyOf(first)}; delete the copy afterwards`,
+            what: `Copy volumes and images. It exits with 1 while a later node's volume waits. <admin.kubeconfig> is a copy of /var/lib/balsa/admin.kubeconfig of ${keyOf(first)}; delete the copy afterwards`,
             nodes: others,
             commands: ['sudo balsactl --kubeconfig <admin.kubeconfig> migrate volumes'],
           },

@@ -8,6 +8,7 @@ import {
   clusterrolebindings,
   clusterroles,
   nodes,
+  pods,
   rolebindings,
   roles,
 } from '../../../daemon/apimachinery/types/resources.ts';
@@ -73,10 +74,14 @@ async function healthDifferences(
   successors: ReadonlyMap<string, string>,
 ): Promise<Difference[]> {
   const isStillHere = (node = ''): boolean => successors.get(node) === node;
-  const missingNodes = objectsOf(survey.exported, nodes).length - new Set(successors.values()).size;
+  const homeless = objectsOf(survey.exported, pods).filter(({ spec }) => !successors.has(spec.nodeName ?? ''));
+  const mergedNodes = successors.size - new Set(successors.values()).size;
+  const missingNodesOf = ({ metadata }: KubernetesObject): number =>
+    mergedNodes + homeless.filter((pod) => controllerOf(pod)?.uid === metadata?.uid).length;
   const isStatic = (object: KubernetesObject): boolean => object.kind === 'Pod' && isUsersStaticPod(object as Pod);
   const told = findingsOf(survey).flatMap(({ severity, subjects }) => (severity === 'fails' ? subjects : []));
   const isExpected = ({ object }: TypedObject): boolean =>
+    (isStatic(object) && survey.exported.source.distribution !== 'k3s') ||
     told.some((line) => line.startsWith(`${describeObject(object)}:`));
   let watched: readonly TypedObject[] = survey.fates.objects.filter(({ type, object, fate }) => {
     const node = isStatic(object)
@@ -88,7 +93,7 @@ async function healthDifferences(
   });
   for (const since = performance.now(); ; await delay(pollMs)) {
     const unready = await judge(target, watched, ({ type, object }, now) => {
-      if (now !== undefined) return healthLost(type, object, now, missingNodes);
+      if (now !== undefined) return healthLost(type, object, now, missingNodesOf(object));
       return isStatic(object) ? 'was a static pod, and does not run' : undefined;
     });
     const awaited = unready.filter((one) => !isExpected(one));
@@ -130,7 +135,7 @@ async function nodeDifferences(
 ): Promise<Difference[]> {
   return (await successionsOf(target, survey, successors)).flatMap(({ old, node, missing }) => {
     if (node === undefined) return { text: `${describeObject(old)} has no successor`, isExpected: true };
-    // Programs on a node keep their state in its annotations, and the import has named each label with another value.
+    // Programs on a node keep their state in its annotations and taints, and the import has named each label with another value.
     const isLost =
       missing.unschedulable ||
       Object.keys(missing.labels).some((key) => !Object.hasOwn(node.metadata.labels ?? {}, key));

@@ -50,7 +50,7 @@ const measureOf = (type: ResourceType): Measure => own(measures, resourceName(ty
 
 export const wasReady = (type: ResourceType, old: KubernetesObject): boolean => measureOf(type).count(old as never) > 0;
 
-/** Undefined if `now` is as ready as `old` was. `missingNodes` counts the old nodes without a successor. */
+/** Undefined if `now` is as ready as `old` was. `missingNodes` counts a DaemonSet's old nodes without a successor. */
 export function healthLost(
   type: ResourceType,
   old: KubernetesObject,

@@ -7,7 +7,7 @@ const shipped = [
   /^(\.(:53)?|errors|health|ready|loop|reload( 15s)?|loadbalance|upstream|prometheus :9153|lameduck 5s)$/,
   /^(kubernetes \S+( in-addr\.arpa)?( ip6\.arpa)?|pods insecure|fallthrough( in-addr\.arpa ip6\.arpa)?|ttl [36]0)$/,
   /^(hosts \/etc\/coredns\/NodeHosts|forward \. \/etc\/resolv\.conf|max_concurrent 1000|import \/etc\/coredns\/custom\/\S+)$/,
-  /^(cache 30|disable (success|denial) \S+)$/,
+  /^(log \.|class error|cache 30|disable (success|denial) \S+)$/,
 ];
 
 /** Whether names resolve the same without the line. */
@@ -17,7 +17,10 @@ export const isTuning = (line: string): boolean =>
   );
 
 const linesOf = (directives: readonly Directive[]): string[] =>
-  directives.flatMap(({ words, block = [] }) => [words.join(' '), ...linesOf(block)]);
+  directives.flatMap(({ words, block = [] }) => [
+    /key|secret|credential|password|token/.test(words[0] ?? '') ? `${words[0]} ...` : words.join(' '),
+    ...linesOf(block),
+  ]);
 
 function corefileEdits(corefile: string): string[] {
   try {

@@ -5,10 +5,11 @@ import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
+import type { Distribution } from '../export-file.ts';
 
 /** k3s's controllers are `<controller>@<node>`. */
 const distributionManagers =
-  /^(k3s(-.*)?|.*@.*|k0s|kubeadm|kubelite|kubelet|kube-(apiserver|controller-manager|scheduler)|clusterrole-aggregation-controller|api-priority-and-fairness-.*|helm(_v3)?)$/i;
+  /^(k3s(-.*)?|.*@.*|k0s|kubeadm|kubelite|kubelet|flanneld|calico-node|cilium-.*|kube-(apiserver|controller-manager|scheduler)|clusterrole-aggregation-controller|api-priority-and-fairness-.*|helm(_v3)?)$/i;
 const recordAnnotations =
   /^metadata\.annotations\.(kubectl\.kubernetes\.io|objectset\.rio\.cattle\.io)\/|\/restartedAt$/;
 const appliedAnnotation = 'objectset.rio.cattle.io/applied';
@@ -73,6 +74,15 @@ function untrackedFields({ apiVersion: _, kind, metadata = {}, ...fields }: Kube
     Object.keys(metadata[map] ?? {}).map((key) => `metadata.${map}.${key}`),
   );
   return [...Object.keys(fields), ...marks];
+}
+
+/** MicroK8s installs its add-ons with kubectl apply, so there only other managers are users. */
+export function withoutInstaller(object: KubernetesObject, distribution: Distribution): KubernetesObject {
+  const managedFields = object.metadata?.managedFields?.map((entry) =>
+    entry.manager === 'kubectl-client-side-apply' ? { ...entry, manager: 'kubelite' } : entry,
+  );
+  const isAddon = distribution === 'MicroK8s' && /coredns|kube-dns|calico|hostpath/.test(object.metadata?.name ?? '');
+  return isAddon ? { ...object, metadata: { ...object.metadata, managedFields } } : object;
 }
 
 /** Such as `spec.replicas`. A field stands for those below it. */

@@ -126,12 +126,12 @@ t.test("edits of k3s's manifest files are found by their content", async (t) => 
 
   const inFile = (key, data?) => object('v1', 'ConfigMap', key, { metadata: fromAddon('coredns'), data });
   const { stored, named } = move([
-    inFile('kube-system/coredns', { Corefile: '.:53 {\n log\n k8s_external lan\n}' }),
+    inFile('kube-system/coredns', { Corefile: '.:53 {\n log\n k8s_external lan\n secret a hunter2\n}' }),
     inFile('kube-system/zones'),
   ]);
   t.strictSame(Object.keys(stored), ['ConfigMap kube-system/zones']);
   t.strictSame(named, {
-    'edited-corefile': ['k8s_external lan'],
+    'edited-corefile': ['k8s_external lan', 'secret ...'],
     'edited-default': ['ConfigMap kube-system/coredns: log'],
   });
 });

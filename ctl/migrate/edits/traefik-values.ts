@@ -1,6 +1,6 @@
 // Whether k3s's traefik.yaml was edited. k3s applies such an edit as its own, so only the content tells.
 import { parseDocument } from 'yaml';
-import type { HelmChart } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { type HelmChart, staticChartPrefix } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 
 /** The values that releases of k3s have shipped, as `<path>=<value>`. */
@@ -20,7 +20,10 @@ function settingsOf(value: unknown, path: readonly string[] = []): string[] {
 
 export function hasEditedValues({ spec = {} }: HelmChart): boolean {
   const content = parseDocument(spec.valuesContent ?? '');
-  if (content.errors.length > 0 || spec.repo || spec.chartContent || spec.valuesSecrets?.length) return true;
+  const isOtherChart =
+    spec.chart?.startsWith(staticChartPrefix) === false || spec.repo || spec.version || spec.chartContent;
+  const isElsewhere = (spec.targetNamespace ?? 'kube-system') !== 'kube-system';
+  if (content.errors.length > 0 || isOtherChart || isElsewhere || spec.valuesSecrets?.length) return true;
   const settings = settingsOf([content.toJS(), spec.set, (spec as { values?: unknown }).values]);
   return settings.some((setting) => !shipped.some((form) => form.test(setting)));
 }

@@ -16,7 +16,7 @@ import { list } from '../../objects/objects.ts';
 import { escapeControls } from '../../output/terminal.ts';
 import { retrying } from '../import/target.ts';
 import type { VolumeFlags } from '../volumes/plan.ts';
-import { findSuccessor, oldDataDir } from './old-node.ts';
+import { findSuccessor, oldDataDir, oldNodeName } from './old-node.ts';
 import { readOldImages } from './old-store.ts';
 import { type ImageUser, type PlannedImage, planImages } from './plan.ts';
 import { type ImageDisk, type Kubelets, sendImage } from './send.ts';
@@ -24,6 +24,8 @@ import { type ImageDisk, type Kubelets, sendImage } from './send.ts';
 export interface ImageFlags extends VolumeFlags {
   /** Leaves the images that no workload names to a later call, so that they do not add to the downtime. */
   readonly onlyUsed?: boolean;
+  /** The nodes of the export. The k3s of any other machine, such as a workstation, is another cluster. */
+  readonly oldNodes?: readonly string[];
 }
 
 export interface ImageReport {
@@ -95,6 +97,9 @@ export async function copyImages(connection: ConnectionFlags, flags: ImageFlags)
     root = join(dataDir, 'agent/containerd');
     const images = await readOldImages(root);
     if (images.length === 0) return { copied: [], failed: [] };
+    const oldNode = flags.oldNode ?? (await oldNodeName(dataDir));
+    if (flags.oldNodes?.includes(oldNode) === false)
+      throw new Error(`this machine's node ${oldNode} is not in the export`);
     const nodes = await retrying(() => list<Node>(control, { resource: 'nodes' }));
     if (nodes.length === 0) throw new Error('the cluster has no nodes');
     const names = nodes.map(({ metadata }) => metadata.name ?? '');

@@ -31,7 +31,7 @@ export const oldDataDir = (root = '/'): string =>
     .find((directory) => existsSync(join(directory, 'agent'))) ||
   defaultK3sDataDir;
 
-async function oldNodeName(dataDir: string): Promise<string> {
+export async function oldNodeName(dataDir: string): Promise<string> {
   const certificate = await readFile(join(dataDir, 'agent/client-kubelet.crt')).catch(ifAbsent);
   const name = certificate && /^CN=system:node:(.+)$/m.exec(new X509Certificate(certificate).subject)?.[1];
   return name ?? hostname().toLowerCase();

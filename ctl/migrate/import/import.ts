@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
+import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import {
   type AbortImportResponse,
@@ -18,8 +20,8 @@ import { escapeControls } from '../../output/terminal.ts';
 import type { Survey } from '../check/finding.ts';
 import { surveyOf } from '../check/survey.ts';
 import { compareWithExport, type Difference } from '../compare/compare.ts';
-import { type ClusterExport, readExport } from '../export-file.ts';
-import { copyImages, tellImages } from '../images/index.ts';
+import { type ClusterExport, objectsOf, readExport } from '../export-file.ts';
+import { copyImages, type ImageReport, tellImages } from '../images/index.ts';
 import { copyVolumes, tellCopies, type VolumeFlags } from '../volumes/index.ts';
 import { fillCluster, prepare } from './fill.ts';
 import { Notes } from './notes.ts';
@@ -62,6 +64,9 @@ async function withImports<T>(program: Command, work: (client: ImportsClient) =>
 const idOf = ({ source }: ClusterExport): string =>
   createHash('sha256').update(JSON.stringify(source)).digest('hex').slice(0, 32);
 
+const copyImagesOf = ({ program, flags, exported }: Import, onlyUsed: boolean): Promise<ImageReport> =>
+  copyImages(program.opts<ConnectionFlags>(), { ...flags, onlyUsed, oldNodes: objectsOf(exported, nodes).map(keyOf) });
+
 /** Returns the stored objects, or undefined if this export was imported before. */
 async function importObjects(run: Import, imports: ImportsClient, file: string): Promise<TypedObject[] | undefined> {
   const id = idOf(run.exported);
@@ -76,7 +81,7 @@ async function importObjects(run: Import, imports: ImportsClient, file: string):
   try {
     const stored = await fillCluster(run, prepared, last.state === 'importing');
     // Before any pod tries to pull. The copy after the hold reports what fails.
-    await copyImages(run.program.opts<ConnectionFlags>(), { ...run.flags, onlyUsed: true });
+    await copyImagesOf(run, true);
     // Before the end, since a repeated command would not say them again.
     if (run.flags.output !== 'json') process.stdout.write(run.notes.format());
     await retrying(() => call((done) => imports.finish({ id }, done)), status.FAILED_PRECONDITION);
@@ -118,7 +123,7 @@ export async function importCluster(program: Command, file: string, flags: Impor
     const stored = await withImports(program, (imports) => importObjects(run, imports, file));
     const volumes = await copyVolumes(program.opts<ConnectionFlags>(), flags);
     tellCopies(volumes);
-    const images = await copyImages(program.opts<ConnectionFlags>(), flags);
+    const images = await copyImagesOf(run, false);
     tellImages(images);
     const webhooks = await endExemptions(run.target, timeoutMs);
     for (const service of webhooks)

@@ -45,7 +45,7 @@ export const subjectsOf = ({ metadata, subjects }: RbacObject): string[] =>
 
 /** The roles and bindings of components, which differ between releases, and from Balsa's. */
 export const isOfComponent = ({ metadata }: KubernetesObject): boolean =>
-  /^(system:(controller:.*|:.*|kube-(scheduler|controller-manager)|volume-scheduler|node|node-proxier|coredns|balsa-.*)|kubeadm:.*)$/.test(
+  /^(system:(controller:.*|:.*|kube-(scheduler|controller-manager)|volume-scheduler|node|node-proxier|coredns|balsa-.*)|coredns|kubeadm:.*)$/.test(
     metadata?.name ?? '',
   );
 

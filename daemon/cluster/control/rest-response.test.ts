@@ -35,7 +35,7 @@ t.test("nothing is read after the first line of a node's answer about images", a
   const answer = listImages(answering(body), { node: 'a' });
   body.push('{"images":[{"name":');
   setImmediate(() => body.push('"web"}]}\nmore'));
-  t.same(await answer, { images: [{ name: 'web', id: '', size: 0n, imported: false }] });
+  t.same(await answer, { images: [{ name: 'web', id: '', size: 0n, imported: false }], supportsGrants: false });
   t.ok(isCutOff(body));
 });
 

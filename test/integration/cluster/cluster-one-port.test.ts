@@ -128,5 +128,5 @@ await t.test('the agent leaves', async (t) => {
   const began = performance.now();
   await agent.balsad('leave');
   t.ok(performance.now() - began < 120_000, 'before the kernel gives up on the dropped port');
-  t.equal(await second.kubectl(['get', 'nodes', '-o', 'name']), '');
+  t.strictSame(JSON.parse(await through(second, 'get', 'nodes', '-o', 'json')).items, []);
 });
