@@ -22,7 +22,7 @@ export const rolesOf = ({ roles = ['server,agent', 'agent'] }: Part): Part['role
 const feature = (...names: string[]): string => `Feature: containsAny {${names}} && Feature: isSubsetOf {${names}}`;
 /** Tests without a feature's label, or with that of a feature that every cluster has. */
 const onByDefault = `Feature: isSubsetOf {${[
-  'ComprehensiveNamespaceDraining, ContainerRestartRules, EnvFiles, HostAccess, Ingress, InPlacePodVerticalScaling',
+  'ComprehensiveNamespaceDraining, ContainerRestartRules, EnvFiles, HostAccess, InPlacePodVerticalScaling',
   'NodeAuthorizer, PodLevelResources, PodPriority, SchedulerAsyncPreemption, SupplementalGroupsPolicy, UserNamespacesSupport',
 ]}}`;
 const network = 'Conformance && sig-network';
@@ -38,6 +38,8 @@ export const parts: Readonly<Record<string, Part>> = {
   iptables: { labels: network, nodeFlags: ['--proxy-mode=iptables'] },
   ipvs: { labels: network, nodeFlags: ['--proxy-mode=ipvs'], hosts: 'debian', roles: ['server', 'agent', 'agent'] },
   default: { labels: `!Conformance && ${onByDefault}`, skip: /CSI Mock|\[Driver: / },
+  // These expect a cluster without a default IngressClass.
+  'ingress-class': { labels: feature('Ingress'), serverFlags: ['--disable=ingress,gateway'] },
   'in-tree-volumes': { labels: 'Feature: isEmpty', focus: /In-tree Volumes/ },
   'network-policy': { labels: feature('NetworkPolicy') },
   'dual-stack': {
