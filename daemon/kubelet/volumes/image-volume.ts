@@ -6,6 +6,7 @@ import type { ContainerdStore } from '../images/containerd-store.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
+import { mountSnapshot } from './mount-snapshot.ts';
 import type { VolumePlugin } from './plugin.ts';
 
 export interface ImageVolumeOptions {
@@ -39,8 +40,7 @@ export function createImageVolumes({ images, runtime, store }: ImageVolumeOption
       if (layers === undefined) throw new Error('the container runtime does not say which layers an image has');
       await mkdir(directory, { recursive: true, mode: 0o750 });
       await store.removeSnapshot(directory);
-      for (const { type, source, options } of await store.viewImage(directory, ref, layers))
-        await runProgram('mount', argv`-t ${type} ${source} ${directory} -o ${options.join(',')}`);
+      for (const mount of await store.viewImage(directory, ref, layers)) await mountSnapshot(mount, directory);
       return mounted;
     },
     async tearDown(directory) {

@@ -37,6 +37,8 @@ export const debianHosts: CreateHosts = async (scope, scratch, archive = buildPa
         await machine.sh(`echo '${text}' | install -D /dev/stdin ${path}`);
       await machine.sh(
         `set -e
+        # Its clock starts up to two seconds behind the server's, and a test subtracts the one from the other.
+        date --set '+2 seconds'
         hostname ${name}
         echo '127.0.1.1 ${name}' >> /etc/hosts
         echo 'nameserver ${networkPrefix}.1' > /etc/resolv.conf
