@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
@@ -191,4 +191,10 @@ t.test("static pods move, with Balsa's kubeconfig for k3s's", async (t) => {
   t.same(machine('agent', files).install('agent').named, [
     'k3s/agent/pod-manifests/vip.yaml: hostPath /etc/rancher/k3s/k3s.yaml',
   ]);
+});
+
+t.test("a CNI folder that is a link to k3s's is named", async (t) => {
+  const { root, install } = machine('server', { 'opt/cni/.keep': '', 'etc/cni/net.d/.keep': '' });
+  symlinkSync(join(root, 'k3s/data/current/bin'), join(root, 'opt/cni/bin'));
+  t.strictSame(install('server').named, ['opt/cni/bin']);
 });

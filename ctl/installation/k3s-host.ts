@@ -1,8 +1,13 @@
 // Accounts for the k3s on this machine: each flag, variable and file is taken over, or named with its way out.
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
-import { defaultK3sConfig, defaultK3sDataDir, k3sConfigDirectory } from '../../daemon/config/k3s/directories.ts';
+import {
+  defaultK3sConfig,
+  defaultK3sDataDir,
+  isK3sPath,
+  k3sConfigDirectory,
+} from '../../daemon/config/k3s/directories.ts';
 import { isNewNode, type K3sCommand } from '../../daemon/config/k3s/load.ts';
 import {
   type K3sNote,
@@ -58,6 +63,17 @@ const otherFilesInEtc = (root: string): UserFile[] =>
       .filter((name) => !known.test(name))
       .map((name) => ({ source: join(root, directory, name), reason: unknownFile })),
   );
+
+/** Ansible roles link these to k3s's own folders, so that a network's pods find them. */
+const cniLinksIntoK3s = (root: string, k3sDataDir: string): K3sNote[] =>
+  ['/etc/cni/net.d', '/opt/cni/bin']
+    .map((path) => join(root, path))
+    .filter((path) => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
+    .filter((path) => isK3sPath(resolve(path, '..', readlinkSync(path)), k3sDataDir))
+    .map((source) => ({
+      source,
+      reason: "it links to a folder that k3s's uninstall deletes: replace the link by a copy of that folder",
+    }));
 
 /** Plans the copies of the user's files, and returns notes for the others. */
 function copyUserFiles(config: Config, service: K3sService | undefined, copies: K3sCopies, root: string): K3sNote[] {
@@ -127,6 +143,7 @@ function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: bool
   const hasOwnPods = flags['podManifestPath'] !== undefined || podsVariable in installed;
   if (!hasOwnPods && copyStaticPods(config, copies, notes)) variables[podsVariable] = staticPodsDirectory;
   notes.push(...(service?.notes ?? []), ...copyUserFiles(config, service, copies, root));
+  notes.push(...cniLinksIntoK3s(root, config.k3s!.dataDir));
   return { config, copies, variables, notes };
 }
 

@@ -52,7 +52,7 @@ export function formatReport({
       'Moves, and pods start again:',
       Object.entries(moves).map(([resource, count]) => `${String(count).padStart(width)} ${resource}`),
     ),
-    'Events and Leases stay behind.',
+    'Events and Leases stay behind. The new cluster has its own CA, so users need new kubeconfigs: see balsactl kubeconfig.',
     ...section('The files of these volumes are copied:', shortened(copied)),
     ...section(
       'Balsa replaces:',

@@ -40,3 +40,8 @@ t.test('an agent joins at its load balancer, unless pods hold that address', asy
   t.equal(joining(balancer, kubeVip), 'n2: agent --server https://192.0.2.1:6443');
   t.equal(joining('https://a;reboot'), 'n2: agent --server https://192.0.2.1:6443');
 });
+
+t.test("the first server gets the names in the others' certificates", async (t) => {
+  const [first] = installs([node(1, ['server']), node(2, ['server', '--tls-san=lb.test,192.0.2.2,$(reboot)'])]);
+  t.equal(first, 'n1: server --server= --tls-san lb.test');
+});

@@ -60,6 +60,16 @@ function inOrder(servers: readonly Node[]): Node[] {
 const withoutDatastore = (server: Node): string =>
   k3sValuesOf(server, 'datastore-endpoint').length > 0 ? ' --datastore-endpoint=' : '';
 
+/** k3s's servers share one certificate. In Balsa, only the first server's names become the cluster's. */
+function sharedNames(first: Node, others: readonly Node[]): string {
+  const namesOf = (server: Node): string[] => k3sValuesOf(server, 'tls-san').flatMap((value) => value.split(','));
+  const addresses = [first, ...others].flatMap(({ status }) => status?.addresses?.map(({ address }) => address) ?? []);
+  return [...new Set(others.flatMap(namesOf))]
+    .filter((name) => /^\w[\w.:-]*$/.test(name) && ![...namesOf(first), ...addresses].includes(name))
+    .map((name) => ` --tls-san ${name}`)
+    .join('');
+}
+
 function joinSteps(role: string, first: Node, joining: readonly Node[], urlFor: (node: Node) => string): PlanStep[] {
   if (joining.length === 0) return [];
   const commandFor = (node: Node): string =>
@@ -100,7 +110,7 @@ export function nodePlanOf(exported: ClusterExport): PlanStep[] {
     },
     onFirst(
       'Start the first server, which joins no other',
-      `sudo balsactl install server --server=${withoutDatastore(first)}`,
+      `sudo balsactl install server --server=${withoutDatastore(first)}${sharedNames(first, servers)}`,
     ),
     ...joinSteps('server', first, servers, () => apiUrlOf(first)),
     ...joinSteps('agent', first, agents, (agent) => (isHeld ? undefined : serverUrlOf(agent)) ?? apiUrlOf(first)),
