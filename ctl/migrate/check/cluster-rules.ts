@@ -7,6 +7,7 @@ import { annotationsOf, readAsTraefik } from '../../../daemon/ingress/annotation
 import { isServer } from '../export/settings.ts';
 import { objectsOf, resourceName } from '../export-file.ts';
 import { ownPartsOf } from '../own-parts.ts';
+import { agentsInCertificate } from './certificate-names.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
 const { configmaps, customresourcedefinitions, deployments, ingressclasses, ingresses, nodes } = builtIn;
@@ -73,6 +74,14 @@ export const clusterRules: readonly Rule[] = [
         .filter((map) => describeObject(map) === 'ConfigMap kube-system/coredns-custom')
         .flatMap(({ data }) => customRules(data ?? {}, names).warnings);
     },
+  },
+  {
+    id: 'agent-in-tls-san',
+    severity: 'attention',
+    what: "The servers' tls-san has these names and addresses of agents, and Balsa admits no such agent",
+    wayOut:
+      "the plan leaves them out of the units' flags. If a config.yaml has them, remove them there before you install",
+    find: ({ exported }) => agentsInCertificate(objectsOf(exported, nodes)),
   },
   {
     id: 'two-servers',

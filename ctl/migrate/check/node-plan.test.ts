@@ -43,5 +43,10 @@ t.test('an agent joins at its load balancer, unless pods hold that address', asy
 
 t.test("the first server gets the names in the others' certificates", async (t) => {
   const [first] = installs([node(1, ['server']), node(2, ['server', '--tls-san=lb.test,192.0.2.2,$(reboot)'])]);
-  t.equal(first, 'n1: server --server= --tls-san lb.test');
+  t.equal(first, 'n1: server --server= --tls-san=lb.test');
+  const listsAgent = ['server', '--tls-san', 'lb.test,n3,192.0.2.3'];
+  t.strictSame(installs([node(1, listsAgent), node(2, listsAgent), node(3, ['agent'])]).slice(0, 2), [
+    'n1: server --server= --tls-san= --tls-san=lb.test',
+    'n2: server --server https://192.0.2.1:6443 --tls-san=',
+  ]);
 });

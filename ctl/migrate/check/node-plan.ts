@@ -8,6 +8,7 @@ import { httpsUrl } from '../../../daemon/lib/host-port.ts';
 import { parseIp } from '../../../daemon/lib/ip.ts';
 import { isServer, k3sArgsOf, k3sValuesOf } from '../export/settings.ts';
 import { type ClusterExport, objectsOf } from '../export-file.ts';
+import { tlsSanFlags } from './certificate-names.ts';
 
 export interface PlanStep {
   readonly what: string;
@@ -60,20 +61,15 @@ function inOrder(servers: readonly Node[]): Node[] {
 const withoutDatastore = (server: Node): string =>
   k3sValuesOf(server, 'datastore-endpoint').length > 0 ? ' --datastore-endpoint=' : '';
 
-/** k3s's servers share one certificate. In Balsa, only the first server's names become the cluster's. */
-function sharedNames(first: Node, others: readonly Node[]): string {
-  const namesOf = (server: Node): string[] => k3sValuesOf(server, 'tls-san').flatMap((value) => value.split(','));
-  const addresses = [first, ...others].flatMap(({ status }) => status?.addresses?.map(({ address }) => address) ?? []);
-  return [...new Set(others.flatMap(namesOf))]
-    .filter((name) => /^\w[\w.:-]*$/.test(name) && ![...namesOf(first), ...addresses].includes(name))
-    .map((name) => ` --tls-san ${name}`)
-    .join('');
-}
-
-function joinSteps(role: string, first: Node, joining: readonly Node[], urlFor: (node: Node) => string): PlanStep[] {
+function joinSteps(
+  role: string,
+  first: Node,
+  joining: readonly Node[],
+  destinationOf: (node: Node) => string,
+): PlanStep[] {
   if (joining.length === 0) return [];
   const commandFor = (node: Node): string =>
-    `sudo balsactl install ${role} --server ${urlFor(node)} --token <${role} token>${withoutDatastore(node)}`;
+    `sudo balsactl install ${role} --server ${destinationOf(node)} --token <${role} token>${withoutDatastore(node)}`;
   return [
     {
       what: `Print the <${role} token>`,
@@ -110,9 +106,9 @@ export function nodePlanOf(exported: ClusterExport): PlanStep[] {
     },
     onFirst(
       'Start the first server, which joins no other',
-      `sudo balsactl install server --server=${withoutDatastore(first)}${sharedNames(first, servers)}`,
+      `sudo balsactl install server --server=${withoutDatastore(first)}${tlsSanFlags(first, true, all)}`,
     ),
-    ...joinSteps('server', first, servers, () => apiUrlOf(first)),
+    ...joinSteps('server', first, servers, (server) => apiUrlOf(first) + tlsSanFlags(server, false, all)),
     ...joinSteps('agent', first, agents, (agent) => (isHeld ? undefined : serverUrlOf(agent)) ?? apiUrlOf(first)),
     ...(others.length === 0
       ? [onFirst('Import, and compare the clusters', importCommand, 'sudo balsactl status')]
