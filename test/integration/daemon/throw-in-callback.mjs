@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
-import tls from 'node:tls';
+import net from 'node:net';
 import { isMainThread } from 'node:worker_threads';
 
 /** If this file names a row, such as `api/listener`, the error arises in that row instead. */
@@ -20,8 +20,8 @@ function set(handle) {
 Object.defineProperty(Object.prototype, owner, { set });
 
 let apiServer;
-const { listen } = tls.Server.prototype;
-tls.Server.prototype.listen = function (...args) {
+const { listen } = net.Server.prototype;
+net.Server.prototype.listen = function (...args) {
   if (args[0]?.port === 6443) apiServer = this;
   return listen.apply(this, args);
 };
