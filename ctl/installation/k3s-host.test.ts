@@ -198,3 +198,10 @@ t.test("a CNI folder that is a link to k3s's is named", async (t) => {
   symlinkSync(join(root, 'k3s/data/current/bin'), join(root, 'opt/cni/bin'));
   t.strictSame(install('server').named, ['opt/cni/bin']);
 });
+
+t.test('a data directory that is a link to another disk is named', async (t) => {
+  const { root, install } = machine('server');
+  mkdirSync(join(root, 'disk'));
+  symlinkSync(join(root, 'disk'), join(root, 'k3s'));
+  t.strictSame(install('server').named, ['k3s']);
+});

@@ -75,6 +75,20 @@ const cniLinksIntoK3s = (root: string, k3sDataDir: string): K3sNote[] =>
       reason: "it links to a folder that k3s's uninstall deletes: replace the link by a copy of that folder",
     }));
 
+/** Terraform modules link k3s's data to a disk that outlives the machine. */
+function linkedDataDir(k3sDataDir: string, dataDir: string): K3sNote[] {
+  const link = [k3sDataDir, resolve(k3sDataDir, '..')].find((path) =>
+    lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink(),
+  );
+  if (link === undefined) return [];
+  return [
+    {
+      source: link,
+      reason: `it links to ${readlinkSync(link)}, and Balsa's data goes to ${dataDir}: to keep it on that disk, give --data-dir before the word server or agent`,
+    },
+  ];
+}
+
 /** Plans the copies of the user's files, and returns notes for the others. */
 function copyUserFiles(config: Config, service: K3sService | undefined, copies: K3sCopies, root: string): K3sNote[] {
   const { settings, dataDir } = config.k3s!;
@@ -143,7 +157,7 @@ function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: bool
   const hasOwnPods = flags['podManifestPath'] !== undefined || podsVariable in installed;
   if (!hasOwnPods && copyStaticPods(config, copies, notes)) variables[podsVariable] = staticPodsDirectory;
   notes.push(...(service?.notes ?? []), ...copyUserFiles(config, service, copies, root));
-  notes.push(...cniLinksIntoK3s(root, config.k3s!.dataDir));
+  notes.push(...cniLinksIntoK3s(root, config.k3s!.dataDir), ...linkedDataDir(config.k3s!.dataDir, config.dataDir));
   return { config, copies, variables, notes };
 }
 
