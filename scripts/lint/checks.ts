@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
+import { cachePath } from '../lib/cache.ts';
 import { condaEnvironment } from '../lib/conda.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { installDebianPackages } from '../setup.mjs';
@@ -42,6 +43,8 @@ function checkShellScripts(root: string): string[] {
   return run(root, 'shellcheck', ['--external-sources', ...scripts]);
 }
 
+const cppSource = /\.(c|cc|cpp|cxx|h|hh|hpp)$/;
+
 /** As in native/targets.gypi. */
 const cppFlags = [
   '-xc++',
@@ -56,8 +59,19 @@ const cppFlags = [
   '-DNAPI_DISABLE_CPP_EXCEPTIONS',
 ];
 
+/** Returns the cache entry that says that clang-tidy has passed these sources. The check takes minutes, and few changes touch C++. */
+function tidyPassedMarker(root: string, files: readonly string[]): string {
+  const inputs = projectFiles(root).filter(
+    (file) => cppSource.test(file) || /(\.clang-tidy|package-lock\.json)$/.test(file),
+  );
+  const contents = inputs.map((file) => [file, readFileSync(join(root, file), 'utf8')]);
+  const version = spawnSync('clang-tidy', ['--version'], { encoding: 'utf8' }).stdout;
+  const flags = cppFlags.map((flag) => flag.replace(projectRoot, ''));
+  return cachePath('clang-tidy-passed', [files, contents, version, flags]);
+}
+
 function checkCpp(root: string): string[] {
-  const files = newFiles(root).filter((file) => /\.(c|cc|cpp|cxx|h|hh|hpp)$/.test(file));
+  const files = newFiles(root).filter((file) => cppSource.test(file));
   if (files.length === 0) return [];
   installDebianPackages(['build', 'lint-c++']);
   // Each header is checked by itself, so that nothing is reported about the old ones that a new file includes.
@@ -66,7 +80,10 @@ function checkCpp(root: string): string[] {
     const input = files.filter((file) => file.endsWith('.c') === isC).join('\0');
     return run(root, 'xargs', [...forEach, 'clang-tidy', '--quiet', '{}', '--', ...(isC ? ['-xc'] : cppFlags)], input);
   };
-  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...tidy(true), ...tidy(false)];
+  const marker = tidyPassedMarker(root, files);
+  const findings = existsSync(marker) ? [] : [...tidy(true), ...tidy(false)];
+  if (findings.length === 0) mkdirSync(marker, { recursive: true });
+  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...findings];
 }
 
 function checkWorkflows(root: string): string[] {

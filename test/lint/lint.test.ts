@@ -158,6 +158,8 @@ t.test('new C++ is formatted and tidy; old C++ is left alone', async (t) => {
     'native/store/new.cc': '#include "store/new.h"\n\nint* Find() { return Nothing(); }\n',
   };
   t.equal(problems('cpp', files), '');
+  const changed = { ...files, 'native/store/wire.h': '#pragma once\n' };
+  t.match(problems('cpp', changed), /undeclared identifier 'Nothing'/, 'a pass does not count for other headers');
 });
 
 t.test('shell scripts are found by their shebang or their extension', async (t) => {
