@@ -70,6 +70,7 @@ t.test('only suites that are meant to run together do', async (t) => {
   t.strictSame(await together('quick', 'slow', 'ci-stacks'), [
     ['unit', 'docs'],
     ['short-simulation', 'tour'],
+    ['busy', 'slow-unit'],
     ['heavy-nodes', 'heavy-without-nodes'],
     ['upgrade', 'host-stack'],
   ]);

@@ -59,6 +59,7 @@ const slowUnit = [
   'scheduler/requeue',
   'store/embedded/(embedded|native)',
 ];
+const slowUnitPattern = `daemon/(${slowUnit.join('|')})\\.`;
 
 const integrationTests = (beginnings: readonly string[]): RegExp =>
   new RegExp(`^test/integration/[^/]+/(${beginnings.join('|')})`);
@@ -80,13 +81,12 @@ const suites: readonly Suite[] = [
     precompiled: true,
   },
   {
-    name: 'slow-unit',
-    match: new RegExp(`^daemon/(${slowUnit.join('|')})\\.`),
-    groups: ['slow'],
+    name: 'unit',
+    match: new RegExp(`^(?!${slowUnitPattern})(daemon|ctl|sdk|console|scripts)/`),
+    groups: ['quick'],
     jobs: 4,
     precompiled: true,
   },
-  { name: 'unit', match: /^(daemon|ctl|sdk|console|scripts)\//, groups: ['quick'], jobs: 4, precompiled: true },
   { name: 'docs', match: /^test\/(bench|docs|e2e|fields)\//, groups: ['quick'], precompiled: true, beside: 'unit' },
   { name: 'short-simulation', match: /^test\/simulation\/short\./, groups: ['quick', 'simulation'] },
   {
@@ -124,20 +124,15 @@ const suites: readonly Suite[] = [
     groups: ['slow', 'integration'],
     jobs: 2,
   },
-  // These spend most of their time waiting for elections, leases and certificates to expire.
-  {
-    name: 'clusters',
-    match: /^test\/integration\/cluster\/cluster[-.]/,
-    groups: ['slow', 'integration'],
-    jobs: 3,
-    first: integrationTests(['cluster-operations', 'cluster-servers']),
-  },
-  // One at a time, since they keep both cores busy or drive a browser.
+  // Early, while the background suites have work for the core that these leave idle.
+  { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
+  // One at a time, since they take both cores at times, or drive a browser.
   {
     name: 'busy',
     match: integrationTests(['ageing', 'chaos', 'console', 'why-mistakes']),
     groups: ['slow', 'integration'],
   },
+  { name: 'slow-unit', match: new RegExp(`^${slowUnitPattern}`), groups: ['slow'], precompiled: true, beside: 'busy' },
   // Too heavy to run beside tests with short timeouts, but they wait for minutes themselves. Only the first suite's use the host's cgroups.
   { name: 'heavy-nodes', match: integrationTests(['recorded-node', 'small-heap']), groups: ['slow', 'integration'] },
   {
@@ -147,7 +142,14 @@ const suites: readonly Suite[] = [
     groups: ['slow', 'integration'],
     beside: 'heavy-nodes',
   },
-  { name: 'alone', match: integrationTests(alone), groups: ['slow', 'integration'] },
+  // These spend most of their time waiting for elections, leases and certificates to expire.
+  {
+    name: 'clusters',
+    match: /^test\/integration\/cluster\/cluster[-.]/,
+    groups: ['slow', 'integration'],
+    jobs: 3,
+    first: integrationTests(['cluster-operations', 'cluster-servers', 'cluster\\.']),
+  },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
   // Last, because only this suite leaves the background suites no idle time.
   {
