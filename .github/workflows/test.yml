@@ -33,6 +33,9 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
       - run: npm run test:all
+        env:
+          # A release tries all cases of each rig.
+          BALSA_TEST_SHORT_FORM: ${{ github.ref_type == 'tag' && '0' || '1' }}
 
   docs:
     runs-on: ubuntu-24.04

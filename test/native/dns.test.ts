@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { encode } from 'dns-packet';
 import t from 'tap';
+import { halfInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
 
 /** The DNS responder under the address and undefined-behaviour sanitizers, and its fuzzer. */
@@ -33,12 +34,13 @@ t.test('queries, responses, zone files and rules, fuzzed', async (t) => {
   const rules = ['zone .a', 'suffix .a .b', 'exact .x.a .c', 'below .a .c', 'host .x.b 5 192.0.2.1', 'ptr .x.b 5 .c'];
   rules.push('template .c 1 child .c 0 5 9 .d', 'template . 255 within .b 0 1 5 192.0.2.1 28 5 ::1');
   writeFileSync(join(cwd, 'corpus/rules'), [...rules, 'forward .b ::1#53', 'system .c', 'closed .'].join('\n'));
+  const runs = halfInCi(200_000);
   const { stderr } = await run(
     join(built, 'message_fuzz'),
-    [`-seed=${seed}`, '-runs=200000', '-max_len=1024', 'corpus'],
+    [`-seed=${seed}`, `-runs=${runs}`, '-max_len=1024', 'corpus'],
     { cwd },
   );
-  t.match(stderr, /^Done 200000 runs/m);
+  t.match(stderr, RegExp(`^Done ${runs} runs`, 'm'));
 });
 
 t.test('the tests of the responder, with this build of it', async (t) => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { halfInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
 
 /** The store's C++ tests under each sanitizer, its fuzzers for a bounded while, and the addon's own tests in an ASan build. */
@@ -35,7 +36,7 @@ async function passes(program: string, args: string[], env: Record<string, strin
 }
 
 t.test('native store tests under address and undefined-behaviour sanitizers', async (test) => {
-  await passes(join(await build('asan'), 'store_test'), [], {}, test);
+  await passes(join(await build('asan'), 'store_test'), [], { BALSA_TEST_EFFORT: `${halfInCi(100)}` }, test);
 });
 
 t.test('native store tests under the thread sanitizer', async (test) => {

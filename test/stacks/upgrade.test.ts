@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
 import { version } from '../../daemon/lib/version.ts';
 import { runCommand } from '../harness/commands.ts';
+import { sampleInCi } from '../harness/short-form.ts';
 import { TestEtcd } from '../harness/test-etcd.ts';
 import {
   builtPrograms,
@@ -371,10 +372,13 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   }
 }
 
+const inAllLayouts = [...sampleInCi(releases.slice(0, -1), releases.length), previousRelease];
+
 for (const release of releases) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
     void t.test(`from ${release.version}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
   from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
+  if (!inAllLayouts.includes(release)) continue;
   from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
   if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
 }

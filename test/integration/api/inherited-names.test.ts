@@ -4,6 +4,7 @@ import { startTestingServer } from '../../../daemon/api/testing/server.ts';
 import { comparable, differencesOf } from '../../differential/differences.ts';
 import { samples } from '../../differential/samples.ts';
 import { titleOf, Variants, withVariant } from '../../differential/variants.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 
 // In every field of every kind, as a text and as a key, a name that JavaScript's objects inherit counts as one that means nothing.
 
@@ -55,7 +56,8 @@ for (const { title, handle, collection, object, enters } of samples()) {
     });
     const found: string[] = [];
     const tryAll = async (which: RegExp, method: string, path: string, type: string) => {
-      for (const variant of named.filter((one) => which.test(titleOf(one)))) {
+      const matching = named.filter((one) => which.test(titleOf(one)));
+      for (const variant of sampleInCi(matching, 3)) {
         const lines = await differences(method, path, type, JSON.stringify(withVariant(object, variant)));
         found.push(...lines.map((line) => `${type} ${titleOf(variant)} ${line}`));
       }

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { runSequence } from '../../chaos/operations/sequence.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 /** The short form of `npm run test:operations`. */
@@ -14,7 +15,7 @@ const sequences = {
     'join:2,join:3:1000,taken-address:1,reset-and-rotate:1,second-address:2,clone:2,image:3,rotate-secrets:1,old-image:3,leave:1',
 };
 
-for (const [title, steps] of Object.entries(sequences))
+for (const [title, steps] of sampleInCi(Object.entries(sequences), 2))
   await t.test(title, (t) =>
     t.resolves(runSequence(t, { seed: 1, steps: steps.split(','), log: (line) => t.comment(line) })),
   );

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { checks } from './matrix/checks.ts';
 import { startCluster } from './matrix/cluster.ts';
@@ -15,7 +16,7 @@ if (rows.length === 0) throw new Error(`${pattern} matches none of: ${networks.m
 
 const timeout = 1_200_000;
 t.setTimeout(rows.length * timeout);
-for (const { network, stack, title } of rows) {
+for (const { network, stack, title } of sampleInCi(rows, 2)) {
   await t.test(title, { timeout }, async (t) => {
     const cluster = await startCluster(t, network, stack);
     for (const [name, check] of Object.entries(checks)) await t.resolves(check(cluster), name);

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 import { variants } from './variants.ts';
 
@@ -14,14 +15,16 @@ function simulate(...args: string[]): Promise<string> {
   );
 }
 
-t.test('twenty seeds hold, and the first and the last repeat their runs alone', async (t) => {
-  const output = await simulate('--seeds', '20');
-  t.match(output, /^20 runs, \d{5,} writes, 0 violations$/m);
-  t.equal(new Set(output.match(/digest \w+/g)).size, 20, 'each seed has a run of its own');
-  // The first deletes volumes, for which the kubelet starts a program.
-  for (const seed of [1, 20])
-    t.equal((await simulate('--seed', `${seed}`)).split('\n')[0], output.split('\n')[seed - 1]);
-});
+for (const first of sampleInCi([1, 8, 15], 3))
+  t.test(`seven seeds from ${first} hold, and the first and the last repeat their runs alone`, async (t) => {
+    const output = await simulate('--seeds', '7', '--from', `${first}`);
+    t.match(output, /^7 runs, \d+ writes, 0 violations$/m);
+    t.ok(Number(/runs, (\d+) writes/.exec(output)?.[1]) > 3500, 'the workloads are busy');
+    t.equal(new Set(output.match(/digest \w+/g)).size, 7, 'each seed has a run of its own');
+    // Seed 1 deletes volumes, for which the kubelet starts a program.
+    for (const index of [0, 6])
+      t.equal((await simulate('--seed', `${first + index}`)).split('\n')[0], output.split('\n')[index]);
+  });
 
 for (const { name, breaks } of variants) {
   t.test(`the variant ${name} is caught`, async (t) => {

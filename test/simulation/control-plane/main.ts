@@ -29,7 +29,7 @@ function numberOf(option: 'seed' | 'seeds' | 'from' | 'minutes'): number | undef
 
 const variant = variants.find(({ name }) => name === values.variant);
 if (values.variant !== undefined && !variant) refuse(`the variants are ${variants.map(({ name }) => name).join(', ')}`);
-const first = numberOf('seed') ?? numberOf('from') ?? 1;
+const first = numberOf('seed') ?? numberOf('from') ?? variant?.from ?? 1;
 const count = values.seed ? 1 : (numberOf('seeds') ?? (values.minutes ? Infinity : 100));
 const deadline = performance.now() + (numberOf('minutes') ?? Infinity) * 60_000;
 const options = {

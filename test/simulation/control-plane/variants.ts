@@ -4,6 +4,8 @@ export interface Variant {
   readonly workload: string;
   /** The invariant that it breaks. */
   readonly breaks: string;
+  /** The first seed to try, for a variant that the earlier seeds miss. */
+  readonly from?: number;
   readonly edits: readonly { readonly file: string; readonly find: string | RegExp; readonly replace: string }[];
 }
 
@@ -75,6 +77,7 @@ export const variants: readonly Variant[] = [
     name: 'unsettled-values',
     workload: 'helm-values',
     breaks: 'a release gets no half-made values',
+    from: 10,
     edits: [withoutSettling],
   },
   {
@@ -100,6 +103,7 @@ export const variants: readonly Variant[] = [
     name: 'overwritten-certificate',
     workload: 'acme',
     breaks: 'a certificate goes only by an order',
+    from: 3,
     edits: [{ file: 'daemon/acme/tls-secret.ts', find: 'if (isForeign(key, old))', replace: 'if (false)' }],
   },
 ];
