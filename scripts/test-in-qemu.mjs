@@ -20,7 +20,7 @@ import { fileURLToPath } from 'node:url';
 import 'tsx/esm';
 
 const { installOnHost } = await import('./lib/debian.ts');
-const { precompile } = await import('./test/precompile.ts');
+const { bundleTap, precompile } = await import('./test/precompile.ts');
 const { unpackKernel } = await import('../test/harness/machines/debian-kernel.ts');
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -178,6 +178,7 @@ mkdirSync(join(root, '.tap'), { recursive: true });
 mkdirSync(cache, { recursive: true });
 installOnHost(['qemu-system-x86', 'busybox-static']);
 const program = precompiles ? [(await precompile(root, [testFile], work))(testFile)] : ['--import=tsx', testFile];
+if (precompiles) await bundleTap(root, work);
 const { image, modules } = kernel();
 const archive = initramfs(moduleFiles(modules), [...program, ...testArguments]);
 const guest = spawn(
@@ -190,14 +191,15 @@ const guest = spawn(
       '-accel',
       'tcg',
       '-cpu',
-      'max',
+      'Westmere',
       '-smp',
       '2',
       '-m',
       '4096',
     ],
     ...['-nodefaults', '-display', 'none', '-serial', 'stdio', '-no-reboot', '-kernel', image, '-initrd', archive],
-    ...['-append', 'console=ttyS0 loglevel=1 panic=-1 mitigations=off no_timer_check'],
+    // With random addresses, QEMU would translate the code of each process again.
+    ...['-append', 'console=ttyS0 loglevel=1 panic=-1 mitigations=off no_timer_check norandmaps'],
     ...['-virtfs', 'local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap'],
   ],
   { stdio: ['ignore', 'pipe', 'inherit'] },

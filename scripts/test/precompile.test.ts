@@ -42,7 +42,7 @@ t.test('with the bundled tap, failures count and name their place', async (t) =>
   const { passed, failed, details } = await runTestProcess(test);
   t.strictSame([passed, failed], [1, 2]);
   t.match(details.join('\n'), /fileName: a\.test\.mjs\n +lineNumber: 2\n.*oops/s);
-  t.notMatch(details.join('\n'), 'bundle.mjs');
+  t.notMatch(details.join('\n'), 'bundle.js');
 });
 
 t.test("a failure's positions are those of the source", async (t) => {

@@ -84,25 +84,47 @@ export async function precompile(
 
 const exportsOf = (module: string): string => `export * from '${module}'; export { default } from '${module}';`;
 
+/** Runs tap's bundle from a code cache, which the first test leaves behind. An emulated machine cannot write there. */
+const tapLoader = `
+import { createRequire } from 'node:module';
+import { Script } from 'node:vm';
+const require = createRequire(import.meta.url);
+const { existsSync, readFileSync, renameSync, writeFileSync } = require('node:fs');
+const filename = require.resolve('../@tapjs/bundle.js');
+const cache = filename + '.cache';
+const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
+const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData });
+const module = {};
+script.runInThisContext()(require, module, new URL('../@tapjs/bundle.js', import.meta.url).href);
+try {
+  if (cachedData === undefined) {
+    writeFileSync(cache + process.pid, script.createCachedData());
+    renameSync(cache + process.pid, cache);
+  }
+} catch (error) {
+  if (error.code !== 'EROFS') throw error;
+}
+export default module.exports.default;`;
+
 /** Lets the files in `outdir` find tap as one module. Its hundreds take a short test longer to load than to run. */
 export async function bundleTap(root: string, outdir: string): Promise<void> {
   await build({
     stdin: { contents: exportsOf('tap'), resolveDir: root },
     // tap leaves the frames in that folder out when it says where a test failed.
-    outfile: join(outdir, 'node_modules/@tapjs/bundle.mjs'),
+    outfile: join(outdir, 'node_modules/@tapjs/bundle.js'),
     bundle: true,
     platform: 'node',
-    format: 'esm',
+    format: 'cjs',
     keepNames: true,
-    banner: {
-      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
-    },
+    define: { 'import.meta.url': '__bundleUrl' },
+    banner: { js: '(function (require, module, __bundleUrl) { "use strict";' },
+    footer: { js: '})' },
     logLevel: 'silent',
   });
   const directory = join(outdir, 'node_modules/tap');
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
-  writeFileSync(join(directory, 'index.mjs'), exportsOf('../@tapjs/bundle.mjs'));
+  writeFileSync(join(directory, 'index.mjs'), tapLoader);
 }
 
 /** Lets the files in `outdir` find a fast-check that has the run's seed, so that only property tests load it. */

@@ -1,11 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
-import { nodeOptions } from '../node-options.mjs';
 import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
+import { prepareQuickStart } from './quick-start.ts';
 import { schedule } from './schedule.ts';
 import { shareBundle } from './shared-bundle.ts';
 import { shippedStack } from './shipped-stack.ts';
@@ -43,37 +42,28 @@ function scratchDirectory(prefix: string): string {
   return directory;
 }
 
-let shippedEnvironment: Promise<NodeJS.ProcessEnv> | undefined;
-
-/** The archive's Node.js can keep what it compiles, which saves half of the work of starting balsad, and a third for balsactl. */
-async function createShippedVariables(): Promise<NodeJS.ProcessEnv> {
-  const cache = scratchDirectory(join(tmpdir(), 'balsa-compiled-'));
-  const variables = { ...(await shippedStack()), NODE_COMPILE_CACHE: cache };
-  const node = (...args: string[]) => execFileSync('node', args, { env: { ...process.env, ...variables } });
-  const balsad = join(projectRoot, 'dist/balsad.js');
-  node(...nodeOptions, balsad, '--version');
-  node(
-    ...nodeOptions,
-    '--experimental-vm-modules',
-    '--no-warnings',
-    join(projectRoot, 'scripts/test/eager-code-cache.ts'),
-    balsad,
-    cache,
-  );
-  // conda-forge's Node.js compiles its own modules at each start, unless a snapshot has them. With a snapshot, and a heap that needs
-  // no collection, a call of balsactl takes three fifths of the CPU time.
-  const snapshots = scratchDirectory(join(tmpdir(), 'balsa-snapshot-'));
-  chmodSync(snapshots, 0o755);
-  writeFileSync(join(snapshots, 'empty.js'), '');
-  const quickStart = ['--initial-old-space-size=256', '--min-semi-space-size=16', `--snapshot-blob=${snapshots}/node`];
-  node(...quickStart, '--build-snapshot', join(snapshots, 'empty.js'));
-  return { ...variables, BALSA_TEST_QUICK_START: JSON.stringify(quickStart) };
+/** How the tests of a stack are started. */
+interface Launch {
+  readonly node: string;
+  readonly flags: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
 }
 
-function shippedVariables(): Promise<NodeJS.ProcessEnv> {
-  shippedEnvironment ??= createShippedVariables();
-  return shippedEnvironment;
+async function prepareLaunch(stack: Stack): Promise<Launch> {
+  const isShipped = stack === 'shipped';
+  const node = isShipped ? 'node' : process.execPath;
+  const env = {
+    ...process.env,
+    ...(isShipped && (await shippedStack())),
+    // The archive's Node.js can keep what it compiles, which saves half of the work of starting balsad, and a third for balsactl.
+    NODE_COMPILE_CACHE: isShipped ? scratchDirectory(join(tmpdir(), 'balsa-compiled-')) : undefined,
+    BALSA_TEST_STACK: stack,
+  };
+  const { flags, variables } = prepareQuickStart(node, env, scratchDirectory(join(tmpdir(), 'balsa-snapshot-')));
+  return { node, flags, env: { ...env, ...variables } };
 }
+
+const launches: Partial<Record<Stack, Promise<Launch>>> = {};
 
 const seedModule = '--import=./scripts/property-seed.mjs';
 
@@ -109,28 +99,31 @@ async function precompileRuns(runs: readonly Run[]): Promise<readonly Run[]> {
   }
 }
 
-function programsOf(run: Run, stack: Stack, shipped: NodeJS.ProcessEnv): { node: string; env: NodeJS.ProcessEnv } {
-  const env: NodeJS.ProcessEnv = { ...process.env, ...(stack === 'shipped' && shipped), BALSA_TEST_STACK: stack };
+async function launchOf(run: Run, stack: Stack): Promise<Launch> {
+  launches[stack] ??= prepareLaunch(stack);
+  const launch = await launches[stack];
+  const env = { ...launch.env };
   // Unit tests reach only loopback, and Node.js 20 takes 80 ms of each start to read a system's CAs.
   if (run.precompiled) env['NODE_EXTRA_CA_CERTS'] = undefined;
   // Debian's kubectl stands in where there is no newer one.
   const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
   env['PATH'] = [...(run.path?.() ?? []), env['PATH'], oldKubectl].join(delimiter);
-  return { node: run.path || stack === 'shipped' ? 'node' : process.execPath, env };
+  if (run.path === undefined) return { ...launch, env };
+  return { node: 'node', flags: [], env: { ...env, BALSA_TEST_QUICK_START: undefined } };
 }
 
 async function execute(run: Run): Promise<RunResult> {
   console.log(`== ${run.name}`);
   const start = performance.now();
-  const shipped = run.files.some((file) => stackOf(run, file) === 'shipped') ? await shippedVariables() : {};
   const queue = run.files.values();
   const files: FileResult[] = [];
   const work = async (): Promise<void> => {
     for (const file of queue) {
-      const fileStart = performance.now();
       const stack = stackOf(run, file);
-      const common = { ...programsOf(run, stack, shipped), cwd: projectRoot, timeoutMs };
-      const args = run.nodeArguments?.(file) ?? [...typeScriptFlags[stack], seedModule, file];
+      const { node, flags, env } = await launchOf(run, stack);
+      const fileStart = performance.now();
+      const common = { node, env, cwd: projectRoot, timeoutMs };
+      const args = [...flags, ...(run.nodeArguments?.(file) ?? [...typeScriptFlags[stack], seedModule, file])];
       const scripts = [...new Set([file, ...args.slice(-1)])];
       const outcome = await runTestProcess({ ...common, args, scripts, lowPriority: run.background });
       const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)}${stack === 'shipped' ? ', shipped stack' : ''})`;

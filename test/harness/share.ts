@@ -1,6 +1,7 @@
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { typeScriptFlags } from './typescript-flags.ts';
 
 /** Stands in for a hard NFS mount whose server comes and goes. */
 export interface Share {
@@ -18,7 +19,7 @@ export async function mountShare(path: string): Promise<Share> {
   const options = 'fd=3,rootmode=40000,user_id=0,group_id=0,allow_other';
   execFileSync('mount', ['-i', '-t', 'fuse', '-o', options, 'share', path], { stdio: [...stdio] });
   const server = fork(new URL('share-server.ts', import.meta.url), {
-    execArgv: ['--import=tsx'],
+    execArgv: [...typeScriptFlags],
     stdio: [...stdio, 'ipc'],
   });
   closeSync(device);

@@ -24,7 +24,7 @@ import { type CommandResult, killProcesses, runCommand } from './commands.ts';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.ts';
 import { isOnOwnHost } from './own-host.ts';
-import { quickStart } from './quick-start.ts';
+import { balsadQuickStart, quickStart } from './quick-start.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -53,11 +53,19 @@ export interface Programs {
 
 /** The programs of a build's `dist/`, run by that Node.js. */
 export const programsIn = (dist: string, node = process.execPath): Programs => ({
-  balsad: [node, ...nodeOptions, resolve(dist, 'balsad.js')],
+  balsad: [node, ...nodeOptions, ...(node === process.execPath ? balsadQuickStart : []), resolve(dist, 'balsad.js')],
   balsactl: [node, ...(node === process.execPath ? quickStart : []), resolve(dist, 'balsactl.js')],
 });
 
 export const builtPrograms = programsIn(join(root, 'dist'));
+
+const extraCasOfHost = process.env['NODE_EXTRA_CA_CERTS'];
+
+/** A node reaches no server that the host's CAs have signed, and Node.js takes up to 0.1 s of each start to read them. */
+const nodeEnvironment = (): NodeJS.ProcessEnv =>
+  process.env['NODE_EXTRA_CA_CERTS'] === extraCasOfHost
+    ? { ...process.env, NODE_EXTRA_CA_CERTS: undefined }
+    : process.env;
 
 /** Appends the child's output to `file` as it arrives. Resolves when the child has ended and its last output is there. */
 async function logUntilEnded(child: ChildProcess, file: string): Promise<void> {
@@ -162,7 +170,7 @@ export class TestNode {
     if (otherRuntime !== undefined) flags.push(...(await this.#runtimeFlags(flags)));
     const [program, args] = this.namespace.enter([...this.programs.balsad, ...flags]);
     // nsenter execs, so this pid is balsad's own.
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env: nodeEnvironment() });
     this.#process = child;
     const ended = logUntilEnded(child, this.log);
     this.#ended = ended;
@@ -249,7 +257,7 @@ export class TestNode {
   /** Runs balsactl as the administrator; never throws. */
   balsactl(...args: string[]): Promise<CommandResult> {
     const command = [...this.programs.balsactl, `--kubeconfig=${this.kubeconfig}`, ...args];
-    return runCommand(...this.namespace.enter(command), { timeout: 300_000 });
+    return runCommand(...this.namespace.enter(command), { timeout: 300_000, env: nodeEnvironment() });
   }
 
   /** Like `balsactl`, but returns the standard output, and a failure throws with what balsactl said. */

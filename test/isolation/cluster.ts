@@ -9,6 +9,7 @@ import { readPair } from '../../daemon/cluster/pki/pki.ts';
 import type { Namespace } from '../harness/namespace.ts';
 import { inCgroups, makeCgroups, removeCgroup } from '../harness/own-cgroups.ts';
 import { isOnOwnHost } from '../harness/own-host.ts';
+import { withoutQuickStart } from '../harness/quick-start.ts';
 import { createTestCluster, eventually, programsIn, type Teardown, type TestNode } from '../harness/test-node.ts';
 import { helmDirectory } from '../integration/helm/charts.ts';
 import { serveNames, takePlaceOf } from '../mistakes/user-machine.ts';
@@ -50,7 +51,7 @@ export async function startCluster(t: Teardown, dist: string): Promise<Cluster> 
   const { nodes, outside, apiAddress } = createTestCluster(t, 3);
   const [server, agent, stolen] = nodes;
   const programs = programsIn(dist);
-  const withHelm = ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...programs.balsad];
+  const withHelm = ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...withoutQuickStart(programs.balsad)];
   for (const [i, node] of nodes.entries()) node.programs = { ...programs, balsad: inCgroups(cgroups[i], withHelm) };
   const host = outside();
   takePlaceOf(host, server.namespace.address);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
+import { quickStart } from '../harness/quick-start.ts';
 import type { Programs } from '../harness/test-node.ts';
 import { nodeDirectory } from './programs.ts';
 
@@ -79,5 +80,6 @@ export function programsOf({ commit }: Release, node = node20()): Programs {
     cpSync(join(tree, 'package.json'), join(draft, 'package.json'));
     rmSync(tree, { recursive: true });
   });
-  return { balsad: [node, join(dist, 'balsad.js')], balsactl: [node, join(dist, 'balsactl.js')] };
+  const start = node === process.execPath ? [node, ...quickStart] : [node];
+  return { balsad: [...start, join(dist, 'balsad.js')], balsactl: [...start, join(dist, 'balsactl.js')] };
 }

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { quickStart } from '../../harness/quick-start.ts';
+import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { type Counts, median, minus, sum } from './counts.ts';
 
 const repeatableV8 = [
@@ -36,7 +36,7 @@ export function withProbe(command: readonly string[], options: ProbeOptions): st
   return [
     'env',
     ...unset,
-    ...command.slice(0, -1).filter((flag) => !quickStart.includes(flag)),
+    ...withoutQuickStart(command.slice(0, -1)),
     ...repeatableV8,
     '--expose-gc',
     `--import=${probe}`,

@@ -48,7 +48,7 @@ interface Ran {
 }
 
 function kubectl(cluster: InProcessCluster, program: string, line: string): Promise<Ran> {
-  const environment = { KUBECONFIG: cluster.kubeconfig, EDITOR: './edit.sh', HOME: cluster.directory };
+  const environment = { KUBECONFIG: cluster.kubeconfig, EDITOR: './edit.sh', HOME: cluster.directory, GOGC: '800' };
   const options = { env: { ...process.env, ...environment }, cwd: cluster.directory };
   return new Promise((resolve) => {
     execFile(program, words(line), options, (error, stdout, stderr) => {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { SmallHost } from '../../harness/small-host.ts';
 import { builtPrograms, createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
@@ -18,7 +19,14 @@ const size =
     : { memoryMiB: 512, crds: 5, releases: 10, reports: 200, flags: ['--max-stored-bytes=8Mi'] };
 const host = new SmallHost(t, size.memoryMiB);
 // The test runner sets NODE_OPTIONS for every child, which would load its hooks and source maps into the small heap. Its compile cache takes memory too.
-const balsad = host.enter(['env', '-u', 'NODE_OPTIONS', '-u', 'NODE_COMPILE_CACHE', ...builtPrograms.balsad]);
+const balsad = host.enter([
+  'env',
+  '-u',
+  'NODE_OPTIONS',
+  '-u',
+  'NODE_COMPILE_CACHE',
+  ...withoutQuickStart(builtPrograms.balsad),
+]);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
 node.configure(...size.flags);
 

@@ -2,13 +2,14 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { builtPrograms, createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
 requireRoot();
 t.setTimeout(900_000);
 
-const [node, ...balsad] = builtPrograms.balsad;
+const [node, ...balsad] = withoutQuickStart(builtPrograms.balsad);
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
 
 const until = eventuallyWithin(300_000);
@@ -34,6 +35,9 @@ await t.test('a server outlives a Deployment and readers that are too much for i
   const server = createTestNodesOf(t, programs, 1)[0]!;
   server.configure('--role=server');
   const pods = async () => (await server.kubectl(['get', 'pods', '--no-headers'])).match(/^huge-/gm)?.length ?? 0;
+  // Listing all pods in each poll would take longer than deleting them.
+  const hasNoPods = async () =>
+    JSON.parse(await server.kubectl(['get', '--raw', '/api/v1/pods?limit=1'])).items.length === 0;
   const fill = async () => {
     await server.kubectl(['create', '-f', '-'], { input: deployment });
     const conditions = ['get', 'deployment/huge', '-o', 'jsonpath={.status.conditions}'];
@@ -54,7 +58,7 @@ await t.test('a server outlives a Deployment and readers that are too much for i
     });
   t.ok(peakMebibytes() - before < 250, `stalled readers took the peak from ${before} to ${peakMebibytes()} MiB`);
   await server.kubectl(['delete', 'deployment/huge']);
-  await until('no pods', async () => (await pods()) === 0);
+  await until('no pods', hasNoPods);
   await server.stop();
 
   programs.balsad = withHeap(2400);
@@ -68,7 +72,7 @@ await t.test('a server outlives a Deployment and readers that are too much for i
   await server.kubectl(['delete', 'deployment/huge']);
   await server.kubectl(['delete', 'pods', '--all', '--wait=false'], { timeout: 600_000 });
   await until('no ReplicaSets', async () => (await server.kubectl(['get', 'replicasets', '-o', 'name'])) === '');
-  await until('no pods', async () => (await pods()) === 0);
+  await until('no pods', hasNoPods);
   await server.kubectl(['create', 'configmap', 'a']);
   t.equal(await server.stop(), 0);
 });

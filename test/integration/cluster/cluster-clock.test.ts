@@ -128,7 +128,11 @@ const agentIsHeardOf = (): Promise<unknown> =>
 /** What a TLS port shows, to someone who may have no certificate. */
 async function shownAt(node: TestNode, port: number): Promise<X509Certificate> {
   const address = `${node.namespace.address}:${port}`;
-  const shown = await first.namespace.exec(['sh', '-c', `openssl s_client -connect ${address} -tls1_3 || true`]);
+  const shown = await first.namespace.exec([
+    'sh',
+    '-c',
+    `openssl s_client -connect ${address} -tls1_3 -no-CAfile || true`,
+  ]);
   return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
 }
 

@@ -15,6 +15,7 @@ export function freshClone(target: string): void {
   for (const args of [
     ['init', '-q'],
     ['config', 'core.compression', '0'],
+    ['config', 'pack.window', '0'],
     ['add', '-A'],
     [...identity, 'commit', '-qm', 'All'],
   ])
