@@ -72,6 +72,7 @@ t.test('only suites that are meant to run together do', async (t) => {
     ['short-simulation', 'tour'],
     ['busy', 'slow-unit'],
     ['heavy-nodes', 'heavy-without-nodes'],
+    ['clusters', 'npm-package'],
     ['upgrade', 'host-stack'],
   ]);
   t.strictSame(await together('busy', 'heavy-without-nodes', 'host-stack'), []);

@@ -47,10 +47,11 @@ const alone = [
 /** The unit tests below daemon/ that would take `npm test` beyond eight minutes. */
 const slowUnit = [
   'api/(client-node|kubectl|unreadable-objects|customresources/with-controllers|history/history|registry/contention)',
+  'api/(costly-requests|registry/storage-(reserve|limit))',
   'apimachinery/cel/program',
   'cluster/join/(replace-identity|replaced-store)',
   'cluster/pki/(ca-renewal|damaged-keys|rotation)',
-  'controllers/convergence',
+  'controllers/(brakes/brakes|convergence)',
   'haproxy/hostile-text',
   'kubelet/kubelet',
   'local-path/node/jobs/staging',
@@ -72,13 +73,6 @@ const suites: readonly Suite[] = [
     groups: ['slow'],
     precompiled: true,
     background: true,
-  },
-  {
-    name: 'limits',
-    match: /^daemon\/(api\/costly-requests|controllers\/brakes\/brakes|api\/registry\/storage-(reserve|limit))\./,
-    groups: ['slow'],
-    jobs: 2,
-    precompiled: true,
   },
   {
     name: 'unit',
@@ -150,14 +144,20 @@ const suites: readonly Suite[] = [
     jobs: 3,
     first: integrationTests(['cluster-operations', 'cluster-servers', 'cluster\\.']),
   },
+  {
+    name: 'npm-package',
+    match: integrationTests(['npm-package']),
+    groups: ['slow', 'integration'],
+    beside: 'clusters',
+  },
   { name: 'upgrade', match: /^test\/stacks\/upgrade\./, groups: ['ci-stacks'] },
-  // Last, because only this suite leaves the background suites no idle time.
+  // Last, because this suite leaves the background suites no idle time.
   {
     name: 'long-integration',
     match: /^test\/integration\//,
     groups: ['slow', 'integration'],
     jobs: 4,
-    first: integrationTests(['isolation', 'matrix', 'npm-package', 'postgresql', 'why\\.']),
+    first: integrationTests(['isolation', 'matrix', 'postgresql', 'why\\.']),
   },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },

@@ -1,18 +1,12 @@
 import t from 'tap';
-import { sampleInCi } from '../harness/short-form.ts';
 import { Schedule } from './schedule.ts';
 import { variants } from './variants.ts';
 
 t.setTimeout(3_600_000);
 
-const seeds = sampleInCi(
-  Array.from({ length: 700 }, (_, index) => index + 1),
-  2,
-);
-
-t.test(`${seeds.length} schedules hold`, async (t) => {
+t.test('700 schedules hold', async (t) => {
   let answered = 0;
-  for (const seed of seeds) {
+  for (let seed = 1; seed <= 700; seed++) {
     try {
       answered += new Schedule(seed).run().answered;
     } catch (error) {
