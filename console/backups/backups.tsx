@@ -9,14 +9,14 @@ import { Outcome, Progress } from './operation.tsx';
 
 const pageSize = 20;
 
-/** The backups of a pod's claims share one operation ID. */
+/** The claims of one pod are backed up under the same operation ID, so the key includes the claim's name. */
 const keyOf = ({ claim, id }: OperationView): string => `${claim}/${id}`;
 
 function merged(known: readonly OperationView[], added: readonly OperationView[]): OperationView[] {
   return [...known, ...added.filter((one) => !known.some((other) => keyOf(other) === keyOf(one)))];
 }
 
-/** The tab of a PersistentVolumeClaim. `uid` is undefined if the claim does not exist. */
+/** The Backups tab on the page of a PersistentVolumeClaim. `uid` is undefined if the claim does not exist. */
 export function Backups({ target, uid }: { target: Target; uid: string | undefined }): JSX.Element {
   const [operations, setOperations] = useState<readonly OperationView[]>([]);
   const [note, setNote] = useState<string>();

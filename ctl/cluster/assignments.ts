@@ -4,7 +4,10 @@ import { findOption } from '../../daemon/config/cluster-settings.ts';
 import { lastWins, mergeRepeated, type Warn } from '../../daemon/config/repeated-flags.ts';
 import type { SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
 
-/** Reads `name=value ...`, or one `name value`. A repeated option behaves as its flag does: a list adds up, and any other warns. */
+/**
+ * Parses the arguments `name=value ...`, or a single `name value`. If an option is given twice, the values of a list
+ * option are merged. For any other option the last value wins, with a warning. Repeated flags behave the same way.
+ */
 export function readAssignments(words: readonly string[], warn: Warn): SettingChange[] {
   const pairs = words.length === 2 && !words[0]!.includes('=') ? [words.join('=')] : words;
   const latest = new Map<string, string>();
@@ -12,11 +15,11 @@ export function readAssignments(words: readonly string[], warn: Warn): SettingCh
     const [, name, typed] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
     if (name === undefined || typed === undefined) throw new Error(`${JSON.stringify(pair)} is not option=value`);
     const row = findOption(name);
-    // A newer server may know the option.
+    // An unknown option is not refused here, because a newer server may know it.
     const key = row?.name ?? name;
     const earlier = latest.get(key);
     if (row?.kind !== 'list' && earlier !== undefined && earlier !== typed) warn(lastWins(name));
-    // The server stores the last change of each option.
+    // The server keeps only the last change of each option, so a list's change must include the earlier values.
     const value = row?.kind === 'list' ? mergeRepeated(row, name, warn)(typed, earlier) : typed;
     latest.set(key, value);
     return row?.file === 'stored' && value !== ''

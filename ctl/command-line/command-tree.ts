@@ -11,7 +11,7 @@ export const pathOf = (command: Command): string[] =>
 export const subcommandOf = (command: Command, word: string): Command | undefined =>
   command.commands.find((each) => each.name() === word || each.aliases().includes(word));
 
-/** Returns the options of a command and of those above it. */
+/** Returns the options of a command and of its parent commands. */
 export const optionsOf = (command: Command): Option[] => lineageOf(command).flatMap(({ options }) => options);
 
 export const withDescendants = (command: Command): Command[] => [command, ...command.commands.flatMap(withDescendants)];
@@ -23,7 +23,10 @@ export interface TypedFlag {
   readonly takesNextWord: boolean;
 }
 
-/** Reads a flag of `command`. A flag that is typed before its subcommand counts too. */
+/**
+ * Parses `word` as a flag of `command`, of its parents or of its subcommands. Subcommands are included because a flag
+ * may be typed before its subcommand. Returns undefined if the word is no such flag.
+ */
 export function readFlag(command: Command, word: string): TypedFlag | undefined {
   const [, flag, attached] = /^(--[^=]+)(?:=(.*))?$/s.exec(word) ?? /^(-[^-])(?:=?(.+))?$/s.exec(word) ?? [];
   if (flag === undefined) return undefined;

@@ -1,4 +1,5 @@
-// Reads a command line as kubectl would. A form that balsactl lacks is refused with the kubectl command that does it.
+// Parses a command line as kubectl would. If the line uses a flag or a syntax that only kubectl supports, balsactl
+// refuses it and prints the equivalent kubectl command.
 import type { Command, Option } from 'commander';
 import { shellWord } from '../../daemon/lib/shell-quote.ts';
 import { kubeconfigUnknownToKubectl } from '../client/find-kubeconfig.ts';
@@ -11,7 +12,7 @@ interface Token {
   readonly flag?: string;
   readonly option?: Option | undefined;
   readonly value?: string | undefined;
-  /** The words that say it to kubectl. */
+  /** The command-line words of this token, as they would be passed to kubectl. */
   readonly typed: readonly string[];
 }
 
@@ -28,7 +29,7 @@ const isFlag = (word: string): boolean => /^-./.test(word);
 const takesValue =
   /^(-[nolcs]|--(kubeconfig|context|server|namespace|output|selector|container|as|user|cluster|token|password))$/;
 
-/** Finds the command, which flags may precede. */
+/** Finds the command and its subcommands among the words. Flags may come before them. */
 function findCommand(program: Command, words: readonly string[]): { chain: Command[]; path: string[]; rest: string[] } {
   const found = { chain: [] as Command[], path: [] as string[], rest: [] as string[] };
   let candidates = program.commands;
@@ -56,7 +57,7 @@ function tokenize(words: readonly string[], options: readonly Option[]): Token[]
     const option = options.find(({ short, long }) => flag === short || flag === long);
     if (flag === undefined) tokens.push({ typed: [word] });
     else if (option?.required === false && /^[^=]/.test(attached)) {
-      // A group of letters, such as -it.
+      // The word combines several one-letter flags, such as -it.
       tokens.push({ flag, option, typed: [flag] });
       left.unshift(`-${attached}`);
     } else if (attached !== '') tokens.push({ flag, option, value: attached.replace(/^=/, ''), typed: [word] });
@@ -85,7 +86,7 @@ function hintFor({ path, row, tokens, tail }: SharedLine): string {
   const words = tokens.flatMap(({ flag, option, value = '', typed }) => {
     if (flag === '--token' || flag === '--password') return `${flag}=...`;
     if (option?.long === '--output' && row.formats === undefined) return [];
-    // A server that is no URL is an address of the control API.
+    // A --server value that is not a URL is an address of Balsa's control API, which kubectl cannot use.
     if (flag === '--server' && !value.includes('://')) return [];
     return (flag && row.inKubectl?.[typed.join(' ')]?.split(' ')) || typed;
   });
@@ -96,13 +97,16 @@ function hintFor({ path, row, tokens, tail }: SharedLine): string {
   return `hint: kubectl ${[...path, ...words, ...tail].map(shellWord).join(' ')}`;
 }
 
-/** Returns `problem`, followed by this process's command line for kubectl. */
+/** Returns `problem`, followed by a hint with the kubectl equivalent of the current command line, if kubectl has the command. */
 export function withKubectlHint(program: Command, problem: string): string {
   const line = readLine(program, process.argv.slice(2));
   return line === undefined ? problem : `${problem}\n${hintFor(line)}`;
 }
 
-/** Returns balsactl's words for a token, or undefined if only kubectl takes it. Commander reports a flag that neither has. */
+/**
+ * Translates a token into balsactl's words. Returns undefined if only kubectl supports the token. A flag that neither
+ * program knows is returned unchanged, so that the parser (commander) reports it.
+ */
 function translate({ flag, option, value, typed }: Token, row: SharedCommand): readonly string[] | undefined {
   if (flag === undefined) return typed;
   const synonym = row.synonyms?.[value === undefined || value === 'true' ? flag : `${flag}=${value}`];
@@ -116,7 +120,10 @@ function translate({ flag, option, value, typed }: Token, row: SharedCommand): r
   return option.long === '--output' && row.formats?.test(value) ? undefined : [`${option.long}=${value}`];
 }
 
-/** Returns the words for commander. Throws a UsageError for a form that only kubectl takes, before anything is sent. */
+/**
+ * Translates kubectl's spellings in a command line into balsactl's, for the parser (commander). Throws a UsageError if
+ * the line uses something that only kubectl supports, so that no request is sent.
+ */
 export function withKubectlForms(program: Command, words: readonly string[]): readonly string[] {
   const line = readLine(program, words);
   if (line === undefined || line.tokens.some(({ flag }) => flag === '-h' || flag === '--help')) return words;
@@ -129,7 +136,8 @@ export function withKubectlForms(program: Command, words: readonly string[]): re
     const isSwitchedOff = tokens.slice(index).some(({ option, value }) => option === token.option && value === 'false');
     return token.option?.required === false && isSwitchedOff ? [] : own;
   });
-  // The value of a mistyped flag would count as an operand.
+  // The value of a mistyped flag would be taken for an operand. In that case the parser reports the typo, and the
+  // operands are not refused here.
   const hasTypo = tokens.some(({ flag, option, typed }) => flag && !option && translated.includes(typed[0]!));
   const form = row.form?.({
     operands: tokens.flatMap(({ flag, typed }) => (flag === undefined ? typed : [])),

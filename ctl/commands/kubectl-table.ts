@@ -1,4 +1,4 @@
-// The commands that share a name with kubectl's, and the forms of each that only kubectl takes.
+// The commands that both balsactl and kubectl have, and for each the flags and argument forms that only kubectl supports.
 import { existsSync } from 'node:fs';
 
 export interface Invocation {
@@ -13,13 +13,13 @@ export interface SharedCommand {
   readonly flags: string;
   /** The values of `-o` that only kubectl takes. Undefined: kubectl has no `-o`. */
   readonly formats?: RegExp;
-  /** The command takes `-n`, which means nothing to it. */
+  /** If true, the command accepts `-n` and ignores it. */
   readonly ignoresNamespace?: boolean;
-  /** Maps kubectl's spelling to balsactl's. Empty: balsactl does that anyway. */
+  /** Maps kubectl's spelling of a flag to balsactl's. An empty string drops the flag, because it is balsactl's default behaviour. */
   readonly synonyms?: Readonly<Record<string, string>>;
   /** Maps balsactl's spelling to kubectl's. */
   readonly inKubectl?: Readonly<Record<string, string>>;
-  /** Returns the name of a form that only kubectl takes, if the invocation has one. */
+  /** If the arguments have a form that only kubectl supports, returns its description for the error, such as `several objects`. */
   readonly form?: (invocation: Invocation) => string | false;
 }
 

@@ -5,13 +5,13 @@ import { connect, kubeconfigOf } from '../client/connection.ts';
 import { get } from '../objects/objects.ts';
 import type { TypedValues } from './offers.ts';
 
-/** The user's shell is blocked meanwhile. */
+/** The timeout is short, because the user's shell is blocked while tab completion waits for the cluster. */
 const timeoutMs = 5000;
 
 /** Lists a resource's objects in the cluster and namespace that the typed flags choose. */
 export async function listNames(resource: string, typed: TypedValues): Promise<string[]> {
   const { kubeconfig, context, server } = typed;
-  // The shell has not expanded the words.
+  // The shell passes the words unexpanded during completion, so a leading ~ or $HOME is expanded here.
   const flags = { kubeconfig: kubeconfig?.replace(/^(~|\$HOME)(?=\/)/, homedir), context, server };
   const namespace = typed['namespace'] ?? kubeconfigOf(flags).context.namespace ?? '';
   const client = connect(flags);

@@ -19,7 +19,7 @@ interface Cursor {
 type Source = (cursor: Cursor) => readonly string[] | Promise<readonly string[]>;
 
 const workloads = ['deployments', 'statefulsets', 'daemonsets'];
-/** The objects of any other resource are offered too, once it is typed out. */
+/** The resource types that completion suggests. If the user types any other type in full, its objects' names are still completed. */
 const commonResources = [
   ...workloads,
   ...['pods', 'services', 'nodes', 'namespaces', 'configmaps', 'secrets', 'ingresses', 'jobs', 'cronjobs', 'events'],
@@ -34,7 +34,7 @@ const namesOf =
   ({ names }) =>
     names(resource);
 
-/** Offers `resource/name` once the word has a slash. */
+/** Completes `resource/name` if the current word contains a slash. Otherwise `other` supplies the completions. */
 const slashedOr =
   (other: Source): Source =>
   async (cursor) => {
@@ -58,7 +58,7 @@ const assignments: Source = ({ current }) => {
   return row?.kind === 'path' ? [filesAnswer] : (row?.choices ?? []).map((choice) => `${name}=${choice}`);
 };
 
-/** By the command's name. */
+/** The completions for a command's arguments. The first pattern that matches the command's name is used. */
 const argumentSources: readonly (readonly [RegExp, Source])[] = [
   [/^(get|describe|why|delete|edit|label|annotate|history|undo)$/, objectsOf(commonResources)],
   [/^(scale$|rollout )/, objectsOf(workloads)],
@@ -77,7 +77,7 @@ const argumentSources: readonly (readonly [RegExp, Source])[] = [
   [/^(snapshot |migrate |image import$|upgrade$|support-bundle$)/, files],
 ];
 
-/** By the option's usage, such as `--to <node>`. */
+/** The completions for a flag's value. The first pattern that matches the flag's usage, such as `--to <node>`, is used. */
 const valueSources: readonly (readonly [RegExp, Source])[] = [
   [/--namespace /, namesOf('namespaces')],
   [/<node>|--node <name>/, namesOf('nodes')],
@@ -103,7 +103,10 @@ function wordsOf(command: Command, { current, operands }: Cursor): Source {
   return takesMore ? sourceFor(argumentSources, pathOf(command).join(' ')) : () => [];
 }
 
-/** The shell inserts an offer as it is, and the names of some kinds may contain its special characters. */
+/**
+ * The shell inserts a completion without quoting it, and the names of some kinds may contain shell metacharacters. Only
+ * completions without such characters are offered.
+ */
 const isPlain = (offer: string): boolean => /^[\w.:/=@-]+$/.test(offer);
 
 /** Returns the completions of the last of `words`, or `filesAnswer`. */

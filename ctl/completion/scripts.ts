@@ -1,9 +1,9 @@
 // The shells' side of completion. Each script passes the typed words to balsactl, and offers the lines that it prints.
 import { UsageError } from '../command-line/usage-error.ts';
 
-/** The first argument of that call. */
+/** The hidden command with which the shell scripts ask balsactl for completions. */
 export const completeWord = '__complete';
-/** This answer asks the shell to offer file names. */
+/** balsactl prints this in place of completions to make the shell complete file names. */
 export const filesAnswer = ':files';
 
 const bash = `# bash completion: source <(balsactl completion bash)

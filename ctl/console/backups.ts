@@ -39,7 +39,7 @@ function operationView(operation: VolumeOperation): OperationView {
   return { id, claim, type, step: step && describeStep(operation), doneBytes, totalBytes, error, message };
 }
 
-/** An empty `id` means the operation in flight. */
+/** Reads an operation on the claim's volume, such as a backup. An empty `id` selects the operation that is running now. */
 export async function getOperation({ volumes }: BackupClients, claim: Located, id: string): Promise<OperationView> {
   const request = { namespace: claim.namespace, claim: claim.name, id };
   return operationView(await call<VolumeOperation>((done) => volumes.getOperation(request, done)));
@@ -48,14 +48,15 @@ export async function getOperation({ volumes }: BackupClients, claim: Located, i
 export async function listBackups(clients: BackupClients, claim: Located): Promise<BackupList> {
   const list = (ifConfigured: boolean): Promise<ListBackupsResponse> =>
     call((done) => clients.backups.list({ namespace: claim.namespace, claim: claim.name, ifConfigured }, done));
-  // The operation in flight is read first, so a backup that ends meanwhile is either followed or listed.
+  // The running operation is read before the list. A backup that ends between the two requests then appears as running
+  // or in the list, and is never missed.
   const inFlight = await getOperation(clients, claim, '').catch((error: unknown) => {
     // The claim is idle or deleted, or has no local-path volume.
     if (isNotFound(error) || isBadRequest(error)) return undefined;
     throw error;
   });
   const { backups } = await list(true);
-  // The two requests differ only if no repository is set.
+  // If no backup repository is set, `list(true)` returns an empty list, but `list(false)` fails as a bad request.
   const hasRepository =
     backups.length > 0 ||
     (await list(false).then(
@@ -83,7 +84,10 @@ function restore(
   return call((done) => backups.restore({ namespace, claim: name, force: false, ...request }, done));
 }
 
-/** Backups.Restore takes no UID precondition, so the console checks it. */
+/**
+ * Throws if the claim was recreated under the same name. Backups.Restore has no UID precondition, so the
+ * console compares the UID.
+ */
 async function requireSameClaim({ control }: ConsoleClients, { path }: Located, uid: string): Promise<void> {
   if ((await rawJson<KubernetesObject>(control, path)).metadata?.uid !== uid)
     throw new Error('Not restored: another claim has taken its name. Cancel, and look at the new one first.');

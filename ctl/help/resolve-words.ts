@@ -1,4 +1,4 @@
-// Finds the command in a command line, so that flags may come before it and a wrong one gets a hint.
+// Finds the command in a command line, so that flags may come before the command, and an unknown command gets a hint.
 import type { Command } from 'commander';
 import { habitHint } from '../../daemon/config/help/habits.ts';
 import { nearestName } from '../../daemon/lib/near-name.ts';
@@ -6,7 +6,7 @@ import { pathOf, readFlag, subcommandOf } from '../command-line/command-tree.ts'
 
 interface Located {
   readonly command: Command;
-  /** The flags before the command's last word, with their values. `help` is among them as `--help`. */
+  /** The flags, with their values, that were typed before the last word of the command's name. The word `help` becomes `--help`. */
   readonly flags: readonly string[];
   readonly rest: readonly string[];
 }

@@ -1,16 +1,23 @@
-// compat(0.3.0): That release read no unit. Its scripts copy the unit's flags, except those that would keep the node from starting.
+// compat(0.3.0): Balsa 0.3.0 did not read k3s's systemd unit. Scripts written for 0.3.0 therefore repeat the unit's flags on the
+// command line of `balsactl install`, and omit those that would keep the node from starting. Those flags must stay omitted.
 import type { K3sCommand } from '../../daemon/config/k3s/load.ts';
 import { type K3sNote, lastText } from '../../daemon/config/k3s/settings.ts';
 import type { K3sService } from './k3s-service.ts';
 
-/** The commands that `migrate check` prints may repeat a flag too, but they give an empty `--server` or a join token. */
+/**
+ * Whether the command line looks like a copy of the flags in k3s's unit: it repeats one of them, or has `--cluster-init`. The
+ * commands that `migrate check` prints may repeat a flag too. They are told apart by their empty `--server` or their join token.
+ */
 export function isCopyOfUnit({ settings }: K3sCommand, { flags }: K3sService): boolean {
   if (settings.get('server')?.at(-1)?.text === '' || lastText(settings, 'token').includes('@sha256:')) return false;
   const isRepeated = (name: string): boolean => flags.has(name) && lastText(flags, name) === lastText(settings, name);
   return settings.has('cluster-init') || [...settings.keys()].some(isRepeated);
 }
 
-/** Returns the service without a server's `--server`, and without the flags that `verdicts` refuse. Adds a note for each. */
+/**
+ * Removes two kinds of flags from k3s's service: those with which Balsa would not start, according to `verdicts`, and a
+ * server's `--server` if the command line lacks it. Adds a note for each removed flag.
+ */
 export function withoutOmitted(
   service: K3sService,
   { role, settings }: K3sCommand,

@@ -38,7 +38,10 @@ export interface HostRequest {
   /** The environment variables that balsad's service already has. */
   readonly installed: Variables;
   readonly environment: NodeJS.ProcessEnv;
-  /** The directory that holds the machine's /etc. Undefined for an image, which is for other machines. */
+  /**
+   * The directory that holds the machine's /etc. Undefined when installing into a machine image, which
+   * will run on other machines.
+   */
   readonly root: string | undefined;
 }
 
@@ -65,7 +68,10 @@ const otherFilesInEtc = (root: string): UserFile[] =>
       .map((name) => ({ source: join(root, directory, name), reason: unknownFile })),
   );
 
-/** Ansible roles link the CNI directories to k3s's own folders, so that a network plugin's pods find them. */
+/**
+ * Warns of CNI directories that are symlinks into k3s's folders, which k3s's uninstall deletes. Ansible roles create
+ * such links, so that a network plugin's pods find k3s's CNI folders at the usual paths.
+ */
 const cniLinksIntoK3s = (root: string, k3sDataDir: string): K3sNote[] =>
   ['/etc/cni/net.d', '/opt/cni/bin']
     .map((path) => join(root, path))
@@ -76,7 +82,10 @@ const cniLinksIntoK3s = (root: string, k3sDataDir: string): K3sNote[] =>
       reason: "it links to a folder that k3s's uninstall deletes: replace the link by a copy of that folder",
     }));
 
-/** Terraform modules link k3s's data to a disk that outlives the machine. */
+/**
+ * Warns if k3s's data directory is a symlink, because Balsa's data does not follow that link. Terraform modules create
+ * such links to keep the data on a disk that outlives the machine.
+ */
 function linkedDataDir(k3sDataDir: string, dataDir: string): K3sNote[] {
   const link = [k3sDataDir, resolve(k3sDataDir, '..')].find((path) =>
     lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink(),
@@ -90,7 +99,7 @@ function linkedDataDir(k3sDataDir: string, dataDir: string): K3sNote[] {
   ];
 }
 
-/** Plans the copies of the user's files, and returns notes for the others. */
+/** Plans copies of the files that the user has added to k3s's directories. Returns a note for each such file that is not copied. */
 function copyUserFiles(config: Config, service: K3sService | undefined, copies: K3sCopies, root: string): K3sNote[] {
   const { settings, dataDir } = config.k3s!;
   copies.keepSettings(settings);
@@ -104,7 +113,7 @@ function copyUserFiles(config: Config, service: K3sService | undefined, copies: 
         join(config.dataDir, copyTo),
         source.endsWith('/hosts.toml') ? withKeptPaths(source) : undefined,
       );
-  // A file that holds settings has been read, and one that a setting names is judged with that setting.
+  // An unknown file needs no note if settings were read from it, or if a setting names it: that setting is checked separately.
   const values = [...settings.values(), ...(service?.environment.values() ?? [])].flat();
   const isNamed = (path: string): boolean =>
     values.some(({ text, source }) => text.includes(path) || source.startsWith(path));
@@ -127,7 +136,10 @@ function withWayOut(note: K3sNote, { k3s }: Config, service: K3sService | undefi
 const unreadServices = (services: readonly K3sService[], reason: string): K3sNote[] =>
   services.map(({ file }) => ({ source: file, reason }));
 
-/** An earlier installation may have copied these keys from a unit that is gone now. */
+/**
+ * Warns of the k3s settings that the previous `balsactl install` saved and this one lacks. The previous installation
+ * may have taken them from a k3s unit that has since been removed.
+ */
 function droppedKeys(installed: Variables, { k3s }: Config): K3sNote[] {
   const before = readK3sConfigFiles(k3sConfigFiles(installed[environmentName('k3sConfig')] ?? ''), []);
   return [...before.keys()]
@@ -156,7 +168,7 @@ function takeOver(request: HostRequest, role: K3sRole, root: string, isNew: bool
   const config = load(inherited, notes);
   notes.push(...config.k3s!.notes.map((note) => withWayOut(note, config, service)));
   const copies = new K3sCopies(config.k3s!.dataDir, true);
-  // From its first start on, the node's files and variables are the user's to edit or remove.
+  // Once the node has started, the user may edit or remove its files and variables, so they are not copied from k3s again.
   if (!isNew)
     return { config, copies, variables: {}, notes: [...notes, ...(service ? [] : droppedKeys(installed, config))] };
   const present = { ...installed, ...inheritedProxy(installed, environment) };
@@ -173,7 +185,8 @@ export function planK3sHost(request: HostRequest): HostPlan {
   const { flags, command, installed, environment, root } = request;
   const dataDir = givenOptions({ ...flags, k3sConfig: '' }, installed).get('dataDir')?.value ?? defaultDataDir;
   const isNew = isNewNode(String(dataDir));
-  // compat(0.3.0): A node that was set up without the service's flags, as by 0.3.0, keeps its name and its address ranges.
+  // compat(0.3.0): The flags of k3s's service are read only for a new node, or for one that was installed with them. Any other
+  // node, such as one that 0.3.0 installed, must keep its name and its address ranges, which those flags could change.
   if (root !== undefined && command !== undefined && (isNew || includesHost(installed[environmentName('k3sConfig')])))
     return takeOver(request, command.role, root, isNew);
   const config = loadWithK3s(flags, command, installed, environment);
@@ -198,8 +211,8 @@ function roleOfHost(services: readonly K3sService[], root: string): K3sRole {
 }
 
 /**
- * Returns the settings that a first `balsactl install server|agent --server=...` would not honour on this machine:
- * nothing without k3s. Only reads, and quotes no secret.
+ * Returns the k3s settings of this machine that a first `balsactl install server|agent --server=...` would not honour.
+ * The list is empty if the machine has no k3s. The function changes nothing, and its notes contain no secrets.
  */
 export function k3sHostNotes(root = '/'): { source: string; reason: string; isVital?: boolean }[] {
   try {

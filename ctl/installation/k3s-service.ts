@@ -52,7 +52,7 @@ const usersDirectives = (directives: readonly Directive[]): K3sNote[] =>
       reason: 'balsad.service lacks this line: if it is still needed, add it with systemctl edit balsad',
     }));
 
-/** Returns the role and the flags, some of which may stand before it, if the command starts a node of k3s. */
+/** If the command starts a k3s server or agent, returns that role and the other arguments. Flags may come before the role. */
 function splitCommand(words: readonly string[]): { role: K3sRole; words: string[] } | undefined {
   const program = words.findIndex((word) => /^k3s(-v?\d.*|-arm\w+)?$/.test(basename(word)));
   const rest = words.slice(program + 1);
@@ -108,7 +108,10 @@ const unread = (file: string, reason: string): K3sService => ({
   notes: [{ source: file, reason: `${reason}: ${giveFlags}, and set its variables for that command` }],
 });
 
-/** Returns the services below `root`, the likeliest first: one that is enabled, then one with a usual name. */
+/**
+ * Returns the k3s services that are installed below `root`. The one most likely in use comes first: enabled services
+ * come before the others, and among equals a usual name such as k3s.service comes first.
+ */
 export function findK3sServices(root: string): K3sService[] {
   const directories = ['etc', 'run', 'usr/local/lib', 'usr/lib', 'lib'].map((one) => join(root, one, 'systemd/system'));
   const rank = (name: string): number =>

@@ -16,8 +16,8 @@ import { namesIn } from './systemd-unit.ts';
 export const staticPodsDirectory = join(copiesDirectory, 'pod-manifests');
 
 /**
- * Returns the manifest with Balsa's admin.kubeconfig in place of k3s's, or undefined if it mounts none. The pod gains no right:
- * both are an administrator's.
+ * If a static pod mounts k3s's admin kubeconfig, returns its manifest with Balsa's admin.kubeconfig mounted instead.
+ * Otherwise returns undefined. The pod gains no rights, because both files hold an administrator's credentials.
  */
 function withOwnKubeconfig(file: string, config: Config, notes: K3sNote[]): string | undefined {
   const { dataDir, kubeconfig } = config.k3s!;
@@ -31,7 +31,8 @@ function withOwnKubeconfig(file: string, config: Config, notes: K3sNote[]): stri
   for (const { hostPath } of pod?.spec?.volumes ?? []) {
     if (!hostPath || !isK3sPath(hostPath.path, dataDir)) continue;
     if (config.role.includes('server') && ofAdmin.includes(resolve(hostPath.path))) {
-      // With another hostPath type, a pod that starts before the file is written would create the path.
+      // The type must be File. With another type, a pod that starts before balsad has written the
+      // kubeconfig would create the path itself.
       Object.assign(hostPath, { path: join(config.dataDir, 'admin.kubeconfig'), type: 'File' });
       hasChanged = true;
     } else

@@ -9,7 +9,10 @@ import { type K3sNote, type K3sSettings, lastText } from '../../daemon/config/k3
 import { booleanOf } from '../../daemon/config/k3s/translation.ts';
 import { k3sUserFiles, kubeletDropInsFolder } from '../../daemon/config/k3s/user-files.ts';
 
-/** These lists have one entry for each IP family, so a second source replaces them. */
+/**
+ * These list flags have one entry for each IP family, so a value on the command line replaces the
+ * service's value and is not added to it.
+ */
 const addressLists = /^((cluster|service)-cidr|cluster-dns|node-(external-)?ip)$/;
 const tokenFlags = ['token', 'token-file', 'cluster-secret'];
 
@@ -35,14 +38,17 @@ export function withoutOverridden(service: K3sSettings, given: K3sSettings): K3s
 const cleared = (names: readonly string[], all: K3sSettings): K3sSettings =>
   new Map(names.filter((name) => lastText(all, name)).map((name) => [name, [{ text: '', source: `--${name}` }]]));
 
-/** A token of `balsactl token create` is a request to join with it, whatever k3s's files say. */
+/**
+ * If the user gives a token from `balsactl token create`, the node is meant to join with that token. Returns empty
+ * values that override the conflicting k3s settings: other token sources, and `cluster-init`.
+ */
 export function joinOverrides(given: K3sSettings, all: K3sSettings): K3sSettings {
   const token = lastText(given, 'token');
   const joins = token.includes('@sha256:') && token === lastText(all, 'token');
   return cleared(joins ? ['token-file', 'cluster-secret', 'cluster-init'] : [], all);
 }
 
-/** Drops the setting of k3s's database, because balsad would refuse to start with it. */
+/** Returns empty values that override k3s's `datastore-*` settings, because balsad would refuse to start with k3s's database. */
 export function withoutDatastore(all: K3sSettings, notes: K3sNote[]): K3sSettings {
   if (!lastText(all, 'datastore-endpoint')) return new Map();
   notes.push({
@@ -52,7 +58,7 @@ export function withoutDatastore(all: K3sSettings, notes: K3sNote[]): K3sSetting
   return cleared(['datastore-endpoint', 'datastore-cafile', 'datastore-certfile', 'datastore-keyfile'], all);
 }
 
-/** Returns settings for the files that k3s reads at fixed paths. */
+/** k3s reads some files at fixed paths without any flag, such as registries.yaml. Returns explicit settings with the same effect. */
 export function impliedSettings(all: K3sSettings, root: string): K3sSettings {
   const implied: K3sSettings = new Map();
   const idFile = join(root, 'etc/rancher/node/id');
@@ -66,7 +72,8 @@ export function impliedSettings(all: K3sSettings, root: string): K3sSettings {
     implied.set('private-registry', [{ text: registries, source: registries }]);
   const dataDir = lastText(all, 'data-dir') || defaultK3sDataDir;
   const dropIns = join(dataDir, kubeletDropInsFolder);
-  // An earlier installation's copy ends in the same folder.
+  // A `config-dir` that ends in the drop-in folder's path is that folder, or an earlier installation's
+  // copy of it, and so is not another one.
   const hasOther = all.get('kubelet-arg')?.some(({ text }) => /^-*config-dir\b/.test(text) && !text.endsWith(dropIns));
   if (!hasOther && k3sUserFiles(dataDir, kubeletDropInsFolder).length > 0)
     implied.set('kubelet-arg', [{ text: `config-dir=${dropIns}`, source: dropIns }]);

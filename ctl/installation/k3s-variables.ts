@@ -41,7 +41,10 @@ export const settingsOfVariables = (environment: UnitEnvironment, flags = flagsB
     [...environment].flatMap(([name, value]) => (flags.has(name) && value.text ? [[flags.get(name)!, [value]]] : [])),
   );
 
-/** Returns the keys for snapshots in S3, if `settings` ask for those. */
+/**
+ * Returns the S3 credentials in the AWS_* variables of k3s's service as settings, if `etcd-s3` is on.
+ * Otherwise adds a note for each.
+ */
 export function s3SettingsOf(environment: UnitEnvironment, settings: K3sSettings, notes: K3sNote[]): K3sSettings {
   const keys = settingsOfVariables(environment, s3FlagsByVariable);
   if (booleanOf(lastText(settings, 'etcd-s3'))) return keys;
@@ -60,7 +63,10 @@ function clusterHosts(settings: K3sSettings): string[] {
   return ['.svc', `.${domain}`, all('cluster-cidr', '10.42.0.0/16'), all('service-cidr', '10.43.0.0/16')];
 }
 
-/** Returns the variables that balsad's service takes over. Those that are `present` stay. */
+/**
+ * Returns the environment variables to copy from k3s's service to balsad's. A variable that is already
+ * in `present` is not overwritten.
+ */
 export function copiedVariables(
   environment: UnitEnvironment,
   settings: K3sSettings,

@@ -1,4 +1,5 @@
-// Reads a service's files as systemd does, which need not be running: systemd.syntax(7), systemd.service(5), systemd.exec(5).
+// Parses a service's unit files by systemd's rules, without needing a running systemd. See systemd.syntax(7),
+// systemd.service(5) and systemd.exec(5).
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +21,10 @@ export const namesIn = (directory: string): string[] => (existsSync(directory) ?
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
-/** Returns the unit's file and its drop-ins, in the order in which they apply. An earlier directory hides a later one's file. */
+/**
+ * Returns the unit's file and its drop-ins, in the order in which they apply. If several of `directories` have a file
+ * of the same name, the first directory wins.
+ */
 export function unitFiles(name: string, directories: readonly string[]): string[] {
   const main = directories.map((directory) => join(directory, name)).find(isFile);
   if (main === undefined) return [];
@@ -48,7 +52,7 @@ function directivesIn(file: string): Directive[] {
   return directives;
 }
 
-/** Returns the directives that are in effect: an empty value takes back the earlier ones of its key. */
+/** Returns the directives that are in effect. As in systemd, an empty value cancels the earlier directives with the same key. */
 export function readDirectives(name: string, files: readonly string[], notes: K3sNote[]): Directive[] {
   const [stem, host] = [name.replace(/\.service$/, ''), hostname()];
   const specifiers: Readonly<Record<string, string | undefined>> = {
@@ -88,7 +92,10 @@ const unfolded = (text: string): string =>
     assignment.replaceAll('\\\n', '').replaceAll('\n', ' '),
   );
 
-/** A file's variable wins over one of `Environment=`, wherever they stand. */
+/**
+ * Returns the unit's environment. A variable from an `EnvironmentFile=` overrides one from
+ * `Environment=`, in whichever order they appear.
+ */
 export function readEnvironment(directives: readonly Directive[], notes: K3sNote[]): UnitEnvironment {
   const environment = new Map<string, K3sValue>();
   for (const { value, source } of directives.filter(({ key }) => key === 'Environment'))
@@ -111,7 +118,10 @@ export function readEnvironment(directives: readonly Directive[], notes: K3sNote
   return environment;
 }
 
-/** Returns the words of an `ExecStart=`. `$NAME` as a word of its own is split at spaces, and a name in braces is not. */
+/**
+ * Splits an `ExecStart=` into words, and expands its variables. The value of a word `$NAME` is split at spaces, whereas
+ * the value of a variable that is written with braces stays within one word.
+ */
 export function commandWords(command: string, environment: UnitEnvironment): string[] {
   const textOf = (name: string): string => environment.get(name)?.text ?? '';
   return splitWords(command).flatMap((one) =>

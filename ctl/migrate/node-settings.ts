@@ -1,4 +1,5 @@
-// The labels, annotations, taints and cordon that a node's successor gets.
+// Decides which labels, annotations, taints and cordon of an old node are copied to its successor, the
+// node that replaces it in the new cluster.
 import { isServerRole } from '../../daemon/apimachinery/node-roles.ts';
 import type { Node, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
@@ -28,7 +29,10 @@ export interface NodeSettings {
   readonly unschedulable: boolean;
 }
 
-/** A label of the distribution moves if a user has set it, or if `isSelected`. */
+/**
+ * Returns the settings to copy from an old node. A label that belongs to the old distribution is copied only if a user
+ * has set it, or if `isSelected` says that a workload's scheduling rules refer to it.
+ */
 export function nodeSettingsOf(old: Node, isSelected: (label: string) => boolean): NodeSettings {
   const { labels = {}, annotations = {} } = old.metadata;
   const edited = fieldsOfUsers(old);
@@ -65,7 +69,10 @@ export function settingsMissingOn(
   };
 }
 
-/** The taints that the successor is to have. k3s's flag gives it those again that a user had removed. */
+/**
+ * Returns the taints that the new `node` should have: the old node's taints, and its own other ones. The new node inherits k3s's
+ * `node-taint` flag, which brings back taints that a user had removed from the old node, so those are removed again.
+ */
 export function taintsFor(node: Node, old: Node): Taint[] {
   const wanted = taintsOfUsers(old);
   const byFlag = k3sValuesOf(old, 'node-taint').flatMap((value) => value.replaceAll('=:', ':').split(','));
@@ -75,7 +82,7 @@ export function taintsFor(node: Node, old: Node): Taint[] {
   return [...(node.spec?.taints ?? []).filter(stays), ...wanted];
 }
 
-/** The settings of users that no successor gets. */
+/** Returns the changes that users made to an old node, and that are not carried over to the new node. */
 export function settingsLeftOn(old: Node): string[] {
   const isLeft = (path: string): boolean => {
     const [, map, key = ''] = /^metadata\.(labels|annotations)\.(.*)/.exec(path) ?? [];

@@ -10,7 +10,7 @@ import { volumesOn } from '../volumes/move-all.ts';
 
 export const defaultDrainSeconds = 120;
 
-/** Sets whether new pods may come to a node. Returns whether that is a change. */
+/** Cordons or uncordons a node. Returns false if the node was already in that state. */
 export async function setUnschedulable(client: ControlClient, node: string, unschedulable: boolean): Promise<boolean> {
   const reference = { resource: 'nodes', name: node, namespace: '' };
   const { spec } = await get<Node>(client, reference);
@@ -20,7 +20,10 @@ export async function setUnschedulable(client: ControlClient, node: string, unsc
   return true;
 }
 
-/** Cordons a node and evicts its pods. Rejects if pods are left. Returns the volumes that stay on it, as text that is empty for none. */
+/**
+ * Cordons a node and evicts its pods. Rejects if pods are left. Returns a description of the volumes that remain on the
+ * node, or an empty string if there are none.
+ */
 export async function drainNode(client: NodesClient, node: string, seconds: number): Promise<string> {
   const { left } = await call<DrainNodeResponse>((done) => client.drain({ node, seconds }, done));
   if (left.length > 0)

@@ -38,10 +38,13 @@ export async function choosePod(client: ControlClient, reference: string, namesp
   return best.metadata.name ?? '';
 }
 
-/** Returns the container that the pod's annotation names, or else its first. Empty: the server chooses. */
+/**
+ * Returns the container that the pod's default-container annotation names, or else the pod's first container. Returns
+ * an empty string if the user may not read the pod, which leaves the choice to the server.
+ */
 export async function defaultContainer(client: ControlClient, namespace: string, name: string): Promise<string> {
   const pod = await get<Pod>(client, { resource: 'pods', namespace, name }).catch((error: unknown) => {
-    // A user may have the right to the subresource alone.
+    // A user may be allowed to use pods/log or pods/exec, but not to get the pod.
     if (hasCode(error, status.PERMISSION_DENIED)) return undefined;
     throw error;
   });

@@ -1,4 +1,4 @@
-// Asks `why` about the pods and workloads that the server calls unhealthy.
+// Runs the diagnosis of `balsactl why` on the pods and workloads that the server reports as unhealthy, for `balsactl status`.
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { endsWithin } from '../../daemon/lib/bounded-wait.ts';
@@ -8,9 +8,12 @@ import { get } from '../objects/objects.ts';
 import { escapeControls } from '../output/terminal.ts';
 import type { Explanation, ObjectName } from '../why/index.ts';
 
-/** For all objects together: `status` must answer quickly on a large or broken cluster. */
+/** The time limit for diagnosing all objects together, because `balsactl status` must answer quickly on a large or broken cluster. */
 const defaultTimeoutMs = 3000;
-/** Enough for a crash, whose error is usually the last of its log lines. */
+/**
+ * The most lines of evidence shown for one cause. They must hold a crashed container's log excerpt,
+ * whose last line is usually the error.
+ */
 const maxEvidenceLines = 8;
 
 type Name = Omit<ObjectName, 'apiVersion'>;
@@ -27,7 +30,10 @@ const nameText = ({ kind, namespace, name }: Name): string =>
 
 const headline = ({ objects, summary }: Cause): string => `${nameText(objects[0]!)}: ${summary}`;
 
-/** Only reads, and asks about one object at a time. Closing the client ends the question that is in flight at the timeout. */
+/**
+ * Diagnoses the objects one at a time, and changes nothing in the cluster. A diagnosis that is still running at the
+ * timeout is not cancelled: it ends when the caller closes the client.
+ */
 export async function findCauses(
   client: ControlClient,
   { unhealthyPods, unhealthyWorkloads }: Pick<StatusResponse, 'unhealthyPods' | 'unhealthyWorkloads'>,
@@ -44,7 +50,7 @@ export async function findCauses(
   const explain = async ({ kind, namespace, name, reason }: (typeof objects)[number]): Promise<void> => {
     const reference = { resource: `${kind.toLowerCase()}s`, namespace, name };
     const object = await get<KubernetesObject>(client, reference);
-    // One pod stands for the pods of its controller that fail in the same way.
+    // Of a controller's pods that fail for the same reason, only the first is diagnosed.
     const group = `${controllerOf(object)?.uid ?? object.metadata?.uid} ${reason}`;
     if (asked.has(group)) return;
     asked.add(group);

@@ -1,4 +1,4 @@
-// The API server's configuration under `--profile cis`, where the administrator's files give none.
+// The admission configuration and the audit policy that `--profile cis` uses, unless the administrator's own files set them.
 import type { AdmissionConfig } from './admission/admission-config.ts';
 import { type LevelVersion, latest } from './admission/pod-security/policy.ts';
 import type { AuditPolicy } from './audit/policy.ts';
@@ -14,7 +14,10 @@ export const cisAdmissionConfig: AdmissionConfig = {
   EventRateLimit: [{ type: 'Namespace', qps: 50, burst: 500, cacheSize: 2000 }],
 };
 
-/** Records who did what, without bodies, which can hold Secrets. Heartbeats and health checks would fill the log. */
+/**
+ * Records who did what, but no request or response bodies, which can hold Secrets. Node heartbeats and health checks
+ * are not recorded, because they would fill the log.
+ */
 export const cisAuditPolicy: AuditPolicy = {
   omitStages: ['RequestReceived'],
   rules: [

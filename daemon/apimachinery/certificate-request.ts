@@ -7,7 +7,10 @@ import { contentOf, DerError, type DerValue, derTags, membersOf, objectIdOf, rea
 import { bytesToNumber, formatIp } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
 
-/** The attributes that Kubernetes' signers copy into a certificate, in their order there, with the last arc of 2.5.4.x. */
+/**
+ * The subject attributes that Kubernetes' signers copy into a certificate, in the certificate's order. Each number is
+ * the x of the attribute's OID, 2.5.4.x.
+ */
 export const subjectAttributes = [
   ['countries', 6],
   ['provinces', 8],
@@ -28,14 +31,20 @@ export interface AlternativeName {
 }
 
 export interface CertificateRequest {
-  /** The subject has at most one common name and one serial number: the last, as in Go. */
+  /** The subject has at most one common name and one serial number. If the request has several, the last one is kept, as in Go. */
   readonly subject: Subject;
-  /** Other types of names pass no signer's rules and no approver sees them, so they are left out. */
+  /**
+   * The subject alternative names of type email, DNS, URL and IP. Other types are left out, because no signer's rules
+   * check them and no approver sees them.
+   */
   readonly names: readonly AlternativeName[];
   readonly publicKey: KeyObject;
 }
 
-/** A request that cannot be read, or is not signed by its own key. The message is Go's where Go has one. */
+/**
+ * A request that cannot be read, or is not signed by its own key. The message is that of upstream's Go
+ * code, if that code has the same error.
+ */
 export class CertificateRequestError extends Error {
   override readonly name = 'CertificateRequestError';
 }
@@ -59,8 +68,9 @@ export function readCertificateRequest(request: string): CertificateRequest {
 }
 
 /**
- * Go skips a malformed block and reads the next. Here the first line that begins a block must begin the request, so that
- * `kubectl describe` and external approvers never read another one.
+ * Decodes the first PEM block, which must be a well-formed certificate request. Go's parser skips a malformed block and
+ * reads the next. Skipping is refused here, so that `kubectl describe` and external approvers never see a different
+ * request than the one that is signed.
  */
 function firstPemBlock(bytes: Buffer): Buffer {
   const text = `\n${bytes.toString('latin1')}`;

@@ -5,13 +5,16 @@ export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 export const isMirrorPod = ({ metadata }: Pod): boolean => metadata?.annotations?.[mirrorAnnotation] !== undefined;
 
-/** Volume types that need nothing of the API, unless they have a `secretRef`. A type that is not listed is taken to need it. */
+/**
+ * The volume types that refer to no API object, unless they have a `secretRef`. A type that is not
+ * listed is assumed to refer to one.
+ */
 const selfContained: ReadonlySet<string> = new Set(
   `awsElasticBlockStore azureDisk cephfs cinder downwardAPI emptyDir fc flexVolume flocker gcePersistentDisk gitRepo hostPath
   image iscsi nfs photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume`.split(/\s+/),
 );
 
-/** How refusals name the objects behind the other volume types and projected sources. */
+/** For the volume types and projected sources that refer to API objects, the words that name those objects in an error message. */
 const referredBy: ReadonlyMap<string, string> = new Map([
   ['csi', 'csidrivers (via CSI volumes)'],
   ['glusterfs', 'endpoints (via glusterFS volumes)'],
@@ -25,7 +28,10 @@ const referredBy: ReadonlyMap<string, string> = new Map([
 const refersTo = (pod: Pod, resource: string): boolean =>
   referencesOf(pod).some((reference) => reference.startsWith(`${resource} `));
 
-/** Includes the Secrets of volume types that Balsa's kubelet does not mount, which `referencesOf` leaves out. */
+/**
+ * Whether the pod refers to any Secret. `referencesOf` omits the volume types that Balsa's kubelet does
+ * not mount, so those are checked here.
+ */
 export function refersToSecrets(pod: Pod): boolean {
   const hasSecret = ({ azureFile, cephfs, cinder, flexVolume, iscsi, rbd, scaleIO, storageos }: Volume) =>
     azureFile?.secretName ||
@@ -33,7 +39,10 @@ export function refersToSecrets(pod: Pod): boolean {
   return refersTo(pod, 'secrets') || (pod.spec.volumes ?? []).some(hasSecret);
 }
 
-/** Names the API objects that a pod refers to. A static pod and its mirror may refer to none. */
+/**
+ * Returns the first kind of API object that the pod refers to, or undefined. Static pods and their
+ * mirror pods are not allowed to refer to any.
+ */
 export function apiReferenceOf(pod: Pod): string | undefined {
   const { serviceAccountName, resourceClaims = [], volumes = [] } = pod.spec;
   if (serviceAccountName) return 'serviceaccounts';

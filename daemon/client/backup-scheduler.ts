@@ -1,4 +1,4 @@
-// The one scheduler of snapshots and volume backups: when a run is due, and the loop that checks for that.
+// Schedules both snapshots and volume backups: computes when the next run is due, and provides the loop that checks for due runs.
 import type { Schedule } from '../apimachinery/cron/schedule.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -11,7 +11,10 @@ export const pollMs = 30_000;
 const clockToleranceMs = 60_000;
 const key = 'schedule';
 
-/** Times are milliseconds since the epoch. A last run in the future is from before the clock was set back, and holds up no other. */
+/**
+ * Returns when the next run is due, in milliseconds since the epoch. If the last run lies in the future, the clock was
+ * set back. The next run is then due at once, and does not wait for the clock to catch up.
+ */
 export function nextRunAt(lastRunAt: number | undefined, schedule: Schedule, now: number): number {
   if (lastRunAt === undefined || lastRunAt > now + clockToleranceMs) return now;
   return schedule.next(lastRunAt, lastRunAt) ?? Number.POSITIVE_INFINITY;
@@ -20,16 +23,19 @@ export function nextRunAt(lastRunAt: number | undefined, schedule: Schedule, now
 export interface BackupSchedulerOptions {
   /** The name of the work queue, in logs and metrics. */
   readonly name: string;
-  /** Does what is due. Returns the time until the next pass, if that is sooner than the next poll. */
+  /**
+   * Starts the runs that are due. May return the milliseconds until it should be called again. It is
+   * called again after `pollMs` at the latest.
+   */
   pass(): Promise<number | undefined>;
-  /** The wait after a first failure. It doubles up to the interval of the polls. */
+  /** The delay before a failed `pass` is retried. The delay doubles with each further failure, up to `pollMs`. */
   readonly retryMs: number;
   readonly clock: Clock;
   /** The logger for failed passes. */
   readonly logger?: ClientLogger;
 }
 
-/** Runs one pass at a time: when it is woken, when the last pass asked for it, and at each poll. */
+/** Calls `pass`, never concurrently: after `wake`, after the delay that the previous call returned, and at least every `pollMs`. */
 export class BackupScheduler {
   readonly #queue: WorkQueue;
   #error: string | undefined;

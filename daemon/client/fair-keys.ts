@@ -4,10 +4,16 @@ interface Ready {
   readonly addedAt: number;
 }
 
-/** The keys that wait in a work queue. Namespaces take turns, and each one's keys keep their order. */
+/**
+ * The keys that wait in a work queue. Keys are taken round-robin across namespaces, and in the order of
+ * arrival within a namespace.
+ */
 export class FairKeys {
   readonly #keys = new Map<string, Ready>();
-  /** The namespace whose turn is next comes first. */
+  /**
+   * The waiting keys of each namespace. The map's order is the round-robin order: `take` moves the
+   * namespace that it served to the end.
+   */
   readonly #byNamespace = new Map<string, Set<Ready>>();
 
   get size(): number {
@@ -26,7 +32,7 @@ export class FairKeys {
     else waiting.add(ready);
   }
 
-  /** Removes and returns the next key of the first namespace that `mayRun`. */
+  /** Removes and returns the oldest key of the first namespace for which `mayRun` returns true. */
   take(mayRun: (namespace: string) => boolean): Ready | undefined {
     for (const [namespace, waiting] of this.#byNamespace) {
       if (!mayRun(namespace)) continue;

@@ -4,10 +4,13 @@ import { type Clock, systemClock } from '../lib/clock.ts';
 export const waitingReason = 'Waiting';
 /** A shorter wait is ordinary, and gets no event. */
 export const longWaitMs = 10_000;
-/** Events expire, so one that still holds is repeated. */
+/** Kubernetes events expire, so the event is reported again at this interval for as long as the wait lasts. */
 const repeatMs = 600_000;
 
-/** Runs `step`, and calls `report` while that takes long. The step can end the wait early by calling its argument. */
+/**
+ * Runs `step`. If the step is still running after `longWaitMs`, calls `report`, and again every `repeatMs`. The step
+ * can stop these reports early by calling `endWait`.
+ */
 export async function reportingLongWait<T>(
   report: () => void,
   step: (endWait: () => void) => Promise<T>,

@@ -1,14 +1,15 @@
-// A server exits when its store's disk fails. It first leaves the cause with the other servers, for `balsactl status` and `why`.
+// A server exits when its store's disk fails. Before it exits, it writes the cause into the store through another
+// server, so that `balsactl status` and `balsactl why` can show the cause.
 import { Agent } from 'node:https';
 import type { Store } from '../store/store.ts';
 import { requestText, targetOf } from '../transport/http/client.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 
-/** Long enough for an election, if this server led. */
+/** The timeout leaves time for a leader election, which the write needs if this server was the store's leader. */
 const timeoutMs = 5000;
 const keyOf = (memberId: bigint): Buffer => Buffer.from(`/balsa/disk-failures/${memberId}`);
 
-/** Writes the note through the first of the other members that takes it. Rejects if none does. */
+/** Sends the note to all other members, and resolves as soon as one has stored it. Rejects if none does. */
 export async function leaveDiskFailureNote(
   { store, memberId }: { readonly store: Store; readonly memberId: bigint },
   tls: KeyPair & { readonly ca: string },

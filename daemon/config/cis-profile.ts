@@ -14,8 +14,8 @@ export const profileDefault = ({ profile }: Pick<Config, 'profile'>, name: keyof
   profile === 'cis' ? cisDefaults[name] : undefined;
 
 /**
- * The admission plugins that the profile turns on. `--disable-admission-plugins` still turns these off: kube-bench
- * leaves them to the operator.
+ * The admission plugins that the profile turns on. `--disable-admission-plugins` may still turn them off, because
+ * kube-bench leaves the decision about these plugins to the administrator.
  */
 export const cisAdmissionPlugins: readonly string[] = ['AlwaysPullImages', 'DenyServiceExternalIPs', 'EventRateLimit'];
 
@@ -64,7 +64,7 @@ const conflicts: readonly Conflict[] = [
 export const describeConflict = ({ option, item, needs }: Omit<Conflict, 'exists'>): string =>
   `--${kebab(option)}: --profile cis needs ${needs} (CIS ${item}): change or unset this option, or unset the profile`;
 
-/** Returns why the profile cannot be met. `config` must have the profile's defaults. */
+/** Returns an error message if an option contradicts `--profile cis`. The profile's defaults must already be applied to `config`. */
 export function profileConflict(config: Config): string | undefined {
   const conflict = config.profile === 'cis' ? conflicts.find(({ exists }) => exists(config)) : undefined;
   return conflict && describeConflict(conflict);

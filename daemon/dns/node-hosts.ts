@@ -1,4 +1,4 @@
-// Nodes' names in the cluster DNS, as k3s's NodeHosts gives them.
+// Makes the nodes' names resolvable in the cluster DNS, as k3s does with CoreDNS's NodeHosts file.
 import { isIP } from 'node:net';
 import { addressesInUse } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
@@ -16,15 +16,20 @@ const families = [
   { family: 6, type: typeCodes.AAAA },
 ];
 
-/** Whoever has a join token chooses a node's name, which may be `github.com`. Only an administrator can give a node a role. */
+/**
+ * Whether the node's name gets DNS records. Anyone with a join token can choose a node name such as
+ * `github.com`, and could hijack that domain. So a name with a dot is published only if the node has a
+ * role label, which only an administrator can give it.
+ */
 function isPublished({ metadata: { name = '', labels = {} } }: Node): boolean {
   if (!isValidName(name) || /^localhost(\.|$)/.test(name)) return false;
   return !name.includes('.') || Object.keys(labels).some((key) => key.startsWith('node-role.kubernetes.io/'));
 }
 
 /**
- * A node writes its own status, so neither the host name from that status nor reverse records are published. Templates
- * leave MX and TXT to upstream.
+ * Returns the DNS rules for a node's name. The host name in the node's status and reverse records are not published,
+ * because a node can write anything into its status. The rules are `template` rules for A and AAAA only, so queries for
+ * MX or TXT still go to the upstream resolver.
  */
 function rulesOf(node: Node): string[] {
   const ips = [...addressesInUse([node])];
@@ -37,7 +42,7 @@ function rulesOf(node: Node): string[] {
 }
 
 export interface NodeHosts extends Stoppable {
-  /** The responder's lines. Undefined until the nodes have been read. */
+  /** Returns the nodes' lines for the DNS server's rules file, or undefined until the nodes have been listed. */
   rules(): readonly string[] | undefined;
 }
 

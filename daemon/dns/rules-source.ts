@@ -4,15 +4,24 @@ import { type CustomConfigOptions, followCustomConfig } from './custom-config.ts
 import { customRules } from './custom-rules.ts';
 import { followNodeHosts } from './node-hosts.ts';
 
-/** A restart must not drop the nodes' names for a moment, and nodes that cannot be read must not hold up `coredns-custom`. */
+/**
+ * How long new rules wait for the list of nodes. Without a wait, the nodes' names would not resolve for a moment after
+ * a restart. Without a limit, `coredns-custom` would never apply if the nodes cannot be listed.
+ */
 const nodesTimeoutMs = 10_000;
 
 export interface RulesSource extends Stoppable {
-  /** Undefined until the API has been read: the rules of an earlier balsad stay. */
+  /**
+   * Returns the content of the DNS server's rules file, or undefined until the API has been read. Until then, the file
+   * that the previous balsad process wrote stays in use.
+   */
   read(): Buffer | undefined;
 }
 
-/** Joins `coredns-custom` and the nodes' names. It has informers of its own, so that the cluster's names do not wait for it. */
+/**
+ * Builds DNS rules from the ConfigMap `coredns-custom` and the nodes' names. Separate informers watch these, so that
+ * the records of Services do not have to wait until the ConfigMap and the nodes have been read.
+ */
 export function followRules(options: CustomConfigOptions, nodesClient: ApiClient, onChange: () => void): RulesSource {
   let data: Readonly<Record<string, string>> | undefined;
   const startedAt = performance.now();

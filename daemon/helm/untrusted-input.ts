@@ -1,4 +1,5 @@
-// Refuses the records and values that the admission plugin HelmInputs has labelled.
+// Refuses the Helm release records and values that the admission plugin HelmInputs has labelled as
+// written by a user with fewer rights than helm.
 import { untrustedLabel } from '../apimachinery/balsa/helm-chart.ts';
 import type { ObjectMeta } from '../apimachinery/types/meta-v1.ts';
 
@@ -14,7 +15,8 @@ export class UntrustedInputError extends Error {
     otherwise: string,
   ) {
     const { kind, role, namespace, name, resourceVersion } = object;
-    // The version keeps the command from approving what was written after the review.
+    // With --resource-version, the suggested command fails if the object has changed, so it cannot approve content that
+    // was written after the review.
     const command = `kubectl -n ${namespace} label --resource-version=${resourceVersion} ${kind.toLowerCase()} ${name} ${untrustedLabel}-`;
     super(
       `the ${kind} ${namespace}/${name}, ${role}, has content from a user who is no cluster-admin, and helm would act on it with all rights. ` +

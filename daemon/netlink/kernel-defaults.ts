@@ -1,4 +1,5 @@
-// The kernel's defaults that kube-proxy and the kubelet replace. docs/reference/host-settings.md lists them, and those that Balsa leaves.
+// Sets sysctls whose kernel defaults upstream's kube-proxy and kubelet also change. docs/reference/host-settings.md
+// lists them, and the sysctls that Balsa leaves unchanged.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,10 @@ interface KernelSetting {
   /** The path below /proc/sys. */
   readonly name: string;
   readonly value: number;
-  /** The kernel's default: any other value is the administrator's, and stays. Absent: any lower value is raised. */
+  /**
+   * The kernel's default. The sysctl is changed only if it has this value, because any other value was chosen by the
+   * administrator. If this field is absent, the sysctl is raised whenever it is below `value`.
+   */
   readonly replaces?: number;
   /** True if the setting applies to all network namespaces. */
   readonly isGlobal?: true;
@@ -17,7 +21,8 @@ interface KernelSetting {
 export function conntrackSettings(cores: number = cpus().length): KernelSetting[] {
   const entries = Math.min(Math.max(32_768 * cores, 131_072), 1_048_576);
   return [
-    // A segment outside the window is otherwise not translated back, and its receiver resets the connection.
+    // Without this setting, conntrack does not reverse the NAT for a TCP segment outside the window, and
+    // the receiver resets the connection.
     { name: 'net/netfilter/nf_conntrack_tcp_be_liberal', replaces: 0, value: 1 },
     { name: 'net/netfilter/nf_conntrack_tcp_timeout_close_wait', replaces: 60, value: 3600 },
     { name: 'net/netfilter/nf_conntrack_tcp_timeout_established', replaces: 432_000, value: 86_400 },
@@ -30,7 +35,10 @@ export const memorySettings: readonly KernelSetting[] = [
   { name: 'vm/overcommit_memory', replaces: 0, value: 1, isGlobal: true },
 ];
 
-/** A node in a container shares its kernel, and changes only what belongs to its network namespace. Failures are logged. */
+/**
+ * Applies the settings, and logs failures. A node that runs in a container shares the host's kernel, so it changes only
+ * the sysctls of its own network namespace.
+ */
 export function replaceKernelDefaults(settings: readonly KernelSetting[], logger: Logger, root = '/proc/sys'): void {
   // Only the host's own network namespace has this file.
   const ownsKernel = existsSync(join(root, 'net/core/netdev_max_backlog'));

@@ -37,11 +37,12 @@ function addSubcommands(command: Command, warn: Warn, onFlags: (flags: Flags) =>
     .description('Prints the file for /etc/crio/crio.conf.d/ that makes CRI-O the runtime of this node.')
     .exitOverride()
     .action((own: Flags) => {
-      // With an endpoint, --cgroup-driver is allowed.
+      // The endpoint is set because --cgroup-driver is accepted only together with a container runtime endpoint.
       onFlags({ ...command.opts(), ...own, containerRuntimeEndpoint: 'unix:///run/crio/crio.sock', crioConfig: true });
     });
 
-  // For the help only: `splitK3sCommand` takes these words out before the parser sees them.
+  // `server` and `agent` are registered only to appear in the help. `splitK3sCommand` removes these
+  // words before the parser sees them.
   for (const role of ['server', 'agent'])
     command
       .command(`${role} [flags...]`)
@@ -88,7 +89,10 @@ export function balsadCommand(warn: Warn, onFlags: (flags: Flags) => void): Comm
   return command;
 }
 
-/** Returns the flags of balsad's arguments, with those of k3s as `k3s`. Throws CommanderError, also after the help, or ConfigError. */
+/**
+ * Parses balsad's arguments into flags. A k3s-style `server` or `agent` command is returned in the field `k3s`. Throws
+ * ConfigError or CommanderError. CommanderError is also thrown after the help has been printed.
+ */
 export function readCommandLine(args: readonly string[], warn: Warn): Flags {
   const flags: Flags = {};
   const command = balsadCommand(warn, (parsed) => Object.assign(flags, parsed));

@@ -7,7 +7,7 @@ import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 
 const checkIntervalMs = 5000;
-/** Each of these may be a disk of its own. */
+/** The subdirectories of the data directory that pods depend on. Each may be mounted from a separate disk. */
 const podDirectories = ['kubelet', 'containerd/root'];
 const directories = [...podDirectories, 'store'];
 
@@ -23,7 +23,10 @@ interface Disk {
   readonly health: DiskHealth;
 }
 
-/** Empty for a missing directory. One that cannot be read counts as a disk of its own. */
+/**
+ * Returns the ID of the device that holds the directory, or an empty string if the directory is missing. If `stat`
+ * fails, returns the path, so that the directory counts as a separate disk.
+ */
 function deviceOf(path: string): string {
   try {
     return String(statSync(path, { throwIfNoEntry: false })?.dev ?? '');

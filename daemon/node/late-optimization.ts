@@ -1,9 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * For an agent. V8's Maglev compiles a function after 400 calls, which a few pod starts reach and never repay: its thread took 6 ms
- * for each of 30 pods, against 1 ms with this. Loops over a large cluster's objects still reach the higher count.
- * Node 20 and 22 do not run Maglev.
+ * Makes V8's Maglev compiler optimize a function only after 10,000 calls instead of 400. This is meant for agents,
+ * where a few pod starts reach 400 calls, and the compilation costs more than it saves. Over 30 pod starts, the
+ * compiler's thread took 6 ms per pod by default, and 1 ms with this setting. Loops over a large cluster's objects
+ * still reach the higher count. Node.js 20 and 22 do not run Maglev.
  */
 export function optimizeOnlyHotCode(): void {
   if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--invocation-count-for-maglev=10000');

@@ -7,9 +7,10 @@ import type { LeaderWatchdog } from './leader-watchdog.ts';
 import type { SharedPlugins } from './shared-plugins.ts';
 
 /**
- * The values that `needs` cannot pass, because their readers start before their writers or must outlive their restarts.
- * A row names the fields that it `reads` and `writes`, and the compiler lets its start use no others.
- * A field keeps its value when its writer stops, unless its comment says otherwise.
+ * The values that a node's components share outside their declared dependencies (`needs`), because the reading
+ * component starts before the writing one, or must keep running when the writing one restarts. Each component's row in
+ * the component table lists the fields that it `reads` and `writes`, and the types let its start function use no
+ * others. A field keeps its value when the component that wrote it stops, unless the field's comment says otherwise.
  */
 export class NodeState {
   isLeader = false;
@@ -21,10 +22,16 @@ export class NodeState {
   removal: NodeRemoval | undefined;
   /** Undefined while the API server is down. */
   kubeletDialer: ApiServer['kubeletDialer'] | undefined;
-  /** These two take connections from the API's port. A service that has stopped closes them. */
+  /**
+   * These two functions hand a connection that arrived on the Kubernetes API's port to the join API or the control API.
+   * If that API has stopped, the connection is closed.
+   */
   acceptJoin: AcceptConnection | undefined;
   acceptControl: AcceptConnection | undefined;
-  /** These three are set while their rows are still starting, so that `balsactl` can reach a start that waits. */
+  /**
+   * These three fields are set before their components have finished starting, so that `balsactl` can
+   * reach a component whose start is still waiting.
+   */
   serverSettings: ServerSettings | undefined;
   sharedPlugins: SharedPlugins | undefined;
   plugins: PluginHost | undefined;

@@ -1,4 +1,5 @@
-// The wiring of the backup gateway. It is loaded for the first request.
+// Creates the backup gateway, through which nodes reach the backup repository. This module is loaded
+// only when the gateway gets its first request.
 import type { ApiClient } from '../client/api-client.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';

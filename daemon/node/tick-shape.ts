@@ -3,8 +3,10 @@ import { executionAsyncResource } from 'node:async_hooks';
 const kept: object[] = [];
 
 /**
- * Keeps one record of `process.nextTick` alive. Otherwise V8 collects the records' hidden classes in a quiet moment, and builds every later
- * record in its runtime. On Node 24, a tick after a few full collections takes 0.3 µs, against 1.7 µs. Each TLS record costs two ticks.
+ * Keeps one of the objects that `process.nextTick` allocates for each callback alive. Otherwise V8 garbage-collects the
+ * hidden classes of these objects when the process is idle, and then creates every later one on a slow path. On Node.js
+ * 24, after a few full collections, a tick takes 0.3 µs with this function and 1.7 µs without it. This matters because
+ * each TLS record costs two ticks.
  */
 export function keepTickShape(): void {
   process.nextTick(() => {

@@ -1,14 +1,22 @@
-// Names the entries of the data directory that cannot be read. Other code would take many of them for missing, or fail without their path.
+// Reports the files and directories in the data directory that cannot be read. Without this check, other code would
+// treat many of them as missing, or fail with an error that does not name the path.
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mountPoints } from '../kubelet/mount-table.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 
-/** The entries from which a node learns its identity, and whether it is new. Never add RocksDB's LOCK: closing it drops the lock. */
+/**
+ * The paths from which a node learns its identity, and whether it is new. Never add RocksDB's LOCK file: the check
+ * opens and closes each file, and closing that one would release the process's lock on the database.
+ */
 const identityEntries =
   /^(store(-position|\/member\.json|\/db(\/active|\/state-\d+(\/synced[\w-]*)?)?)?$|pki(\/|$)|(format|cluster|external-etcd|runtime|settings)\.json$|\w+\.kubeconfig$)/;
-/** Left out: volumes and mounts, which may hang; what pods write; images' files; the links to logs, which would be named for their targets; and the store, which checks its own. */
+/**
+ * The other paths that are checked. These are left out: volumes and mounts, because reading them may hang; files that
+ * pods write; the files of images; symlinks to logs, because a damaged log would be reported under the link's path; and
+ * the store, which checks its own files.
+ */
 const otherEntries =
   /^((checkpoint|cni|history|ingress|plugin-versions|restic-cache|settings-files)(\/[^/]+){0,3}|logs(\/containers|\/pods(\/[^/]+){0,2})?|kubelet-memory|kubelet(\/[^/]+|\/(local-path-\w+|pods)\/[^/]+|\/pods\/[^/]+\/(containers\/)?[^/]+|\/pods\/[^/]+\/volumes\/kubernetes\.io~([^/]+|(projected|secret|configmap|downward-api|local-volume)\/[^/]+))?|containerd(\/[^/]+){0,3})$/;
 /** The codes of a failing disk or a damaged file system. Node has no names for EBADMSG and EUCLEAN. */
@@ -16,7 +24,10 @@ const damage = /^(EIO|ELOOP|Unknown system error -(74|117))$/;
 const bytesRead = 64 << 10;
 const recheckIntervalMs = 15_000;
 
-/** Returns the names in a directory, after reading it or the start of a file. */
+/**
+ * Tests that a path is readable. For a directory, returns its entries. For a file, reads the first bytes
+ * and returns an empty list.
+ */
 async function read(path: string, buffer: Buffer): Promise<string[]> {
   const status = await stat(path);
   if (status.isDirectory()) return readdir(path);
@@ -61,7 +72,7 @@ export interface UnreadableFiles {
   stop(): void;
 }
 
-/** Checks in parallel with the node's start, and again for as long as it finds something. */
+/** Looks for unreadable files without delaying the node's start, and repeats the check until it finds none. */
 export function watchUnreadableFiles(dataDir: string, logger: Logger): UnreadableFiles {
   let problem: string | undefined;
   const check = async (): Promise<void> => {

@@ -2,7 +2,10 @@ import { cidrsContain, isIpv6 } from '../lib/ip.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 
 export interface NodePortOptions {
-  /** The host's addresses in these CIDRs have the node ports. As in kube-proxy, a family without a CIDR has them on all. */
+  /**
+   * Node ports are served only on the host's addresses in these CIDRs. As in kube-proxy, if an IP family has no CIDR
+   * here, node ports are served on all addresses of that family.
+   */
   readonly nodePortCidrs?: readonly string[] | undefined;
 }
 

@@ -1,4 +1,5 @@
-// k3s's servers share one certificate, with the `tls-san` of all. In Balsa, the first server's names become the cluster's.
+// k3s's servers share one API certificate, which has the `tls-san` names of all servers. In Balsa, the `tls-san` names
+// of the first server apply to the whole cluster, so that server must be given the other servers' names too.
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { isServer, k3sValuesOf } from '../export/settings.ts';
 
@@ -9,13 +10,19 @@ const addressesOf = ({ metadata, status }: Node): string[] => [
 ];
 const allNamesOf = (nodes: readonly Node[]): string[] => [...new Set(nodes.filter(isServer).flatMap(namesOf))];
 
-/** Balsa admits no agent with a name or an address of the API, since its certificate could pass for the API's. */
+/**
+ * Returns the `tls-san` entries that are also an agent's name or address. Balsa does not let such an agent join,
+ * because the agent's certificate could be used to impersonate the API server.
+ */
 export function agentsInCertificate(nodes: readonly Node[]): string[] {
   const ofAgents = nodes.filter((node) => !isServer(node)).flatMap(addressesOf);
   return allNamesOf(nodes).filter((name) => ofAgents.includes(name));
 }
 
-/** The flags for a server's `balsactl install`, each after a space. An empty value leaves out those of k3s's unit. */
+/**
+ * Returns the `--tls-san` flags for a server's `balsactl install`, each with a leading space. An empty `--tls-san=`
+ * discards the names in k3s's unit, and is added if those include an agent's name or address.
+ */
 export function tlsSanFlags(server: Node, isFirst: boolean, nodes: readonly Node[]): string {
   const ofAgents = agentsInCertificate(nodes);
   const unneeded = ofAgents.length > 0 ? ofAgents : [...namesOf(server), ...nodes.flatMap(addressesOf)];

@@ -1,4 +1,5 @@
-// Reports users' edits of the distribution's own objects that the import does not carry over.
+// Reports the edits that users have made to the old distribution's own objects, such as k3s's CoreDNS, and that
+// `balsactl migrate import` does not carry over.
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
 import type { ConfigMap } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
@@ -13,7 +14,10 @@ import { defaultPolicy, isOfComponent, isRbac, withRightsOfComponents } from '..
 import { k3sUpgrades, type ReplacedPart } from '../replaced-parts.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
 
-/** Kubelets and drivers write objects of these kinds again. Nodes have a rule of their own. */
+/**
+ * Edits of these kinds are not listed, because kubelets and drivers recreate the objects. Edits of Nodes
+ * are listed by the rule `node-setting`.
+ */
 const reported = /^(Node|Pod|CSINode|VolumeAttachment|CSIStorageCapacity|ResourceSlice|ResourceClaim)$/;
 /** For each k3s Addon, the objects without which its feature counts as turned off. */
 const vitalObjects: Readonly<Record<string, readonly string[]>> = {
@@ -57,7 +61,8 @@ function deletedDefaults({ fates }: Survey): string[] {
   const ofAddons = fates.objects
     .filter(({ object }) => object.kind === 'Addon')
     .flatMap(({ object }) => own(vitalObjects, object.metadata?.name ?? '') ?? []);
-  // A component's role and binding come as a pair, and older releases lack both.
+  // A component's role counts as deleted only if its binding exists, and vice versa. If both are missing, the old
+  // cluster may be of a release that never had them.
   const hasPartner = (name: string): boolean =>
     present.has(name.includes('Binding ') ? name.replace('Binding ', ' ') : name.replace(' ', 'Binding '));
   const ofRbac = [...(usesRbac(fates) ? defaultPolicy() : [])]

@@ -1,4 +1,4 @@
-// The commands that move a k3s cluster on its own machines, node by node.
+// Lists the commands that migrate a k3s cluster to Balsa on the same machines, node by node.
 import { isNodeReady } from '../../../daemon/apimachinery/conditions.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -18,11 +18,14 @@ export interface PlanStep {
   readonly commands: readonly string[];
 }
 
-/** Ansible roles have their own names for the unit, such as k3s-node. */
+/** A shell expression that lists k3s's units. The name is not fixed, because Ansible roles use their own, such as k3s-node. */
 const k3sUnits = "$(systemctl list-unit-files --no-legend 'k3s*.service' | cut -d' ' -f1)";
 const importCommand = 'sudo balsactl migrate import cluster.export';
 
-/** A node writes its own flags and addresses, so only a plain URL gets into a command. */
+/**
+ * Returns the node's `--server` URL. The node reports its flags itself and could inject shell code into the printed
+ * commands, so only a plain URL is accepted.
+ */
 const serverUrlOf = (node: Node): string | undefined =>
   /^(https:\/\/([\w.-]+|\[[\da-f:]+\])(:\d+)?)\/?$/i.exec(k3sValuesOf(node, 'server', 's').at(-1) ?? '')?.[1];
 
@@ -33,8 +36,8 @@ function apiUrlOf(server: Node): string {
 }
 
 /**
- * Whether pods, such as kube-vip's, may serve the API's address. That address would answer only after the import, which
- * waits for the nodes.
+ * Whether pods, such as kube-vip's, may provide the API server's address. Agents cannot join through such an address:
+ * those pods run only after the import, and the import needs the nodes to have joined.
  */
 function mayPodsHoldAddress(exported: ClusterExport): boolean {
   const isApi = ({ port, targetPort }: { port: number; targetPort?: unknown }): boolean =>
@@ -87,7 +90,7 @@ function joinSteps(
   ];
 }
 
-/** Stands for the servers that run with disable-agent, which have no Node. */
+/** A placeholder for the servers that run with disable-agent, which have no Node object. */
 const unlistedServer: Node = { metadata: { name: '<a server>' } } as Node;
 
 /** Returns the steps that migrate the nodes. Empty unless the old cluster is k3s. */

@@ -1,4 +1,5 @@
-// The targets of the chart kube-prometheus-stack that have no port or pod of their own in Balsa.
+// The chart kube-prometheus-stack scrapes components, such as the scheduler, that have no port or pod of their own in
+// Balsa. This rule prints Helm values with which the chart finds their metrics.
 import { stringify } from 'yaml';
 import { internalIpsOf } from '../../../daemon/apimachinery/node-addresses.ts';
 import { nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
@@ -9,7 +10,11 @@ import type { Rule, Survey } from './finding.ts';
 const caFile = '/var/run/secrets/kubernetes.io/serviceaccount/ca.crt';
 const https = { https: true };
 
-/** `job`: the label `jobLabel` of the chart's Service. `prefix`: its share of the API's metrics, so that none is stored five times. */
+/**
+ * The components whose metrics Balsa serves on the API server's port. `job` is the label `jobLabel` of the chart's
+ * Service. Each job keeps only its own metrics, which start with `prefix`. Otherwise these four jobs and the API
+ * server's would each store them all.
+ */
 const apiTargets = [
   {
     job: 'kube-etcd',
@@ -22,7 +27,10 @@ const apiTargets = [
   { job: 'kube-proxy', key: 'kubeProxy', prefix: 'kubeproxy', monitor: https },
 ];
 
-/** The chart's own Service selects pods. The Service `kube-dns` has an endpoint for each node. */
+/**
+ * The chart's Service for CoreDNS selects pods, and Balsa's DNS has none. This monitor uses the Service `kube-dns`
+ * instead, which has an endpoint for each node.
+ */
 const dnsMonitor = {
   selector: { matchLabels: { 'k8s-app': 'kube-dns' } },
   port: 'metrics',

@@ -1,4 +1,4 @@
-// The end of an import: compares the new cluster with the export.
+// The last step of `balsactl migrate import`: compares the new cluster with the export of the old one.
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
@@ -30,14 +30,17 @@ import { healthLost, wasReady } from './health.ts';
 
 export interface Difference {
   readonly text: string;
-  /** True if the import has reported the cause of the difference, or the user may have caused it since an earlier run. */
+  /**
+   * True if the import has already reported the cause of the difference, or if the user may have made
+   * the change after an earlier run of the import.
+   */
   readonly isExpected: boolean;
 }
 
 export interface Comparison {
   readonly target: Target;
   readonly survey: Survey;
-  /** The objects that this run has stored. Undefined if an earlier run stored them. */
+  /** The objects that this run of the import has stored. Undefined if the import is repeated, and an earlier run stored them. */
   readonly stored: readonly TypedObject[] | undefined;
   /** The pairs of old and new node names, from `--node`. */
   readonly nodePairs: readonly string[] | undefined;
@@ -49,7 +52,10 @@ const pollMs = 2000;
 
 type Judged = TypedObject & { readonly fault: string };
 
-/** Lists each type once, and returns the objects with which `faultOf` finds fault. */
+/**
+ * Returns the objects for which `faultOf` reports a problem, given their present state in the new
+ * cluster. Each type is listed only once.
+ */
 async function judge(
   target: Target,
   objects: readonly TypedObject[],
@@ -110,7 +116,10 @@ async function healthDifferences(
   return left.map((one) => ({ text: textOf(one), isExpected: isExpected(one) }));
 }
 
-/** Whether a controller may delete the object in normal operation. A claim or a Secret holds data, whoever controls it. */
+/**
+ * Whether a controller may delete the object in normal operation, so that its absence is no loss. Claims, volumes and
+ * Secrets hold data, so they are never counted as such, even if they have a controller.
+ */
 const comesAndGoes = ({ type, object }: TypedObject): boolean =>
   /^(Pod|Job|Endpoints|EndpointSlice)$/.test(type.kind) ||
   (controllerOf(object) !== undefined && !/^(PersistentVolume|Secret)/.test(type.kind));
@@ -141,7 +150,8 @@ async function nodeDifferences(
 ): Promise<Difference[]> {
   return (await successionsOf(target, survey, successors)).flatMap(({ old, node, missing }) => {
     if (node === undefined) return { text: `${describeObject(old)} has no successor`, isExpected: true };
-    // Programs on a node keep their state in its annotations and taints, and the import has named each label with another value.
+    // Only a missing cordon or label counts as lost. Annotations and taints may change, because programs on the node
+    // keep their state in them. A label that has a different value was already reported by the import.
     const isLost =
       missing.unschedulable ||
       Object.keys(missing.labels).some((key) => !Object.hasOwn(node.metadata.labels ?? {}, key));
@@ -152,7 +162,10 @@ async function nodeDifferences(
   });
 }
 
-/** Waits until all that was ready is ready again, or until the timeout. */
+/**
+ * Returns the differences from the export. First waits, up to the timeout, until all objects that were
+ * ready in the old cluster are ready again.
+ */
 export async function compareWithExport(comparison: Comparison): Promise<Difference[]> {
   const { target, survey, nodePairs } = comparison;
   const oldNames = objectsOf(survey.exported, nodes).map(keyOf);

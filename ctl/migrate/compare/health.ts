@@ -50,7 +50,11 @@ const measureOf = (type: ResourceType): Measure => own(measures, resourceName(ty
 
 export const wasReady = (type: ResourceType, old: KubernetesObject): boolean => measureOf(type).count(old as never) > 0;
 
-/** Undefined if `now` is as ready as `old` was. `missingNodes` counts a DaemonSet's old nodes without a successor. */
+/**
+ * Describes how the object `now` is less ready than it was in the old cluster, or returns undefined if
+ * it is not. For a DaemonSet, `missingNodes` is the number of its old nodes that have no counterpart in
+ * the new cluster, so that fewer pods are expected.
+ */
 export function healthLost(
   type: ResourceType,
   old: KubernetesObject,

@@ -1,4 +1,5 @@
-// The lines of CoreDNS's ConfigMap that no distribution ships.
+// Finds the lines that users have added to or changed in CoreDNS's ConfigMap, by comparing with the
+// lines that distributions ship.
 import type { ConfigMap, Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { type Directive, parseCorefile } from '../../../daemon/dns/corefile.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';

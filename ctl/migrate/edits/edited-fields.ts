@@ -1,4 +1,5 @@
-// The fields that users have changed in an object of the distribution. docs/internals/migration.md says how they are known.
+// Finds the fields that users have changed in an object that the old distribution, such as k3s, has created.
+// docs/internals/migration.md explains how the changes are detected.
 import { gunzipSync } from 'node:zlib';
 import { type FieldSet, pathsOf } from '../../../daemon/api/patch/field-set.ts';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
@@ -29,7 +30,10 @@ export function fieldsOfUsers({ metadata }: KubernetesObject): string[] {
 const hasContent = (value: unknown): boolean =>
   typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
 
-/** The paths of the values that `actual` lacks, or has otherwise. The API leaves out empty values, and adds defaults. */
+/**
+ * Returns the paths of the values in `wanted` that are missing or different in `actual`. Empty values in `wanted` and
+ * extra fields in `actual` are ignored, because the API server drops empty values and adds defaults.
+ */
 export function differingFields(
   wanted: unknown,
   actual: unknown,
@@ -50,7 +54,10 @@ const isAsApplied = (applied: unknown, actual: unknown): boolean =>
   actual !== undefined &&
   String(applied).slice(0, appliedStringLength) === String(actual).slice(0, appliedStringLength);
 
-/** A removed field has no manager, but k3s records what it has applied. */
+/**
+ * Returns the fields that differ from what k3s applied, which k3s records in an annotation. This also finds the fields
+ * that a user has removed, which `managedFields` does not show.
+ */
 function fieldsNotAsApplied(object: KubernetesObject): string[] {
   const record = object.metadata?.annotations?.[appliedAnnotation];
   if (record === undefined) return [];
@@ -66,7 +73,10 @@ function fieldsNotAsApplied(object: KubernetesObject): string[] {
   }
 }
 
-/** The API tracks no managers of an object that was created empty, as the controllers' ServiceAccounts are. */
+/**
+ * Returns all fields, labels and annotations of a ServiceAccount without `managedFields`. The API server tracks no managers for
+ * an object that was created empty, as the controllers' ServiceAccounts are, so any content was added later.
+ */
 function untrackedFields({ apiVersion: _, kind, metadata = {}, ...fields }: KubernetesObject): string[] {
   if (kind !== 'ServiceAccount' || metadata.managedFields?.length || metadata.annotations?.[appliedAnnotation])
     return [];
@@ -76,7 +86,10 @@ function untrackedFields({ apiVersion: _, kind, metadata = {}, ...fields }: Kube
   return [...Object.keys(fields), ...marks];
 }
 
-/** MicroK8s installs its add-ons with kubectl apply, so there only other managers are users. */
+/**
+ * MicroK8s installs its add-ons with kubectl apply. For such an add-on, returns the object with kubectl's field manager
+ * renamed to MicroK8s's own, so that those fields are not taken for a user's edits.
+ */
 export function withoutInstaller(object: KubernetesObject, distribution: Distribution): KubernetesObject {
   const managedFields = object.metadata?.managedFields?.map((entry) =>
     entry.manager === 'kubectl-client-side-apply' ? { ...entry, manager: 'kubelite' } : entry,

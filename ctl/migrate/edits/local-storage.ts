@@ -1,4 +1,5 @@
-// k3s's class local-path and its ConfigMap. Balsa's provisioner reads both, so they move if they were edited.
+// Checks k3s's StorageClass local-path and the ConfigMap local-path-config for edits. Balsa's provisioner reads both
+// objects, so they are imported if a user has edited them.
 import { posix } from 'node:path';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
@@ -25,7 +26,10 @@ const textOf = ({ data }: ConfigMap): string => data?.['config.json'] ?? '';
 const pathsIn = (config: ConfigMap): string[] =>
   [...textOf(config).matchAll(/"(\/[^"]*)"/g)].map(([, path = '']) => posix.resolve(path));
 
-/** The provisioner knows only the default data directory as one that k3s's uninstall deletes. */
+/**
+ * Returns the ConfigMap's paths that the old cluster's uninstall deletes, and that Balsa's provisioner would still use.
+ * The provisioner avoids only paths in k3s's default data directory, and does not know of a custom `--data-dir`.
+ */
 const doomedPaths = (exported: ClusterExport, config: ConfigMap): string[] =>
   pathsIn(config).filter(
     (path) => !isBelow(path, k3sDataDir) && doomedDirectories(exported).some((doomed) => isBelow(path, doomed)),

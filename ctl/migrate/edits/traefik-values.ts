@@ -1,4 +1,5 @@
-// Whether k3s's traefik.yaml was edited. k3s applies such an edit as its own, so only the content tells.
+// Detects whether a user has edited k3s's manifest traefik.yaml. k3s applies the edited file under its own field
+// manager, so the edit can be found only by comparing the HelmChart with the values that k3s ships.
 import { parseDocument } from 'yaml';
 import { type HelmChart, staticChartPrefix } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';

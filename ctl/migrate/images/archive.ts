@@ -1,4 +1,5 @@
-// One old image as an OCI archive, which is streamed from containerd's blobs without a temporary file.
+// Packs one image of k3s's containerd as an OCI archive. The archive is streamed from containerd's
+// blobs, without a temporary file.
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';

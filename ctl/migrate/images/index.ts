@@ -1,4 +1,4 @@
-// The images of a migration. docs/internals/migration.md has the design.
+// Copies container images from k3s's containerd to the nodes of the new cluster. docs/internals/migration.md has the design.
 import { join } from 'node:path';
 import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
@@ -21,9 +21,15 @@ import { type ImageUser, type PlannedImage, planImages } from './plan.ts';
 import { type ImageDisk, type Kubelets, sendImage } from './send.ts';
 
 export interface ImageFlags extends VolumeFlags {
-  /** Leaves the images that no workload names to a later call, so that they do not add to the downtime. */
+  /**
+   * If true, only the images that a workload uses are copied. A later call copies the others, so that
+   * they do not add to the downtime.
+   */
   readonly onlyUsed?: boolean;
-  /** The nodes of the export. The k3s of any other machine, such as a workstation, is another cluster. */
+  /**
+   * The names of the exported cluster's nodes. If this machine is not among them, its images are not copied: its k3s
+   * belongs to another cluster, as on a workstation.
+   */
   readonly oldNodes?: readonly string[];
 }
 
@@ -57,7 +63,8 @@ async function kubeletsOf(
   client: ImagesClient,
   nodes: readonly Node[],
 ): Promise<Kubelets> {
-  // A node that does not answer is waited for once, not for each image.
+  // Each node's image list is cached, even if the request failed, so that a node that does not answer
+  // causes one wait and not one per image.
   const lists = new Map<string, ReturnType<Kubelets['list']>>();
   return {
     async list(node) {
@@ -90,8 +97,8 @@ async function sendAll(root: string, planned: readonly PlannedImage[], kubelets:
 }
 
 /**
- * Copies the images of this machine's k3s, if it has one. It can be repeated, and works while the controllers are
- * paused. Shows progress on standard error.
+ * Copies the images of this machine's k3s, if it has one, to the new cluster. The call can be repeated, and also works
+ * while an import has paused the controllers. Shows progress on standard error.
  */
 export async function copyImages(connection: ConnectionFlags, flags: ImageFlags): Promise<ImageReport> {
   const [control, client] = [connect(connection), connect(connection, ImagesClient)];

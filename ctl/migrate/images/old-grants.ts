@@ -12,7 +12,11 @@ interface PulledRecord {
   >;
 }
 
-/** Returns at least one grant. `parent` contains the kubelet's directory, which users of CSI drivers have renamed, as to `kubelet.k3s`. */
+/**
+ * Returns who may use the image, according to the old kubelet's pull record: `anyone`, one entry for each pull secret that the
+ * image was pulled with, or `nobody`. The list is never empty. Every directory in `parent` with "kubelet" in its name is
+ * searched, because users of CSI drivers may have renamed the kubelet's directory, for example to `kubelet.k3s`.
+ */
 export async function oldGrantsOf(imageId: string, parent = '/var/lib'): Promise<string[]> {
   for (const directory of (await readdir(parent)).filter((name) => name.includes('kubelet'))) {
     const file = join(parent, directory, `image_manager/pulled/sha256-${sha256(imageId)}`);

@@ -1,4 +1,4 @@
-// The k3s node that this machine was, and the node that takes its place.
+// Finds this machine's k3s data directory and node name, and the node that replaces it in the new cluster.
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

@@ -1,4 +1,5 @@
-// The images in the files of k3s's containerd, which does not run. containerd 1.x and 2.x have the same layout.
+// Reads the images of k3s's containerd directly from its files, because that containerd is stopped.
+// containerd 1.x and 2.x have the same layout.
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Descriptor } from '../../../daemon/kubelet/images/image-parts.ts';
@@ -45,7 +46,8 @@ export async function readOldImages(root: string): Promise<OldImage[]> {
       const record = await records.within(name);
       const fields = await fieldsOf(record, 'target');
       const target = { digest: fields.get('digest') ?? '', mediaType: fields.get('mediatype') ?? '' };
-      // A pull also names the image by its digest, and so does k3s for a preloaded one.
+      // A pull also stores the image under the name `repository@digest`, so an image without that name was loaded or
+      // tagged locally. k3s adds that name to its preloaded images too, so those are recognized by their label.
       const hasDigestName = names.has(`${repositoryOf(name)}@${target.digest}`);
       images.push({ name, target, isLocal: !hasDigestName || (await fieldsOf(record, 'labels')).has(preloadedLabel) });
     }

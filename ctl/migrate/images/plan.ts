@@ -15,7 +15,7 @@ export interface PlannedImage extends OldImage {
   readonly nodes: readonly string[];
 }
 
-/** The images of k3s's air-gap archive, whose work Balsa does itself. */
+/** Matches the images of k3s's own components, from its air-gap archive. Balsa has those components built in. */
 const ofK3s = /\/rancher\/(mirrored-|klipper-|local-path-provisioner:)/;
 
 function usesOf({ spec, status }: ImageUser) {
@@ -37,7 +37,10 @@ function usesOf({ spec, status }: ImageUser) {
   );
 }
 
-/** The used images come first. `successor` is the one of `allNodes` that takes the old node's place, if that is known. */
+/**
+ * Chooses the images to copy, and the nodes that get each. Images that a workload uses come first. `successor` is the
+ * node of `allNodes` that replaces the old node, if that is known.
+ */
 export function planImages(
   images: readonly OldImage[],
   users: readonly ImageUser[],
@@ -49,7 +52,8 @@ export function planImages(
     const uses = usesByName.get(image.name) ?? [];
     const isUsed = uses.length > 0;
     if (!isUsed && (!image.isLocal || image.name.includes('@') || ofK3s.test(image.name))) return [];
-    // Balsa never pulls an imported image, so such a pod would get no more updates.
+    // If a pod has `imagePullPolicy: Always`, the image is copied as a pulled image, not as an imported one. Balsa
+    // never pulls an imported image, so the pod would otherwise get no more updates.
     const isLocal = image.isLocal && !uses.some(({ pullsAlways }) => pullsAlways);
     const wanting = uses.filter(({ lacksImage }) => lacksImage || successor === undefined).map(({ node }) => node);
     const nodes = allNodes.filter((node) => node === successor || wanting.includes(node));

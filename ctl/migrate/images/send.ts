@@ -1,4 +1,4 @@
-// Brings one old image to one node.
+// Uploads one image of k3s's containerd to one node of the new cluster.
 import { anyone } from '../../../daemon/kubelet/images/pull-records.ts';
 import type { ImagesResponse } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { paced, type StartUpload, type Upload } from '../../cluster/image-upload.ts';
@@ -22,7 +22,10 @@ export interface Kubelets {
 
 /** A node keeps each layer both compressed and unpacked. */
 const diskBytesPerByte = 3;
-/** The share of a disk that stays free. k3s evicts pods below 5%, and Kubernetes by default below 15%. */
+/**
+ * The share of the node's disk that must stay free after a copy, for images that workloads use and for unused ones. k3s
+ * evicts pods below 5% free, and Kubernetes by default below 15%.
+ */
 const reserve = { used: 0.05, unused: 0.15 };
 
 async function upload(archive: ImageArchive, started: Upload): Promise<void> {
@@ -46,11 +49,12 @@ async function upload(archive: ImageArchive, started: Upload): Promise<void> {
   }
 }
 
-/** Returns false if the node has the image already. Throws if it cannot get it. */
+/** Copies the image to the node. Returns false if the node has the image already, and throws if the copy fails. */
 export async function sendImage(root: string, image: PlannedImage, node: string, kubelets: Kubelets): Promise<boolean> {
   const { images, supportsGrants } = await kubelets.list(node);
   const present = images.find(({ name }) => name === image.name);
-  // An image that was imported on the node may be newer. A registry's image of the same name does not stand in for a local one.
+  // An image of the same name on the node is kept if it was imported there, because it may be newer. If the node pulled it from a
+  // registry, it is replaced only by an image that was loaded locally on the old node, which may differ from the registry's.
   if (present !== undefined && (present.imported || !image.isLocal)) return false;
   const archive = await openArchive(root, image);
   const grants = await oldGrantsOf(archive.id);

@@ -98,7 +98,7 @@ const objectsWhere = ({ objects }: Fates, ...fates: string[]): RbacObject[] =>
 
 export const oldPolicyOf = (fates: Fates): Policy => policyOf(objectsWhere(fates, 'moves', 'replaced').filter(isRbac));
 
-/** The policy that an import gives a new cluster. */
+/** Returns the roles and bindings that a new cluster will have after the import: Balsa's defaults and the imported ones. */
 export const expectedPolicyOf = (fates: Fates): Policy =>
   policyOf([...defaultPolicy().values(), ...objectsWhere(fates, 'moves').filter(isRbac).map(withRightsOfComponents)]);
 

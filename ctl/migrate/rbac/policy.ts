@@ -1,4 +1,4 @@
-// Roles and bindings: Balsa's defaults, and which of the old cluster's defaults take their place.
+// Lists Balsa's default roles and bindings, and decides which default ones of the old cluster were edited and so replace Balsa's.
 import { autoUpdate, bindingObject, roleObject } from '../../../daemon/api/authorization/default-objects.ts';
 import * as defaults from '../../../daemon/api/authorization/default-roles.ts';
 import { uncovered } from '../../../daemon/api/authorization/policy-rule.ts';
@@ -43,7 +43,10 @@ export const subjectsOf = ({ metadata, subjects }: RbacObject): string[] =>
       : `${kind} ${name}`.replace(/^User system:serviceaccount:([^:]+):/, 'ServiceAccount $1/'),
   );
 
-/** The roles and bindings of components, which differ between releases, and from Balsa's. */
+/**
+ * Whether a role or binding belongs to a system component, such as the scheduler. Such objects differ between
+ * Kubernetes releases, and from Balsa's own.
+ */
 export const isOfComponent = ({ metadata }: KubernetesObject): boolean =>
   /^(system:(controller:.*|:.*|kube-(scheduler|controller-manager)|volume-scheduler|node|node-proxier|coredns|balsa-.*)|coredns|kubeadm:.*)$/.test(
     metadata?.name ?? '',
@@ -54,7 +57,10 @@ export const isComponent = (subject: string): boolean =>
     subject,
   );
 
-/** kube-apiserver becomes the manager of an edited list when a later release adds to it, so the content is compared too. */
+/**
+ * Whether a user has edited a default role or binding. `managedFields` can miss an edit: when a later release adds to
+ * an edited list, kube-apiserver becomes the list's manager. So the content is also compared with Balsa's default.
+ */
 export function isEditedRbac(object: RbacObject): boolean {
   if (editedFields(object).length > 0 || object.metadata?.annotations?.[autoUpdate] === 'false') return true;
   const subjects = subjectsOf(object).sort();
@@ -70,7 +76,10 @@ export function isEditedRbac(object: RbacObject): boolean {
   return object.aggregationRule === undefined && (isEmptied || uncovered(ours.rules ?? [], rules).length > 0);
 }
 
-/** Balsa's components run under the default roles and bindings, so those keep what Balsa's have. */
+/**
+ * If an imported role or binding belongs to a system component, adds the rules or subjects that Balsa's default of the
+ * same name has and the object lacks. Balsa's own components run with those rights.
+ */
 export function withRightsOfComponents(object: RbacObject): RbacObject {
   const ours = isOfComponent(object) ? defaultPolicy().get(describeObject(object)) : undefined;
   if (ours === undefined) return object;

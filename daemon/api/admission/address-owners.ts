@@ -11,11 +11,14 @@ export interface ClusterAddresses {
   readonly apiAddress?: string | undefined;
   readonly loadBalancerPool: readonly string[];
   readonly serviceCidr: string;
-  /** Set while Balsa runs the pod network, so that each pod has an address in its node's pod CIDRs. */
+  /** Set only if Balsa provides the pod network. Each pod then has an address in its node's pod CIDRs. */
   readonly podCidr?: string | undefined;
 }
 
-/** `certificate`: the node's certificate names the address. `source`: the node's request comes from it. */
+/**
+ * The ways in which a node can prove that an IP address is its own. `certificate`: the node's client certificate names
+ * the address. `source`: the node's request comes from the address.
+ */
 export type AddressProof = 'certificate' | 'source';
 
 export interface AddressOwner {
@@ -23,7 +26,10 @@ export interface AddressOwner {
   readonly description: string;
   /** The proofs with which a node may report the address despite this owner. */
   readonly yieldsTo: readonly AddressProof[];
-  /** The owner's addresses, if it has several. Nodes at two sites that share one may share the other, for which they have no proof. */
+  /**
+   * All addresses of the owner, if it has several. A proof for one of them counts for all: two nodes at different sites
+   * that have the same private IPv4 address may also have the same IPv6 address, which a node cannot prove.
+   */
   readonly addresses?: readonly string[];
 }
 
@@ -50,8 +56,10 @@ function hasAddress(node: Node, address: string): boolean {
 }
 
 /**
- * An agent gets a certificate for any address that is no server's or node's, so its certificate counts only against those. The
- * source of a request does not count against a running node, which masquerades what others send through its node ports.
+ * Each function checks for one kind of owner of an address, and says which proofs let a node report the address anyway.
+ * An agent can get a certificate for any address that no server or node has, so a certificate is strong proof only
+ * against those owners. A request's source address is no proof against a Ready node: that node masquerades traffic
+ * through its node ports, so anyone can send requests from its address.
  */
 const finders: readonly ((question: Question) => AddressOwner | false)[] = [
   ({ address, cluster }) =>
@@ -66,7 +74,8 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
       status?.loadBalancer?.ingress?.some(({ ip = '' }) => unmappedIp(ip) === address) ?? false;
     // The load balancer pool skips nodes' addresses within a range, so a node may take an address that no Service has.
     const isNeeded = pool.listsAlone(address) || list<Service>(registry, 'services').some(isGiven);
-    // A node has no proof of its IPv6 address.
+    // A node cannot prove that an IPv6 address is its own, so it may report one from the pool without
+    // proof unless the pool needs it.
     if (!isNeeded && isIpv6(address)) return false;
     return { description: 'in --load-balancer-pool', yieldsTo: isNeeded ? ['source'] : ['source', 'certificate'] };
   },
@@ -93,7 +102,8 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
     );
   },
 
-  // A host's network may overlap these ranges, which only earns a warning.
+  // Either proof is accepted here, because a host's network may overlap the Service or pod range. Balsa
+  // only warns of such an overlap.
   ({ address, cluster: { serviceCidr, podCidr } }) =>
     cidrsContain([serviceCidr, podCidr ?? []].flat().join().split(','), address) && {
       description: 'in the range of Services or of pods',

@@ -23,8 +23,9 @@ function allocatedNodeOf({ allocation }: ResourceClaimStatus): string | undefine
 }
 
 /**
- * DRA drivers run on every node and may write `resourceclaims/status`. Allocating a claim also takes `resourceclaims/binding`, and
- * reporting on a device takes `resourceclaims/driver` for its driver.
+ * DRA drivers run on every node and may write `resourceclaims/status`, so this plugin requires further permissions.
+ * Changing a claim's allocation or reservations needs `resourceclaims/binding`. Changing a device's status needs
+ * `resourceclaims/driver` for the device's driver.
  */
 export const claimStatusAccess = (authorizer: () => AuthorizerChain): AdmissionPlugin => ({
   name: 'ResourceClaimStatusAccess',

@@ -20,7 +20,7 @@ export function defaultServiceAccountToken(registry: () => Registry): AdmissionP
       }
       const { spec } = object as Pod;
       if (spec === undefined || (spec.serviceAccountName || 'default') !== 'default') return;
-      // An account that is older than the profile lacks the field.
+      // A ServiceAccount that was created before the profile was turned on lacks the field, so the field is set on the pod.
       const account = await registry().objects.current(accounts, `${namespace}/default`);
       if ((account?.object as ServiceAccount | undefined)?.automountServiceAccountToken === undefined)
         spec.automountServiceAccountToken ??= false;

@@ -1,4 +1,5 @@
-// While Balsa's helm installs or upgrades a release, it deletes no PersistentVolumeClaim that the user has not named.
+// Refuses a deletion by Balsa's helm during an install or upgrade if the deletion would remove a PersistentVolumeClaim.
+// The user can allow it by listing the claim's UID in an annotation of the HelmChart.
 import { deleteClaimsAnnotation, helmAccount, helmRunKey } from '../../apimachinery/balsa/helm-chart.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
@@ -13,7 +14,10 @@ const groupOf = ({ apiVersion }: OwnerReference): string => apiVersion.split('/'
 
 type TakesClaim = (deleted: KubernetesObject, claim: PersistentVolumeClaim) => boolean;
 
-/** The resources whose deletion takes a claim or its volume along without owning it. */
+/**
+ * The resources whose deletion removes a claim or its volume without any owner reference. Each function
+ * tells whether a given claim is affected.
+ */
 const takesClaim: Readonly<Record<string, TakesClaim>> = {
   persistentvolumeclaims: ({ metadata }, claim) => metadata?.uid === claim.metadata.uid,
   persistentvolumes: ({ metadata }, claim) => metadata?.name === claim.spec.volumeName,
@@ -27,7 +31,10 @@ function deletesOwner(resource: string, deleted: KubernetesObject): (owner: Owne
     owner.uid === deleted.metadata?.uid || (isCrd && groupOf(owner) === spec?.group && owner.kind === spec.names?.kind);
 }
 
-/** Returns the uids of the objects from which a chain of owners leads to a deleted one. Each object above `claims` is read once. */
+/**
+ * Returns the UIDs of the `claims`, and of their direct and indirect owners, that the garbage collector would delete
+ * after the owners that match `isDeleted` are gone. Each owner is read only once.
+ */
 function collectedWith(
   registry: Registry,
   claims: readonly PersistentVolumeClaim[],
@@ -37,7 +44,7 @@ function collectedWith(
   const objects = new Map<string, KubernetesObject>(claims.map((claim) => [claim.metadata.uid!, claim]));
   const dependents = new Map<string, string[]>();
   const collected = new Set<string>();
-  // A pod's ephemeral volume is meant to go with the pod.
+  // Owners that are pods are skipped, because the claim of an ephemeral volume is meant to be deleted with its pod.
   for (const [uid, { metadata: { namespace = '', ownerReferences = [] } = {} }] of objects)
     for (const owner of ownerReferences.filter(({ kind }) => kind !== 'Pod')) {
       if (isDeleted(owner)) collected.add(uid);
@@ -70,7 +77,8 @@ export function helmClaimProtection(registry: () => Registry): AdmissionPlugin {
         .list('')
         .map(({ object }) => object as PersistentVolumeClaim)
         .filter(({ metadata }) => !metadata.deletionTimestamp && !allowed.includes(metadata.uid!))
-        // A hook may create a claim, and delete it again.
+        // Claims that were created during this run of helm are not protected, because a chart's hook may
+        // create a claim and delete it again.
         .filter(({ metadata }) => metadata.creationTimestamp! < run.creationTimestamp!);
       const resource = qualifiedResource(row.handle);
       const collected = collectedWith(registry(), claims, deletesOwner(resource, old));

@@ -18,7 +18,10 @@ const resources = ['secrets', 'configmaps'];
 const helmUser = `system:serviceaccount:${helmAccount.namespace}:${helmAccount.name}`;
 
 const mayWriteRecords = { verb: '*', resource: everything };
-/** Secret operators have this right, which is enough to get a token of helm's service account. */
+/**
+ * A user who may create Secrets in helm's namespace is trusted with values, because that right is enough to get a token
+ * of helm's service account. Operators that manage Secrets have this right.
+ */
 const mayWriteValues = {
   verb: 'create',
   resource: { ...everything, group: '', version: 'v1', resource: 'secrets', namespace: helmAccount.namespace },
@@ -33,7 +36,10 @@ function isNamedForValues(registry: Registry, namespace: string, name: string): 
   });
 }
 
-/** Labels the records and values that a user with fewer rights than helm writes. Such a user cannot remove the label. */
+/**
+ * Labels a Helm release record or a Secret with chart values as untrusted if its writer has fewer rights than helm.
+ * Such a user cannot remove the label.
+ */
 export function helmInputs(registry: () => Registry, authorizer: () => AuthorizerChain): AdmissionPlugin {
   return {
     name: 'HelmInputs',
@@ -51,8 +57,9 @@ export function helmInputs(registry: () => Registry, authorizer: () => Authorize
 }
 
 /**
- * Returns a list's query so that Balsa's helm finds no untrusted record. helm reads its records by label, and a record can be swapped
- * between the controller's check and that read.
+ * If Balsa's helm lists Secrets or ConfigMaps by label, as it does to read release records, extends the selector to
+ * exclude untrusted ones. The Helm controller checks the records before it runs helm, but a user could replace a record
+ * between that check and helm's read.
  */
 export function withoutUntrustedRecords(
   identity: Identity,

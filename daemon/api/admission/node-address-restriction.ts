@@ -9,7 +9,10 @@ import type { Registry } from '../registry/registry.ts';
 import { type AddressProof, type ClusterAddresses, ownersOf } from './address-owners.ts';
 import { type AdmissionPlugin, refusal } from './admission.ts';
 
-/** Each external address is copied into the status of every Ingress and LoadBalancer Service. */
+/**
+ * The most addresses that a node may report. The limit exists because each external address is copied into the status
+ * of every Ingress and LoadBalancer Service.
+ */
 const maxAddresses = 32;
 
 interface Writer {
@@ -91,7 +94,7 @@ function nodeProblem(node: Node, old: Node, writer: Writer): string | undefined 
 
 function proofsOf(address: string, socket: ClientSocket): Record<AddressProof, boolean> {
   return {
-    // A client that fails verification may still show a certificate, and be authenticated by a token.
+    // `authorized` must be checked, because a client can present an unverified certificate and authenticate with a token instead.
     certificate: socket.authorized && socket.getPeerX509Certificate()?.checkIP(address) !== undefined,
     source: unmappedIp(socket.remoteAddress ?? '') === address,
   };

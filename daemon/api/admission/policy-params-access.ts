@@ -73,7 +73,8 @@ export function policyParamsAccess(registry: () => Registry, authorizer: () => A
       const policies = registry().require(group, 'v1', policiesOf[row.handle.resource]!);
       const kind = paramsOf((await registry().objects.current(policies, policyName))?.object).paramKind;
       const { group: kindGroup, resource } = resourceOf(registry(), kind);
-      // The namespace of a reference does not narrow a cluster-scoped kind, so a RoleBinding must not count for it.
+      // `paramRef.namespace` has no effect for a cluster-scoped kind. Access to such a kind is therefore checked
+      // cluster-wide, so that a RoleBinding in that namespace is not enough.
       const isNamespaced = registry().rows.some(
         ({ handle }) => handle.namespaced && handle.group === kindGroup && handle.resource === resource,
       );

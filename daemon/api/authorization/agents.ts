@@ -5,7 +5,10 @@ import { ingressRules, networkRules, proxierRules } from './default-roles.ts';
 import { ruleAllows } from './policy-rule.ts';
 import { rule } from './rules.ts';
 
-/** The rights of an agent's components, of every release. compat(0.3.0): They are no stored roles, which servers of earlier releases would widen. */
+/**
+ * The rights of the components that run on an agent, whichever release the agent has. compat(0.3.0): The rules are kept in code
+ * and not in stored ClusterRoles, because servers of earlier releases would add their wider default rules to stored roles.
+ */
 const componentRules: Readonly<Record<AgentComponent, readonly PolicyRule[]>> = {
   'kube-proxy': proxierRules,
   coredns: [
@@ -23,7 +26,10 @@ const componentRules: Readonly<Record<AgentComponent, readonly PolicyRule[]>> = 
 const isResource = (resource: AuthorizedResource, plural: string): boolean =>
   resource.group === '' && resource.resource === plural;
 
-/** A selector would reveal fields that the network view leaves out. */
+/**
+ * Whether the request lists or watches all objects, unfiltered. Agents get only reduced pods (the network view), and a
+ * selector would let an agent probe the fields that were left out.
+ */
 const isWholeCollection = (
   verb: string,
   { namespace, name, fieldSelector, labelSelector }: AuthorizedResource,
@@ -39,7 +45,10 @@ function authorizeComponent(component: AgentComponent, attributes: Attributes): 
   return { allowed: true, reason: '' };
 }
 
-/** Decides for an agent's certificates other than the kubelet's, which has the Node authorizer. */
+/**
+ * Authorizes the requests of an agent's proxy, DNS, network and Ingress components. The kubelet's
+ * requests go to the Node authorizer instead.
+ */
 export const agentAuthorizer: Authorizer = {
   authorize(attributes) {
     const component = agentComponentOf(attributes.identity);

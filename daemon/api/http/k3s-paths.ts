@@ -2,6 +2,7 @@
 export const k3sPublicTexts = (tls: { readonly clientCa: string }): ReadonlyMap<string, () => string> =>
   new Map([
     ['/ping', () => 'pong'],
-    // One CA signs the certificates of clients and servers. It is read each time, since it can be rotated.
+    // Balsa has one CA for clients and servers, so the client CA is also the servers' CA. It is read for
+    // each request, because it can be rotated.
     ['/cacerts', () => tls.clientCa],
   ]);

@@ -1,9 +1,15 @@
-/** A thousand writes a second take about a tenth of a core. */
+/**
+ * The pause that one write to a node's connection costs. It allows a thousand writes a second, which
+ * take about a tenth of a core.
+ */
 const msPerWrite = 1;
-/** The most credit that builds up while nothing changes. It lets a few changes in a row go out without a pause. */
+/**
+ * Idle time is saved up as credit, to at most this much, and is subtracted from later pauses. A few changes in a row
+ * can then be sent without a pause.
+ */
 const maxCreditMs = 1000;
 const maxPauseMs = 1000;
-/** A broadcast with more objects is part of a burst, such as a rollout. */
+/** A broadcast with more changed objects than this counts as part of a burst, such as a rollout. */
 const maxLoneObjects = 4;
 
 interface ChangedView {
@@ -11,9 +17,15 @@ interface ChangedView {
   readonly pendingObjects: number;
 }
 
-/** Spaces the broadcasts of the network view. Each costs a write to every node, however little it carries. */
+/**
+ * Computes the pauses between broadcasts of network view changes to the nodes. Each broadcast costs one write to every
+ * node, however few changes it carries, so it is cheaper to let changes accumulate.
+ */
 export class BroadcastPacing {
-  /** The time at which the single changes sent so far have earned back their cost. */
+  /**
+   * The time at which the pauses owed for the small broadcasts so far have elapsed. A time in the past
+   * means that there is credit.
+   */
   #paidAt = Number.NEGATIVE_INFINITY;
 
   /** Returns the least time from a broadcast that begins `now` to the next. */
@@ -24,7 +36,7 @@ export class BroadcastPacing {
       objects += view.pendingObjects;
       watchers += view.watchers;
     }
-    // A burst takes no credit, so that the first changes after it are sent at once.
+    // A burst always gets the full pause and uses up no credit, so that the first small changes after the burst are sent at once.
     if (objects > maxLoneObjects) return Math.min(connections * msPerWrite, maxPauseMs);
     const costMs = Math.min(watchers, connections) * msPerWrite;
     this.#paidAt = Math.min(Math.max(this.#paidAt, now - maxCreditMs) + costMs, now + maxPauseMs);

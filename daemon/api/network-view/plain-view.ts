@@ -1,4 +1,5 @@
-// The network view as an ordinary JSON list and watch. compat(0.2.0): An agent gets it for pods when it does not ask for frames, as before 0.3.0.
+// Serves the network view as an ordinary JSON list and watch. compat(0.2.0): Agents before 0.3.0 do not ask for the
+// view's own wire format, so their lists and watches of pods are answered this way.
 import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
 import { apiVersionOf, listKindOf } from '../../apimachinery/resource.ts';
 import { nextTurn } from '../../lib/time-slices.ts';
@@ -68,7 +69,10 @@ export async function servePlainList(
   });
 }
 
-/** A pod enters the view when it is bound to a node. Informers take its MODIFIED event as an addition. */
+/**
+ * Encodes a batch of watch events, without the objects that the view leaves out. A pod enters the view only when it is
+ * bound to a node, so its first event may be MODIFIED. Informers treat that event as an addition.
+ */
 function framesOf(batch: WatchBatch): WatchFrames {
   const known = batch.encoded.get(formKey);
   if (known !== undefined) return known;

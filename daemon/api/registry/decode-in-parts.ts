@@ -1,4 +1,5 @@
-// Decodes what another server has written, and takes each part whose text is unchanged from the previous version.
+// Decodes an object that another server has stored, part by part: each entry of `managedFields`, the spec and the
+// status. If a part's JSON is the same as in the object's previous version, the already decoded part is reused.
 import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { schemaNameOf } from '../../apimachinery/codec/schema.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
@@ -13,11 +14,11 @@ const metadataSchema = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 const entrySchema = 'io.k8s.apimachinery.pkg.apis.meta.v1.ManagedFieldsEntry';
 const entriesStart = ',"managedFields":[';
 
-/** Returns undefined unless the text is valid, and this release's decoder would leave its value as it is. */
+/** Parses JSON text. Returns undefined if the text is invalid, or if this release's decoder would change the parsed value. */
 function parseInPresentForm(schema: string, text: ByteText): JsonObject | undefined {
   try {
     const value = JSON.parse(readByteText(text)) as JsonObject;
-    // The decoder would only copy the set of fields, which is most of an entry.
+    // `fieldsV1` is left out of the check: it is most of a managedFields entry, and the decoder would copy it unchanged.
     const checked = schema === entrySchema && isObject(value['fieldsV1']) ? { ...value, fieldsV1: undefined } : value;
     return equalJson(decodeObject(schema, checked).object, checked) ? value : undefined;
   } catch (error) {
@@ -48,7 +49,10 @@ class PartReader {
     return true;
   }
 
-  /** Reads the next object. `candidate`: the part of the previous version that it may equal. */
+  /**
+   * Reads the next JSON object. `candidate` is the corresponding part of the previous version, and is
+   * returned if the text is unchanged.
+   */
   read(schema: string, candidate: unknown): unknown {
     const text = this.#text;
     const start = this.position;
@@ -82,7 +86,8 @@ function readParts(handle: Resource, text: ByteText, previous?: PreviousVersion)
   while (reader.skip(','));
   if (entries.includes(undefined) || !reader.skip(']')) return undefined;
 
-  // If the entries were those of a nested object, this text is no JSON.
+  // If the `managedFields` found above belong to a nested object and not to the top-level metadata, the text built here
+  // is invalid JSON, and the function returns undefined.
   const metadataEnd = endOfObject(text, reader.position, 1);
   const metadata = parseInPresentForm(metadataSchema, `${beforeEntries}]${text.slice(reader.position, metadataEnd)}`);
   if (metadata === undefined) return undefined;
@@ -103,8 +108,8 @@ function readParts(handle: Resource, text: ByteText, previous?: PreviousVersion)
 }
 
 /**
- * `earlier`: any earlier version of the object. Returns undefined for a value that has to be decoded whole: it may be damaged, or of
- * another release.
+ * Decodes a stored value, and reuses the unchanged parts of `earlier`, which may be any earlier version of the object. Returns
+ * undefined if the caller must decode the value as a whole, for example because it is damaged or was written by another release.
  */
 export function decodeInParts(
   row: ResourceDescriptor,

@@ -1,11 +1,15 @@
-// Encodes an object part by part, and copies the text of each part that it shares with its previous version.
+// Encodes an object as JSON part by part. For a part that the object shares with its previous version, such as an
+// unchanged spec, the JSON text is copied from that version and not encoded again.
 import type { JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import { type ByteText, byteText } from '../codec/byte-text.ts';
 
 /** An object's parts are the entries of its managed fields, and then its other top-level fields, such as `spec`. */
 export interface TextLayout {
-  /** The start and the end of each part. They count from the text's end, because the resource version is spliced in before them. */
+  /**
+   * The start and the end of each part, as negative offsets from the end of the text. They stay valid when the
+   * resourceVersion is later inserted into the metadata, before the parts.
+   */
   readonly offsets: readonly number[];
   /** True if the spec is the same JavaScript object as in the previous version. */
   readonly keepsSpec: boolean;
@@ -20,7 +24,10 @@ export interface PreviousVersion extends LaidOutText {
   readonly object: KubernetesObject;
 }
 
-/** This text cannot occur elsewhere in the metadata: labels and annotations hold strings, and a quote within a string is escaped. */
+/**
+ * Marks where the entries of `managedFields` are inserted into the metadata's JSON. This text cannot occur elsewhere in
+ * the metadata: labels and annotations hold strings, and a quote within a string is escaped.
+ */
 const placeholder = '"managedFields":0';
 
 const bodyFieldsOf = (object: JsonObject): string[] =>

@@ -1,6 +1,6 @@
-// The API identities of an agent's proxy, DNS, network and Ingress. Their certificates have the subjects that all
-// releases issue and accept, and name the node in the organizational unit. A server reads each as a user of that node,
-// to whom no role of the subject applies.
+// The API identities of an agent's proxy, DNS, network and Ingress components. Their certificates have the same
+// subjects in all releases, and name the node in the organizational unit. A server maps each certificate to the user
+// `system:balsa-agent:<node>:<component>`, so the RBAC roles that are bound to the certificate's subject do not apply.
 import type { Identity } from '../identity.ts';
 
 const serviceAccount = (name: string): Identity => ({
@@ -8,7 +8,7 @@ const serviceAccount = (name: string): Identity => ({
   groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system'],
 });
 
-/** The subjects of an agent's certificates beside the kubelet's, by the name of the certificate. */
+/** The subjects of an agent's certificates, by the name of the certificate. The kubelet's certificate is not listed. */
 export const agentSubjects = {
   'kube-proxy': { name: 'system:kube-proxy', groups: [] },
   coredns: serviceAccount('coredns'),
@@ -38,7 +38,10 @@ export function agentComponentOf({ name, groups }: Identity): AgentComponent | u
   return components.find((component) => name.endsWith(`:${component}`));
 }
 
-/** The user for priority and fairness. An agent's component keeps the FlowSchema of its certificate's subject. */
+/**
+ * Returns the user by which API Priority and Fairness classifies a request. For an agent's component this is the
+ * subject of its certificate, so that the FlowSchemas for that subject still match.
+ */
 export function flowUserOf(identity: Identity): Identity {
   const component = agentComponentOf(identity);
   if (component === undefined) return identity;

@@ -12,14 +12,23 @@ import { originOf } from '../../transport/http/proxy-environment.ts';
 export const defaultJoinPort = 6441;
 /** The join port is tried too when the API's port has been silent for this long. */
 const nextPortMs = 1000;
-/** A firewall may drop the join port, and that must not keep a node from the next server for long. */
+/**
+ * The connect timeout for the join port. A firewall may drop packets to that port, which must not delay the node's
+ * attempt at the next server for long.
+ */
 const joinPortTimeoutMs = 10_000;
 
 export interface JoinAddress {
   readonly host: string;
-  /** The join port. Without `apiPort`, it may be the API's. */
+  /**
+   * The port of the join API. If `apiPort` is not set, only this port is tried, and it may be the
+   * Kubernetes API's port, which serves joins too.
+   */
   readonly port: number;
-  /** The API's port, which is tried first. compat(0.3.0): Servers of 0.3.0 and earlier take no joins there. */
+  /**
+   * The Kubernetes API's port, which serves joins too and is tried first. compat(0.3.0): Servers of 0.3.0 and earlier
+   * accept joins only on the join port.
+   */
   readonly apiPort?: number;
 }
 
@@ -29,7 +38,10 @@ export function joinAddressOf(apiUrl: string, joinPort = defaultJoinPort): JoinA
   return isBalanced(apiUrl) ? { host, port } : { host, port: joinPort, apiPort: port };
 }
 
-/** Reads the value of `--join`. An https:// URL is that of the API, as in a kubeconfig or K3S_URL. A default port stands for both. */
+/**
+ * Parses the value of `--join`. An https:// URL is the Kubernetes API's, as in a kubeconfig or K3S_URL. If
+ * `host[:port]` has no port, the default join port or the default API port, both default ports are tried.
+ */
 export function parseJoinAddress(text: string): JoinAddress {
   if (text.startsWith('https://') && URL.canParse(text)) return joinAddressOf(text);
   const url = `balsa://${text}`;
@@ -40,7 +52,7 @@ export function parseJoinAddress(text: string): JoinAddress {
   return isDefault ? { host, port: defaultJoinPort, apiPort: defaultApiPort } : { host, port };
 }
 
-/** The URL of the Kubernetes API, if that is at this address too. */
+/** Returns the URL that the Kubernetes API would have at this join address. The API may not be served there. */
 export const apiUrlOf = ({ host, port, apiPort = port }: JoinAddress): string => httpsUrl(host, apiPort);
 
 /** Whether the address is this server's own. The port must match too, because another port of this host may be a load balancer's. */
@@ -61,7 +73,10 @@ export const dateCodes: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT
 const isAboutCertificate = ({ code = '' }: NodeJS.ErrnoException): boolean =>
   unknownCaCodes.has(code) || dateCodes.has(code);
 
-/** Connects to whichever of the address's ports has the join API. Rejects with a certificate's fault, or else the join port's error. */
+/**
+ * Connects to the join API on the address's API port or join port, whichever succeeds first. If both fail, rejects with
+ * a certificate error if there was one, and otherwise with the join port's error.
+ */
 export async function dialJoinApi(
   { host, port, apiPort = port }: JoinAddress,
   tls: ConnectionOptions,
@@ -78,7 +93,8 @@ export async function dialJoinApi(
   const decided = new AbortController();
   const ended = AbortSignal.any([decided.signal, ...(signal ? [signal] : [])]);
   const atApiPort = dialTls({ ...options, port: apiPort }, timeoutMs, ended).then((socket) => {
-    // Node checks no name for a caller that has no CA yet.
+    // If the caller has no CA yet, Node.js does not check the server's name. The name is checked here, to tell the join
+    // API from another service on the API port.
     const otherName = checkServerIdentity(controlServerName, socket.getPeerCertificate());
     if (otherName === undefined) return socket;
     socket.destroySoon();

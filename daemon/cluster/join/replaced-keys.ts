@@ -4,8 +4,9 @@ import { timeInName } from '../backup/snapshot-directory.ts';
 import { readOptional, writeSecretFile } from '../pki/pki.ts';
 
 /**
- * Copies to `replaced-<time>` the keys and certificates that `files` are about to overwrite in `pki/`. A data directory without a store
- * counts as new, but it may hold the administrator's CA, or the keys of a cluster whose store is on a disk that is not mounted.
+ * Saves a copy, in `replaced-<time>`, of the keys and certificates in `pki/` that `files` are about to overwrite. A
+ * data directory without a store counts as new, but its keys may still matter: they may be a CA that the administrator
+ * supplied, or belong to a cluster whose store is on a disk that is not mounted.
  */
 export function keepReplacedKeys(
   dataDir: string,

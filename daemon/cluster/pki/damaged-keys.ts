@@ -34,7 +34,10 @@ export function isSignedByOneOf(bundle: string, pem: string): boolean {
   }
 }
 
-/** Call it before a pair of the cluster's key files is created. Throws unless this is a first start, and neither file exists. */
+/**
+ * Call this before generating a pair of the cluster's key files, so that lost keys are not silently replaced. Throws
+ * unless this is the server's first start and neither file exists.
+ */
 export function refuseLostKeys(dataDir: string, files: readonly string[]): void {
   const missing = files.filter((file) => !existsSync(file));
   if (missing.length < files.length)
@@ -46,7 +49,10 @@ export function refuseLostKeys(dataDir: string, files: readonly string[]): void 
     );
 }
 
-/** `files`: the paths of the pair. `commonName`: that of the CA which Balsa would make. */
+/**
+ * Throws if a CA's certificate or key is damaged. `files` has their paths. `commonName` is the name that Balsa gives
+ * this CA when it generates it. The self-signature is checked only for a CA of that name.
+ */
 export function refuseDamagedCa(pair: KeyPair, files: KeyPair, commonName: string): void {
   if (!isWholePair(pair)) throw new Error(`${files.cert} or ${files.key} is damaged, or of another CA: ${advice}`);
   const ca = new X509Certificate(pair.cert);
@@ -75,7 +81,11 @@ export const retiredCasFile = 'ca-retired.pub';
 export const publicKeyOf = ({ publicKey }: X509Certificate): string =>
   String(publicKey.export({ type: 'spki', format: 'pem' }));
 
-/** Refuses a retired CA beside a current cluster CA. All CAs go back together in the restore of an older snapshot. */
+/**
+ * Throws if one of the CAs was retired by a rotation but the main cluster CA (`ca`) was not, which means
+ * that an outdated file was put back. If `ca` is retired too, nothing is refused, because restoring an
+ * older snapshot brings back all the old CAs together.
+ */
 export function refuseRetiredCa(directory: string, cas: Readonly<Record<string, KeyPair>>, retired: string): void {
   const names = Object.keys(cas).filter((name) => retired.includes(publicKeyOf(new X509Certificate(cas[name]!.cert))));
   if (names.length > 0 && !names.includes('ca'))

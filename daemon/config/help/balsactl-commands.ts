@@ -1,4 +1,7 @@
-/** The commands of balsactl by task, each with its line of `balsactl --help`. balsad uses the names to redirect its user. */
+/**
+ * The commands of balsactl by task, each with its line of `balsactl --help`. If a user types one of these commands
+ * after `balsad`, balsad suggests balsactl.
+ */
 export const balsactlCommands: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'Find out what is wrong': {
     status: 'show whether the cluster and its pods are healthy',

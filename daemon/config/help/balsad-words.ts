@@ -31,7 +31,7 @@ export function resolveBalsadWords(program: Command, words: readonly string[]): 
       name,
       program.commands.map((each) => each.name()),
     );
-  // A stray word may be a token whose flag was forgotten.
+  // The word is printed only if it looks like a command name, because it may be a secret token whose flag the user forgot.
   const shown = /^[a-z-]{1,20}$/.test(name) ? ` '${name}'` : '';
   return program.error(`error: unknown command${shown}\nhint: ${hint}`);
 }

@@ -2,7 +2,7 @@ import type { Command, Help } from 'commander';
 import { nodeOptionSections } from './node-options.ts';
 import { type Example, formatPage } from './page.ts';
 
-/** By the name of the command. */
+/** The examples in balsad's help, keyed by the name of the command. */
 export const balsadExamples: Readonly<Record<string, readonly Example[]>> = {
   balsad: [
     ['Start a cluster on this machine', 'sudo balsad'],

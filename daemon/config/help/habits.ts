@@ -1,6 +1,6 @@
 // Commands that people type from habit, mostly kubectl's and k3s's, and the way to do the same with Balsa.
 
-/** The commands of kubectl that balsactl leaves to it. */
+/** The kubectl commands that balsactl does not have. A user who types one is told to use kubectl. */
 export const kubectlOnly: readonly string[] = [
   ...['alpha', 'api-resources', 'api-versions', 'auth', 'autoscale', 'cp', 'create', 'debug', 'diff', 'expose'],
   ...['kuberc', 'kustomize', 'patch', 'proxy', 'replace', 'set', 'taint', 'wait'],
@@ -65,7 +65,10 @@ const habits: readonly (readonly [typed: RegExp, hint: string])[] = [
   [/^reset /, "use balsad --clean, which deletes this node's data and volumes"],
 ];
 
-/** Returns what to run instead of a command that does not exist. Arguments are not repeated, since they may be secrets. */
+/**
+ * Returns what to run instead of a command that does not exist. The hint does not quote the user's
+ * arguments, because they may be secrets.
+ */
 export function habitHint(words: readonly string[]): string | undefined {
   const line = `${words.join(' ')} `;
   const ofKubectl = kubectlOnly.find((command) => line.startsWith(`${command} `));

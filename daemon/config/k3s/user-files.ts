@@ -1,4 +1,5 @@
-// Lists k3s's own files in its data directory. Whatever else is there is a user's.
+// Finds the files that users have added to k3s's data directory. `rows` lists the files that k3s creates
+// itself, and any other file is a user's.
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -9,7 +10,7 @@ interface Row {
   /** Matches the file's path, relative to k3s's data directory. */
   readonly path: RegExp;
   readonly when?: (file: string) => boolean;
-  /** The remedy, if the file is not taken over. `$1` is the group of `path`. */
+  /** The advice to show if the file is not copied. `$1` stands for the first capture group of `path`. */
   readonly reason?: string;
   /** Where `balsactl install` copies the file, relative to Balsa's data directory. */
   readonly copyTo?: string;
@@ -42,7 +43,7 @@ const copied = (folder: string) => ({
 const dropIn = /^agent\/etc\/containerd\/config(?:-v3)?\.toml\.d\/(.+\.toml)$/;
 const intoDropIn = "put your own settings into a file of containerd/config.toml.d in Balsa's data directory";
 
-/** The directories whose entries are judged one by one. */
+/** The directories whose entries are each matched against `rows`. Any other directory is matched as a whole. */
 const opened = [
   /^(data(\/cni)?|server(\/(tls|etc|cred))?|server\/(manifests|static)(\/.+)?)$/,
   /^agent(\/(images|pod-manifests|etc(\/(cni(\/net\.d)?|flannel|kubelet\.conf\.d|containerd(\/.+)?))?))?$/,
@@ -112,7 +113,7 @@ const rows: readonly Row[] = [
   { path: /^agent\/((client|server|serving)-.*\.(crt|key)|.*\.kubeconfig|node-password\.txt)$/ },
   { path: /^agent\/(containerd|cri-dockerd|kubelet|strongswan)$/ },
 
-  // k3s's plugins are links to one program.
+  // The CNI plugins that k3s ships are all symlinks to one binary named `cni`.
   { path: /^data\/cni\//, when: (file) => basename(realpathSync(file)) === 'cni' },
   {
     path: /^data\/cni\/.*$/,

@@ -6,7 +6,10 @@ import type { ControllerContext } from '../controller-context.ts';
 
 const maxDelayMs = 10_000;
 
-/** Spares a saturated server the work on objects that the namespace controller is about to delete. */
+/**
+ * Lets controllers on an overloaded server postpone work on objects in a terminating namespace, which
+ * are about to be deleted anyway.
+ */
 export class DeletedNamespaces {
   readonly #namespaces: Informer<KubernetesObject>;
 
@@ -14,7 +17,10 @@ export class DeletedNamespaces {
     this.#namespaces = context.informer(namespaces);
   }
 
-  /** As `WorkQueue.postpone`, if `namespace` is being deleted. The work is not dropped: a finalizer may hold the namespace for days. */
+  /**
+   * Returns true if the key was queued again for later, which happens only if `namespace` is being deleted and the
+   * server is overloaded. The work is delayed and not dropped, because a finalizer may keep the namespace for days.
+   */
   postpone(queue: WorkQueue, key: string, namespace = ''): boolean {
     const isDeleted = this.#namespaces.lister.get(namespace)?.metadata?.deletionTimestamp !== undefined;
     return isDeleted && queue.postpone(key, maxDelayMs);

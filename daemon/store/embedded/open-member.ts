@@ -9,7 +9,7 @@ import { readPosition } from './position-file.ts';
 
 export interface MemberOptions {
   readonly dataDir: string;
-  /** This member has run before, so its store is never created. */
+  /** If true, this member has run before, so a missing store is an error and is not created. */
   readonly mustExist?: boolean;
   readonly positionFile?: string;
   readonly quotaBytes?: number;
@@ -21,7 +21,7 @@ export interface OpenMember {
   readonly identity: Identity;
 }
 
-/** The C library's words for EIO, ELOOP, EBADMSG and EUCLEAN, which is all that RocksDB passes on. */
+/** Matches the C library's messages for EIO, ELOOP, EBADMSG and EUCLEAN. RocksDB passes on only the message, not the error code. */
 const unreadable = /Input\/output error|Too many levels of symbolic links|Bad message|Structure needs cleaning/;
 
 function refuseOlderCopy({ dataDir, positionFile }: MemberOptions, { native, identity }: OpenMember): void {
@@ -39,7 +39,8 @@ function open(options: MemberOptions, newIdentity: () => Identity): OpenMember {
   const { dataDir, mustExist, quotaBytes, logger } = options;
   const known = loadIdentity(dataDir, logger);
   const identity = known ?? newIdentity();
-  // The identity is saved after the database is created, so it proves that there was one.
+  // The identity file is saved after the database is created. So if that file exists, a missing database
+  // was lost and must not be created again.
   const create = known === undefined && mustExist !== true;
   const native = openStore(join(dataDir, 'db'), { create, ...(quotaBytes !== undefined && { quotaBytes }) });
   try {
@@ -56,7 +57,10 @@ function open(options: MemberOptions, newIdentity: () => Identity): OpenMember {
   }
 }
 
-/** `newIdentity` is for the first start. The error for a damaged store says how to recover. */
+/**
+ * Opens the member's database. `newIdentity` is called only if no identity is saved yet. The error for a
+ * damaged store says how to recover.
+ */
 export function openMember(options: MemberOptions, newIdentity: () => Identity): OpenMember {
   try {
     return open(options, newIdentity);

@@ -1,5 +1,6 @@
-// Records outside a store how far its log has come, so that an older copy of the whole store is noticed.
-// The file is written after the log and never synced: it may be behind, and is never ahead.
+// Records the Raft term and commit index in a file outside the store's directory, to detect that the
+// whole store was replaced by an older copy. The file is written after the Raft log and is never
+// fsynced, so it may be behind the log but is never ahead of it.
 import { constants, existsSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -19,7 +20,10 @@ interface MemberIds {
   readonly memberId: number;
 }
 
-/** The line is written twice, which shows damage. Its length is fixed, so that it is overwritten in place, also on a full disk. */
+/**
+ * The line is written twice, so that a reader can detect damage by comparing the copies. The text has a fixed length,
+ * so that the file can be overwritten in place even on a full disk.
+ */
 const textOf = ({ clusterId, memberId }: MemberIds, { term, commit }: Position): string =>
   `${`${clusterId} ${memberId} ${term} ${commit}`.padEnd(79)}\n`.repeat(2);
 
