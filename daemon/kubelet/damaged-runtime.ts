@@ -12,7 +12,10 @@ import type { ContainerRuntime } from './runtime.ts';
 /** How long damage stays reported. That is longer than a pod's back-off, so that the report ends only when no pod fails any more. */
 const reportedForMs = 6 * 60_000;
 
-/** containerd's errors quote a pod's own text, with which its author must not be able to fake damage. */
+/**
+ * Whether the signs of damage in an error may come from the pod's spec. containerd quotes the spec in its errors, and a
+ * pod's author must not be able to fake damage that way.
+ */
 const mayQuotePod = (error: unknown, request: unknown): boolean =>
   messagePatterns.runtime.badPodSpec.test(errorMessage(error)) ||
   messagePatterns.runtime.damagedFiles.test(
@@ -25,7 +28,10 @@ export function describeDamage(error: unknown, root: string): string | undefined
   return sign && `containerd's files seem damaged (${sign}). ${damagedRootRemedy(root)}`;
 }
 
-/** Makes the logger's component unhealthy while sandboxes or containers keep failing in that way. */
+/**
+ * Wraps the runtime, and makes the logger's component unhealthy while the creation of sandboxes or containers keeps
+ * failing with errors that show damaged files.
+ */
 export function reportingDamage(runtime: ContainerRuntime, root: string, logger: Logger): ContainerRuntime {
   const reporting = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     let last: { readonly damage: string; readonly at: number; readonly isRepeated: boolean } | undefined;

@@ -1,6 +1,9 @@
 // Builds the arguments of a program from text that users choose.
 
-/** A list is one argument for each item. The result of `argv` is inserted as it is, options included. */
+/**
+ * A value in an `argv` template. Each item of a list becomes one argument. A list that `argv` has built is inserted
+ * unchecked, so it may contain options.
+ */
 type Value = string | number | readonly string[];
 
 const built = new WeakSet<readonly string[]>();
@@ -14,9 +17,10 @@ function checked(value: string | number, beginsArgument: boolean): string {
 }
 
 /**
- * A template tag: argv`-t ${type} --size=${bytes} ${paths}`. Only the template's own text separates arguments and names options.
- * A value stays within its argument, whatever it holds, and throws if it would begin one with "-". `--` alone is not enough, because
- * programs such as `mount` pass their operands on to helpers without it.
+ * A template tag: argv`-t ${type} --size=${bytes} ${paths}`. Only the template's own text separates arguments and names
+ * options. An inserted value is never split, whatever it contains. The tag throws if a value would make an argument
+ * begin with "-". Putting `--` before the values is not enough, because programs such as `mount` pass their operands on
+ * to helpers without the `--`.
  */
 export function argv(template: TemplateStringsArray, ...values: readonly Value[]): readonly string[] {
   const args: string[] = [];

@@ -7,7 +7,10 @@ export const balancedUrl = (balancer: string, serverIp: string): string =>
 
 export const isBalanced = (url: string): boolean => url.includes('/?server=');
 
-/** The TLS options that choose the URL's server and verify it, so the load balancer needs no `--tls-san`. None for another URL. */
+/**
+ * Returns the TLS options for a `balancedUrl`: the SNI name selects the server, and the certificate is checked against
+ * that server's IP address. So the load balancer's address needs no `--tls-san`. Returns no options for any other URL.
+ */
 export function balancedTls(
   url: string,
   check = checkServerIdentity,

@@ -1,4 +1,4 @@
-// Finds out whether a disk is read-only, failing, slow or hung, by a small write through to it.
+// Finds out whether a disk is read-only, failing, slow or hung, by making a small synchronous write to it.
 import { constants, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { argv } from './argv.ts';
@@ -29,7 +29,10 @@ export const faultOfError = (error: unknown): string | undefined =>
 
 export const writeCheckFileIn = (directory: string): string => join(directory, 'write-check');
 
-/** Overwrites one block in place, which does not wait for other programs' writes in the journal. A hung disk holds one thread of the pool. */
+/**
+ * Overwrites one block of the test file in place, so the write does not wait for other programs' writes in the file
+ * system's journal. If the disk hangs, the call occupies one of Node.js's I/O threads.
+ */
 export const writeBlock = (directory: string): Promise<void> =>
   writeFile(writeCheckFileIn(directory), Buffer.alloc(4096), {
     flag: constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC,
@@ -51,16 +54,19 @@ export async function writeBlockIsolated(directory: string): Promise<void> {
   ]);
 }
 
-/** Tests a user's directory by setting its timestamp, because it may be on a share and must get no test file. */
+/**
+ * Tests the disk of a user's directory by updating the directory's timestamp. No test file is written, because the
+ * directory may be on a network share.
+ */
 export async function writeTimestamp(directory: string): Promise<void> {
-  // The suffix makes the call fail on anything but a directory. A user who may patch the Node chooses the path, and
-  // could name a device.
+  // The suffix "/." makes the calls fail on anything but a directory. A user who may patch the Node chooses the path,
+  // and could name a device.
   const onlyDirectory = `${directory}/.`;
   await run('touch', argv`-c -- ${onlyDirectory}`);
   await run('sync', argv`-- ${onlyDirectory}`);
 }
 
-/** Counts only the time in which this thread waits, so that a busy thread is not taken for a slow disk. */
+/** A clock that advances only while the event loop is idle, so that a busy event loop is not mistaken for a slow disk. */
 const idleMs = (): number => performance.nodeTiming.idleTime;
 
 export class DiskHealth {
@@ -86,7 +92,10 @@ export class DiskHealth {
     );
   }
 
-  /** Call it every few seconds. It starts a write if one is due, and at each call while the disk is suspect. */
+  /**
+   * Call this every few seconds. It starts a test write every `intervalMs`, or at every call if the last write was slow
+   * or showed a fault.
+   */
   check(): void {
     const isSuspect = this.#slowWrites > 0 || this.#errorFault !== undefined;
     if (this.#isWriting || (!isSuspect && this.#now() - this.#startedAt < intervalMs)) return;

@@ -1,8 +1,8 @@
 const lingerMs = 1000;
 
 /**
- * Ends a command that is done, once its output is written. grpc-js cannot abort a connection that a silent host has left half made,
- * and that would keep the process for minutes.
+ * Exits the process of a finished command, once its output is flushed. grpc-js cannot abort a connection attempt to a
+ * host that does not answer, and such an attempt would keep the process alive for minutes.
  */
 export function exitSoon(): void {
   setTimeout(() => process.stdout.write('', () => process.stderr.write('', () => process.exit())), lingerMs).unref();

@@ -1,6 +1,9 @@
 import { BlockList, isIP } from 'node:net';
 
-/** This host's, link-local (where clouds serve credentials) and multicast ranges. IPv4 blocks cover their mapped forms too. */
+/**
+ * The unspecified, loopback, link-local (where clouds serve credentials), multicast and broadcast addresses. An IPv4
+ * block also matches its IPv4-mapped IPv6 form.
+ */
 const notGlobal = new BlockList();
 const ipv4Blocks = { '0.0.0.0': 8, '127.0.0.0': 8, '169.254.0.0': 16, '224.0.0.0': 4, '255.255.255.255': 32 };
 for (const [network, bits] of Object.entries(ipv4Blocks)) notGlobal.addSubnet(network, bits, 'ipv4');

@@ -12,7 +12,7 @@ interface Schedule {
   readonly signal?: AbortSignal;
   /** Whether a pause keeps the process alive. Default: yes. */
   readonly ref?: boolean;
-  /** Makes the pauses instead of Node's timer, so `signal` and `ref` have no effect. */
+  /** Replaces Node's timer for the pauses. If it is set, `signal` and `ref` have no effect. */
   readonly sleep?: (ms: number) => Promise<unknown>;
 }
 

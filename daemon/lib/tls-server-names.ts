@@ -13,7 +13,10 @@ export const defaultApiPort = 6443;
 /** A server's own IP address as a DNS label. */
 export const serverLabel = (ip: string): string => `ip-${ip.replace(/[.:]/g, '-')}`;
 
-/** No host has a name below `.invalid`, so no client of the Kubernetes API sends one. No certificate has these names either. */
+/**
+ * Returns the SNI name that selects a service, and optionally a server. No real host has a name under `.invalid`, so an
+ * ordinary client of the Kubernetes API never sends such a name. No certificate contains these names either.
+ */
 export const serverNameFor = (service: PortService, serverIp?: string): string =>
   `${serverIp === undefined ? '' : `${serverLabel(serverIp)}.`}${service}.balsa.invalid`;
 

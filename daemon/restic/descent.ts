@@ -1,4 +1,6 @@
-// The order of a repository's backups, and the cluster that each descends from. compat(0.3.0): Clocks decide only for backups of release 0.3.0.
+// Orders a repository's backups by sequence number, and traces them through the cluster's incarnations: each restore of
+// the cluster begins a new incarnation. compat(0.3.0): Backups of release 0.3.0 have no sequence number, and only they
+// are ordered by time.
 import { groupBy } from '../lib/group-by.ts';
 import type { Backup, BackupFacts } from './backups.ts';
 
@@ -17,8 +19,9 @@ const firstSequenceIn = (backups: readonly Backup[], { incarnation }: BackupFact
   backups.find((backup) => backup.incarnation === incarnation && backup.firstSequence !== undefined)?.firstSequence;
 
 /**
- * The facts that place a new backup after `backups`. For a snapshot or an incarnation's first backup, those must be all of the cluster's.
- * Otherwise the volume's own and the cluster's snapshots will do, which are far fewer.
+ * Returns the sequence tags that order a new backup after `backups`. For a snapshot of the cluster, or for the first
+ * backup since the cluster was created or restored, `backups` must be all of the cluster's. Otherwise the volume's own
+ * backups and the cluster's snapshots are enough, and are far fewer.
  */
 export function placeAfter(
   backups: readonly Backup[],
@@ -28,13 +31,17 @@ export function placeAfter(
   return { sequence, firstSequence: firstSequenceIn(backups, facts) ?? sequence };
 }
 
-/** Whether `placeAfter` needs no more than these backups of a volume and snapshots of its cluster. */
+/**
+ * Whether one of `backups` has the first sequence number of the present incarnation. If so, `placeAfter` needs only the
+ * volume's backups and the cluster's snapshots, and not a list of all backups.
+ */
 export const knowsIncarnation = (backups: readonly Backup[], facts: BackupFacts): boolean =>
   firstSequenceIn(backups, facts) !== undefined;
 
 /**
- * Sorts by sequence number. A backup without one goes before the numbered backups only if it is dated after all of them, as after a
- * rollback, and last if it is dated in the future.
+ * Sorts backups newest first, by sequence number. A backup without a number is placed by its time: it precedes all
+ * numbered backups only if it is dated after all of them, as after a rollback to an earlier release. It goes last if it
+ * is dated in the future.
  */
 export function newestFirst(backups: readonly Backup[], now: number): Backup[] {
   const byTime = backups.toSorted((a, b) => b.time.getTime() - a.time.getTime());
@@ -51,8 +58,9 @@ export function newestFirst(backups: readonly Backup[], now: number): Backup[] {
 }
 
 /**
- * The backups of an incarnation, and of those that it was restored from: each is the one that wrote last before the next began. A trial
- * restore that its original outlived is none of them. `backups` are one cluster's, newest first.
+ * Returns the backups of an incarnation (a cluster's life from one restore to the next) and of its ancestors. An
+ * incarnation's parent is the one that wrote the last backup before it began. So a trial restore is no ancestor if the
+ * real cluster wrote a backup after the trial had ended. `backups` are those of one cluster, newest first.
  */
 export function descentOf(backups: readonly Backup[], incarnation: string | undefined): Backup[] {
   const own = backups.filter((backup) => backup.incarnation === incarnation);
@@ -62,13 +70,19 @@ export function descentOf(backups: readonly Backup[], incarnation: string | unde
   return earlier[0] === undefined ? own : [...own, ...descentOf(earlier, earlier[0].incarnation)];
 }
 
-/** The backups that share a moment with `backup`: those of the other claims of its pods. */
+/**
+ * Returns the backups of the other volumes in `backup`'s group: the claims of the same pods, which one operation has
+ * backed up together.
+ */
 export const takenWith = <T extends Backup>(backups: readonly T[], backup: Backup): T[] =>
   backup.group === undefined
     ? []
     : backups.filter(({ operation, volume }) => operation === backup.operation && volume !== backup.volume);
 
-/** The backups whose files are of one moment, together with a backup of each other claim of their pods. */
+/**
+ * Returns the consistent backups: those that are not tagged `Live`, so that all their files show the same point in time. If the
+ * claims of a pod were backed up as a group, a backup counts only if `backups` has such a backup of every volume in the group.
+ */
 export function consistentBackups(backups: readonly Backup[]): Set<Backup> {
   const steady = backups.filter(({ consistency }) => consistency !== 'Live');
   const operations = groupBy(steady, ({ operation }) => operation);

@@ -33,7 +33,10 @@ export interface GatewayAccess {
   readonly node: string;
   /** The volume's repository, with the storage's credentials. */
   readonly repository: Repository;
-  /** The beginning of the ID of the node's key. The other keys would let the node guess at the user's password. */
+  /**
+   * The first digits of the ID of the node's restic key. The gateway hides all other key files, because with them the
+   * node could try to crack the user's password offline.
+   */
   readonly keyId: string;
   /** The folders to which files may be added. */
   readonly writable: readonly string[];
@@ -61,14 +64,17 @@ interface GatewayRequest {
 const mebibyte = 1 << 20;
 /** restic's largest pack has 128 MiB, and may end with a large blob. */
 const maxFileBytes = 192 * mebibyte;
-/** A read counts as one pack of the default size. */
+/** The bytes that a read counts against `maxBytesInFlight`: the default size of a restic pack file. */
 const readBytes = 16 * mebibyte;
 const maxBytesInFlight = { ofNode: 256 * mebibyte, inAll: 1024 * mebibyte };
 const maxRequestsOfNode = 64;
 const admissionPollMs = 50;
 const rememberedSnapshots = 256;
 const pathPattern = /^(?:config|(data|index|keys|locks|snapshots)\/([0-9a-f]{64})?)$/;
-/** The causes that restic need not retry. Programs and servers give them only as text. */
+/**
+ * Matches the errors of a full storage, which programs and servers report only as text. The gateway answers them with
+ * 507, so that restic does not retry.
+ */
 const isFull = /No space left|ENOSPC|[Qq]uota exceeded|answers 507/;
 
 class Refusal extends Error {
@@ -145,9 +151,12 @@ export class BackupGateway {
   readonly #options: GatewayOptions;
   /** The requests that run or wait. */
   readonly #requests = new Set<{ readonly node: string; bytes: number }>();
-  /** restic removes a snapshot of its own to change a tag, or because it lacks files. */
+  /**
+   * The snapshot files that nodes have just added, as `<token> <path>`. The same token may delete them again, because a
+   * backup job removes its new snapshot when it changes a tag, or when the snapshot lacks files.
+   */
   #newSnapshots: string[] = [];
-  /** The last storage is reused, because it keeps what it has found out, such as a bucket's region. */
+  /** The most recently used storage client. It is reused because it caches what it has found out, such as a bucket's region. */
   #storage: { readonly key: string; readonly storage: Storage | undefined } | undefined;
 
   constructor(options: GatewayOptions) {
@@ -191,7 +200,10 @@ export class BackupGateway {
     return this.#storage.storage;
   }
 
-  /** Bounds the files that are on this server's disk at once, and each node's share of them. */
+  /**
+   * Serves a request once it fits within `maxBytesInFlight`. That bounds the bytes that are buffered on this server's
+   * disk, in total and for each node.
+   */
   async #admit(request: GatewayRequest): Promise<void> {
     const { exchange, access, signal } = request;
     const bytes = exchange.method === 'POST' ? Number(exchange.headers['content-length']) : readBytes;

@@ -14,7 +14,10 @@ type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'lockTimeoutMs'>;
 const memoryDirectory = '/dev/shm';
 const folderPattern = /^(\.\.\/[^/]+-)?volume-[a-z0-9][a-z0-9.-]*$/;
 
-/** Relative to the main repository. rest-server allows two levels of folders, so below those the volume's repository is a neighbour. */
+/**
+ * Returns the folder of a volume's repository, relative to the main repository. rest-server allows only two levels of
+ * folders, so if the main repository is already that deep, the volume's repository goes beside it instead of inside it.
+ */
 export function folderOf({ location }: Repository, volume: string): string {
   const [, deepest] = /^rest:https?:\/\/[^/]+(?:\/+[^/]+)+\/+([^/]+)\/*$/.exec(location) ?? [];
   return deepest === undefined ? `volume-${volume}` : `../${deepest}-volume-${volume}`;
@@ -32,8 +35,8 @@ export function repositoryIn(main: Repository, folder: string): Repository {
 }
 
 /**
- * Derives a node's password from the main repository's master key, so it says nothing about the user's password, and
- * outlives a change of that.
+ * Derives the password that a node gets for a volume's repository. It comes from the main repository's master key, so
+ * it reveals nothing about the user's password, and stays valid when the user changes that password.
  */
 export async function nodePasswordOf(main: Repository, folder: string, options: Options): Promise<string> {
   const output = await runRestic(main, ['cat', 'masterkey', '--no-lock'], options);
@@ -50,7 +53,10 @@ export interface NodeKey {
   readonly keyId: string;
 }
 
-/** Adds the node's key to the repository in `folder` unless it has it. `creates`: the repository may be new. */
+/**
+ * Returns the node's key for the repository in `folder`, and adds that key if the repository lacks it. With `creates`,
+ * a missing repository is created first.
+ */
 export async function nodeKeyFor(
   main: Repository,
   folder: string,
@@ -76,7 +82,10 @@ export async function nodeKeyFor(
   return { folder, keyId, repository: { ...nodes, env: { ...nodes.env, RESTIC_KEY_HINT: keyId } } };
 }
 
-/** The repository in `folder`, with a password that opens it, also after `restic key passwd` on the main repository. Writes nothing. */
+/**
+ * Returns the repository in `folder`, with a password that opens it. `restic key passwd` on the main repository does
+ * not change this repository's password, so the node's password is used if the user's is refused. Writes nothing.
+ */
 export async function openVolumeRepository(main: Repository, folder: string, options: Options): Promise<Repository> {
   const repository = repositoryIn(main, folder);
   try {
@@ -99,7 +108,10 @@ export const storedBackupOf = ({ id, storedAs = id, path, usedBytes }: Backup): 
 export const repositoryOfBackup = async (main: Repository, { storedIn }: Backup, options: Options) =>
   storedIn === undefined ? main : openVolumeRepository(main, storedIn, options);
 
-/** Lists a backup of a volume's repository in the main repository, and returns the ID by which users know it. */
+/**
+ * Adds an entry to the main repository: a small snapshot that stands for a backup in a volume's repository. Returns the
+ * entry's ID, by which users know the backup.
+ */
 export async function addEntry(
   main: Repository,
   facts: BackupFacts & Required<Pick<BackupFacts, 'storedIn' | 'storedAs' | 'storedPath'>>,

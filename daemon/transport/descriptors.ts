@@ -10,8 +10,8 @@ export function enableDuplicates(duplicateDescriptor: (fd: number) => number): v
 export const canDuplicate = (): boolean => duplicate !== undefined;
 
 /**
- * Returns a further descriptor of a socket, which the caller must close. Node has no public way to a descriptor, so callers must
- * also work with undefined.
+ * Returns a duplicate of a socket's file descriptor, which the caller must close. Node has no public API for a socket's
+ * descriptor, so callers must handle undefined too.
  */
 export function duplicateOf(socket: Server | Socket): number | undefined {
   const own = (socket as { _handle?: { fd?: unknown } | null })._handle?.fd;

@@ -1,4 +1,4 @@
-// Bounds the memory that clients hold with requests that they have begun, and that cannot be authenticated yet.
+// Bounds the memory that clients can occupy with requests that are not complete enough to be authenticated.
 import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
@@ -7,7 +7,10 @@ export interface Unfinished {
   destroy(): void;
 }
 
-/** Counts the bytes of a listener's unfinished requests. Beyond the limit the oldest goes, because an honest client finishes at once. */
+/**
+ * Counts the bytes of a listener's unfinished requests. Above the limit, the oldest request is destroyed, because an
+ * honest client finishes its request at once.
+ */
 export class UnfinishedRequests {
   readonly #maxBytes: number;
   readonly #held = new Map<Unfinished, number>();

@@ -3,8 +3,9 @@ import { every } from '../../lib/periodic.ts';
 const pollIntervalMs = 2000;
 
 /**
- * Returns `read`, except that while `mayHang` a slow call gives the last result instead. Writes to a hung disk take all threads of the
- * pool, so no file can be read, and the Node's status must still report that disk.
+ * Wraps `read`: if a call is slow and `mayHang()` is true, the wrapper returns the last result instead of waiting.
+ * Writes to a hung disk occupy all of Node.js's I/O threads, so no file can be read, yet the Node's status must still
+ * be sent to report that disk.
  */
 export function orLastKnown<Args extends unknown[], Result>(
   read: (...args: Args) => Promise<Result>,

@@ -1,5 +1,6 @@
-// Opens a path in a tree that containers write. They may replace any part of it at any moment, so each name is opened from its open
-// directory, the kernel follows no link, and the caller works on the descriptor.
+// Opens a path in a directory tree that containers can write to. A container may replace any part of the path at any
+// moment. So each name is opened relative to its already open parent, the kernel follows no symbolic link, and the
+// caller uses the descriptor.
 import { constants } from 'node:fs';
 import {
   type FileStatus,
@@ -32,7 +33,7 @@ async function locate(files: Locator, path: string | Buffer, flags: number): Pro
   }
 }
 
-/** Opens a tree's root, whose path is the kubelet's or the administrator's and may have links. */
+/** Opens the root of a tree. The kubelet or the administrator has chosen this path, so symbolic links in it are followed. */
 export const openRoot = (files: Locator, root: string): Promise<Located> => locate(files, root, 0);
 
 /** The path of one name in an open directory. A Buffer keeps a name that is not UTF-8. */
@@ -46,7 +47,7 @@ export const openEntry = (files: Locator, directory: OpenFile, name: string | Bu
 const namesOf = (path: string): string[] => path.split('/').filter((name) => name !== '' && name !== '.');
 
 export interface BeneathOptions {
-  /** Makes a name of the path that is missing. It is not called for the target of a link. */
+  /** Creates a missing component of the path. It is not called for a component that comes from the target of a symbolic link. */
   readonly make?: (directory: Located, name: string) => Promise<void>;
 }
 
@@ -82,7 +83,8 @@ export async function openBeneath(root: string, path: string, { make }: BeneathO
       const isWritten = linked.length === 0;
       const name = linked.shift() ?? written.shift()!;
       if (name === '..') {
-        // The kernel's ".." would leave the root from a directory that a container has just moved up.
+        // ".." is resolved by walking down from the root again. If a container has just moved the open directory higher
+        // up, the kernel's ".." could lead out of the root.
         const parent = [...realRoot, ...way].slice(0, -1);
         for (; linked[0] === '..'; linked.shift()) parent.pop();
         await restartAt([...parent, ...linked]);
@@ -118,7 +120,7 @@ export async function readBeneath(root: string, path: string, maxBytes: number):
     if (!hasType(status, 'S_IFREG')) throw new Error(`${JSON.stringify(path)} is not a regular file`);
     if (status.size > maxBytes)
       throw Object.assign(new Error(`${JSON.stringify(path)} is larger than ${maxBytes} bytes`), { code: 'EFBIG' });
-    // Without O_NONBLOCK, a container's lease on the file would hold up the call.
+    // Without O_NONBLOCK, the open would block while a container holds a file lease (fcntl F_SETLEASE) on the file.
     const content = await isolatedFiles(root).open(file.path, constants.O_RDONLY | constants.O_NONBLOCK);
     return await content.read(status.size, 0).finally(() => content.close());
   } finally {

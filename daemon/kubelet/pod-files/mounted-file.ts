@@ -1,5 +1,6 @@
-// Files that the kubelet makes in its own directories and mounts into containers, such as /etc/hosts. A container chooses their
-// content and size, and may hold a lease on them. It cannot replace them, and they are on no share, so this needs no child process.
+// Reads and writes the files that the kubelet creates in its own directories and mounts into containers, such as
+// /etc/hosts. A container can change their content and size, and can hold a file lease (fcntl) on them. But it cannot
+// replace them, and they are never on a network share that could hang, so they are accessed without a child process.
 import { constants, fstatSync, type Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
@@ -31,7 +32,10 @@ async function read(file: FileHandle, length: number, position: number): Promise
 export const readMountedFile = (path: string, maxBytes: number): Promise<Buffer> =>
   withRegularFile(path, O_RDONLY, 0, (file, { size }) => read(file, maxBytes, Math.max(0, size - maxBytes)));
 
-/** Makes the file, or rewrites it in place if it differs: running containers have this very file, and would find it empty for a moment. */
+/**
+ * Creates or updates the file. It is rewritten in place, not replaced, because running containers have this inode
+ * mounted. A rewrite leaves the file empty for a moment, so it is skipped if the content is already right.
+ */
 export const writeMountedFile = (path: string, text: string, mode: number): Promise<void> =>
   withRegularFile(path, O_RDWR | O_CREAT, mode, async (file, { size, mode: presentMode }) => {
     const content = Buffer.from(text);

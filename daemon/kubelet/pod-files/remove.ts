@@ -1,5 +1,6 @@
-// Removes trees that containers have written, and may still be writing. `rm` and `find` work from open directories and hold a bounded
-// number of names. Node's `rm` goes by paths, so it would follow a directory that has just become a link, and it lists all at once.
+// Removes directory trees that containers have written, and may still be writing. The programs `rm` and `find` do it, because
+// they work relative to open directories and hold a bounded number of names in memory. Node's `fs.rm` works by path, so it would
+// follow a directory that has just been replaced by a symbolic link. It also lists a whole directory at once.
 
 import { opendir, rmdir } from 'node:fs/promises';
 import { argv } from '../../lib/argv.ts';
@@ -12,7 +13,7 @@ import { hasEntries } from './beneath.ts';
 /** The timeout is long, because a tree may have millions of files. */
 const timeoutMs = 3_600_000;
 
-/** Whether the directory is gone. Most are empty, and need no program. */
+/** Tries rmdir, and returns whether the directory is gone. Most directories are empty, so this saves starting `rm`. */
 const removeIfEmpty = (directory: string): Promise<boolean> =>
   rmdir(directory).then(
     () => true,

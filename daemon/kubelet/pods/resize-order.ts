@@ -1,4 +1,4 @@
-// Deferred resizes get free resources in upstream's order, whichever pod's worker looks first.
+// Deferred in-place pod resizes get free resources in the same order as upstream, no matter which pod's worker checks first.
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from '../container/qos.ts';
 import { type PendingResize, resizeProblem } from './allocation.ts';
@@ -14,7 +14,9 @@ const compareResizes = (one: Resize, other: Resize): number =>
   isGuaranteed(other) - isGuaranteed(one) ||
   (one.resizeDeferredAt ?? Number.MAX_VALUE) - (other.resizeDeferredAt ?? Number.MAX_VALUE);
 
-/** As `resizeProblem`, after the deferred resizes that come first and fit. */
+/**
+ * Like `resizeProblem`, but first sets resources aside for the deferred resizes that rank before this one and fit on the node.
+ */
 export function resizeProblemInTurn(
   resize: Resize,
   others: readonly Resize[],

@@ -20,9 +20,9 @@ export async function deleteMirror(client: ApiClient, mirror: Pod): Promise<void
 }
 
 /**
- * Deletes the mirror pods of a node without a manifest directory, where no mirror has a pod. No kubelet admits a
- * mirror, so one that a user has made would keep any amount of the node's resources from the scheduler. Returns the
- * function that stops it.
+ * Deletes all mirror pods of a node that has no manifest directory, and so no static pods. Mirror pods skip the
+ * kubelet's admission, so a user could create one that makes the scheduler count any amount of the node's resources as
+ * used. Returns a function that stops the deleting.
  */
 export function deleteAllMirrors(client: ApiClient, informer: Informer<Pod>, logger: Logger): () => Promise<void> {
   const queue = createWorkQueue('orphan-mirror', { logger, baseDelayMs: 500, maxDelayMs: 30_000 });

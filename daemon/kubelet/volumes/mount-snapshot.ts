@@ -11,8 +11,9 @@ interface SnapshotMount {
 const layersOption = 'lowerdir=';
 
 /**
- * Mounts a snapshot of containerd. The kernel's new mount API, which util-linux uses since 2.39, takes 256 bytes for an option, or two
- * layers. The old one takes a page for all options, so the layers are named from the directory that holds them.
+ * Mounts a containerd snapshot. The kernel's new mount API, which util-linux uses since 2.39, limits an option to 256
+ * bytes, enough for only two layers in `lowerdir`. So the old API is forced. It limits all options together to one
+ * page, so the layers' paths are shortened by making them relative.
  */
 export async function mountSnapshot({ type, source, options }: SnapshotMount, directory: string): Promise<void> {
   const given = options.find((option) => option.startsWith(layersOption));

@@ -2,7 +2,7 @@ import fs, { type Dirent } from 'node:fs';
 
 type Result<T = unknown> = T | Promise<T>;
 
-/** The calls that write a new version of a volume's payload. */
+/** The file system calls that write a new version of the payload: the files of a ConfigMap, Secret or similar volume. */
 export interface PayloadFiles {
   mkdir(path: string, options: fs.MakeDirectoryOptions): Result;
   mkdtemp(prefix: string): Result<string>;
@@ -13,7 +13,10 @@ export interface PayloadFiles {
   rename(from: string, to: string): Result;
 }
 
-/** Asynchronous calls, for a disk, which may hang, and for a payload that would hold up the event loop. */
+/**
+ * Asynchronous calls. They are used on a disk, because a disk may hang, and for a payload so large that it would block
+ * the event loop.
+ */
 export const pooledFiles: PayloadFiles = fs.promises;
 
 /** Synchronous calls, for a few small files on a tmpfs. A call through the thread pool takes about nine times the CPU time. */

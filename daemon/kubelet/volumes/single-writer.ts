@@ -2,7 +2,10 @@ import { basename, dirname } from 'node:path';
 import { namesIn } from '../files.ts';
 import { type KubeletPaths, podsDirectory } from '../paths.ts';
 
-/** Keeps a second pod off a ReadWriteOncePod volume. The scheduler sees neither a pod with `nodeName` nor one that was deleted by force. */
+/**
+ * Keeps a second pod from mounting a ReadWriteOncePod volume. The scheduler alone cannot: it does not check a pod that
+ * is created with `nodeName`, and does not see a force-deleted pod that still runs.
+ */
 export class SingleWriters {
   readonly #paths: KubeletPaths;
   /** The pod's uid, by the name of the PersistentVolume. */
@@ -12,10 +15,13 @@ export class SingleWriters {
     this.#paths = paths;
   }
 
-  /** Throws while another pod has the volume. `directoryOf` returns where a pod has it. A pod that has it already keeps it. */
+  /**
+   * Reserves the volume for the pod `uid`, or throws if another pod uses it. A pod that already uses the volume keeps
+   * it. `directoryOf` returns the volume's directory for a given pod.
+   */
   async acquire(volume: string, uid: string, isRunning: boolean, directoryOf: (uid: string) => string): Promise<void> {
     if (this.#writers.get(volume) === uid) return;
-    // The pods of an earlier kubelet are known only from the disk.
+    // After a restart of the kubelet, only the pods' directories on disk show which pods use the volume.
     const users = isRunning ? [uid] : await this.#podsWith(directoryOf);
     if (!users.includes(uid) && (users.length > 0 || (this.#writers.get(volume) ?? uid) !== uid))
       throw new Error('volume uses the ReadWriteOncePod access mode and is already in use by another pod');

@@ -2,9 +2,9 @@
 // AsyncLocalStorage would do the same, but would slow every request.
 
 export interface HealthCheck {
-  /** Returns what is wrong. */
+  /** Returns a message if the component is unhealthy. */
   readonly problem?: () => string | undefined;
-  /** Returns what the component does without. It counts as running. */
+  /** Returns a message if the component has to work without some feature. The component still counts as running. */
   readonly warning?: () => string | undefined;
 }
 
@@ -15,7 +15,7 @@ export interface Uncaught {
 
 /** A running component, as its loops, informers and supervisors see it. Each start of the component has a new one. */
 export interface Owner {
-  /** The component's status shows the first answer of these. */
+  /** The component's status shows the first message that one of these checks returns. */
   readonly healthChecks: Set<HealthCheck>;
   readonly onUncaught: (uncaught: Uncaught) => void;
 }

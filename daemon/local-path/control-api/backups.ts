@@ -1,4 +1,4 @@
-// The backups that a caller may see, and the claims that get them.
+// Lists the backups that a caller may see, and the claims that the schedule backs up.
 import {
   type BackedUpClaimsResponse,
   type ListBackupsRequest,
@@ -36,7 +36,7 @@ export interface VisibleBackup extends Backup {
 }
 
 const claims = 'persistentvolumeclaims';
-/** The calls are queued, because any user of a namespace can make the server run restic. */
+/** Listings of the repository run one at a time, because any user of a namespace can make the server run restic. */
 const oneAtATime = new FairMutex();
 
 export function repositoryOf({ config }: BackupServer): Repository {

@@ -1,4 +1,4 @@
-// Chooses the backup for the restore of a claim, and names the others that are plausible.
+// Chooses the backup from which a claim is restored, and lists other backups that the user may have meant or may need too.
 import type { OtherBackup } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
@@ -7,13 +7,21 @@ import { consistentBackups, takenWith } from '../../restic/descent.ts';
 import { type BackupServer, backupReply, type VisibleBackup, visibleBackups } from './backups.ts';
 import { type ClaimName, isAllowed } from './claims.ts';
 
-/** A claim's own backups come before those of earlier claims of its name, and this cluster's before those of a copy of it. */
+/**
+ * Picks the default backup from a list that is sorted newest first. Backups of the present claim are preferred to those
+ * of deleted claims with the same name. Among the present claim's, backups that this cluster made since its last
+ * restore are preferred, because others may come from a restored copy of the cluster.
+ */
 export const latestOf = (backups: readonly VisibleBackup[]): VisibleBackup | undefined =>
   backups.find(({ origin, isOfThisIncarnation }) => origin === '' && isOfThisIncarnation) ??
   backups.find(({ origin }) => origin === '') ??
   backups.find(({ origin }) => origin !== 'other cluster');
 
-/** `backups` are the namespace's, newest first. A user who has named a backup needs no alternative to it. */
+/**
+ * Returns the backups to mention beside `chosen`: the last one of an earlier claim with the same name, the last
+ * consistent one, and those of other claims that were backed up in one group with `chosen`. The first two are left out
+ * if the user has named a backup (`isNamed`). `backups` are the namespace's, newest first.
+ */
 export function othersBeside(
   backups: readonly VisibleBackup[],
   chosen: VisibleBackup,
@@ -41,7 +49,7 @@ export function whyNoBackup(backups: readonly VisibleBackup[], { namespace, clai
   return `${problem}: see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
 }
 
-/** The namespace's backup with that ID, or without one the claim's latest. */
+/** Returns the namespace's backup with the ID `id`. If `id` is empty, returns the claim's latest backup. */
 export async function chooseBackup(
   server: BackupServer,
   caller: Identity,

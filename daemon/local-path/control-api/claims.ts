@@ -1,4 +1,5 @@
-// A namespace's users may not read or write PersistentVolumes. The server does that for them, once they may use the claim.
+// A namespace's users may not read or write PersistentVolumes. The server does that on their behalf, after it has
+// checked their access to the claim.
 import { apiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { ResourceAttributes } from '../../apimachinery/types/authorization-v1.ts';

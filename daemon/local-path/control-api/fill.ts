@@ -1,4 +1,5 @@
-// Joins balsactl, which has the files of another cluster's volume, to the node that receives them. Nothing is stored on the way.
+// Relays an import: balsactl sends the files of another cluster's volume, and this server passes them on to the node
+// that receives them. The server stores nothing.
 import { Duplex } from 'node:stream';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { FillRequest, FillResponse } from '../../../proto/generated/balsa/control/v1/volumes.ts';
@@ -27,7 +28,7 @@ function streamOf(call: FillCall, messages: AsyncIterator<FillRequest>): Duplex 
         () => this.destroy(),
       );
     },
-    // The chunk is copied, because it is freed afterwards, and the call may not have encoded it yet.
+    // The chunk is copied, because its memory is freed after this write, when gRPC may not have encoded the reply yet.
     write: (chunk: Buffer, _, done) =>
       void writeReply(call, { chunk: Buffer.from(chunk), result: '' }).then(() => done()),
   });
@@ -44,7 +45,7 @@ function parseInput(text: string): unknown {
 export async function fill(client: ApiClient, runJob: RunVolumeJob, call: FillCall): Promise<void> {
   const ended = new AbortController();
   call.on('cancelled', () => ended.abort());
-  // The call still has to carry the result when its input has ended.
+  // The end of the client's messages must not destroy the call, because the job's result is sent on it afterwards.
   const messages: AsyncIterableIterator<FillRequest> = call.iterator({ destroyOnReturn: false });
   const { volume = '', job = '', input = '' }: Partial<FillRequest> = (await messages.next()).value ?? {};
   if (volume === '' || !['survey-target', 'receive'].includes(job))

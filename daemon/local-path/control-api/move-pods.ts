@@ -10,7 +10,10 @@ import { whyPodCannotFollow } from '../rules/move-target.ts';
 export const cannotRun = (pod: Pod, node: Node, why: string): Error =>
   apiError('BadRequest', `pod ${keyOf(pod)} could not run on node ${node.metadata.name}: ${why}`);
 
-/** The pod's own `nodeName` does not tell whether the scheduler has set it. */
+/**
+ * Returns the `nodeName` in the pod template of the pod's controller. The pod's own `nodeName` would not do, because
+ * the scheduler sets that too.
+ */
 async function pinnedNodeOf(client: ApiClient, pod: Pod): Promise<string | undefined> {
   const { kind, name = '' } = controllerOf(pod) ?? {};
   const key = { namespace: pod.metadata.namespace ?? '', name };
@@ -20,7 +23,10 @@ async function pinnedNodeOf(client: ApiClient, pod: Pod): Promise<string | undef
   return undefined;
 }
 
-/** Rejects unless each of the `moving` pods may be stopped, and could then run on the node with the others. `all` have not finished. */
+/**
+ * Rejects unless each of the `moving` pods may be stopped, and would then fit on `node` beside the other moving pods.
+ * `all` is every pod of the cluster that has not finished.
+ */
 export async function requirePodsFollow(
   client: ApiClient,
   { moving, all, node, force }: { moving: ReadonlySet<Pod>; all: readonly Pod[]; node: Node; force: boolean },

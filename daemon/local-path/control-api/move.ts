@@ -24,7 +24,7 @@ import { cannotRun, requirePodsFollow } from './move-pods.ts';
 import { replyFor } from './operations.ts';
 
 export interface MoveOptions {
-  /** Pods that no controller would create again may be deleted. */
+  /** If true, the move may also delete pods that no controller would recreate. */
   readonly force?: boolean;
   /** If true, the moves are checked but not started. */
   readonly dryRun?: boolean;
@@ -101,7 +101,7 @@ const isThere = (move: Move): boolean => !isOrdered(move) && move.local.node ===
 const usersOf = ({ pods }: Request, { name }: Move): Pod[] =>
   pods.filter((pod) => pod.metadata.namespace === name.namespace && claimsOf(pod).includes(name.claim));
 
-/** The claim, and those that pods use together with it. */
+/** Returns the moves of the claim `first` and of every claim that has to move with it, because a pod uses both. */
 async function groupOf(request: Request, first: ClaimName): Promise<Move[]> {
   const { client, caller } = request;
   const { namespace } = first;
@@ -124,7 +124,9 @@ async function groupOf(request: Request, first: ClaimName): Promise<Move[]> {
   return group;
 }
 
-/** Returns the ID of a move that was requested for only some of the group, so that the rest can get the same ID. */
+/**
+ * If some volumes of the group are already moving, returns the ID of their operation, so that the other volumes get the same ID.
+ */
 function idInFlight(group: readonly Move[]): string | undefined {
   const id = group.flatMap((move) => (isOrdered(move) && operationOf(move.volume)?.id) || [])[0];
   const ended = group.find(({ volume }) => outcomesOf(volume).some((outcome) => outcome.id === id && outcome.error));
@@ -144,7 +146,8 @@ async function orderGroup(
   const volumes = moving.map(({ local }) => local.volume);
   const order = { orderedBy: caller.name, ...(force && { force }), ...(volumes.length > 1 && { group: volumes }) };
   const ordered = new Map<Move, VolumeOperation>();
-  // Concurrent callers begin with the same volume, and so agree on the ID.
+  // The volumes are sorted, so concurrent requests write to the same volume first, and all continue with the ID that is
+  // stored there.
   let id = idInFlight(group) ?? newOperationId();
   for (const move of dryRun ? [] : moving) {
     const { local, volume, target } = move;
@@ -162,8 +165,8 @@ async function orderGroup(
 }
 
 /**
- * Returns an operation for each claim, and for each other claim that moves with one. It has no step if the claim is on that node
- * already, or after a dry run. `client` acts as the administrator.
+ * Returns an operation for each of `claims`, and for each other claim that has to move with them. An operation has no
+ * step if its claim is already on the target node, or after a dry run. `client` acts as the administrator.
  */
 export async function requestMoves(
   client: ApiClient,

@@ -39,7 +39,10 @@ import { replyFor } from './operations.ts';
 export interface VolumeRestoreRequest extends ClaimName, Pick<OperationSpec, 'force' | 'isRecovery' | 'generation'> {
   /** Must come from `chooseBackup`, or from `visibleBackups` for this caller. */
   readonly backup: VisibleBackup;
-  /** Default: where the volume is. Another place needs the right to update the PersistentVolume. */
+  /**
+   * Where to restore the files. Default: the volume's present node and path. For any other target, the caller must be
+   * allowed to update the PersistentVolume.
+   */
   readonly target?: LocalPath;
   readonly dryRun?: boolean;
 }
@@ -70,7 +73,10 @@ export async function requestRestore(
   return { backup: backupReply(backup), operation, pods: users.map(({ metadata }) => metadata.name ?? '') };
 }
 
-/** Lets a claim with `dataSourceRef` name a backup that the caller may see. */
+/**
+ * Allows new claims of the backup's namespace to name the backup in `dataSourceRef`. Only a backup of another cluster,
+ * or of an earlier namespace with the same name, needs this permission. The caller must be allowed to see the backup.
+ */
 async function allowDataSource(client: ApiClient, caller: Identity, backup: VisibleBackup): Promise<void> {
   if (isForeign(backup)) await grantBackup(client, backup.namespace ?? '', backup.id, caller.name);
 }
@@ -82,7 +88,10 @@ export async function grant(server: BackupServer, caller: Identity, { namespace,
   return {};
 }
 
-/** Without a pod the scheduler chooses no node, so the claim goes where its backup was made, if that can take it. */
+/**
+ * Chooses the node for a restored claim, since the scheduler chooses none until a pod uses the claim. Returns the node
+ * on which the backup was made, or undefined if that node cannot take the volume.
+ */
 async function nodeFor(client: ApiClient, backup: Backup, directory: string | undefined): Promise<string | undefined> {
   const node = backup.node ? await unlessNotFound(client.get(nodes, { name: backup.node })) : undefined;
   if (node === undefined || whyNodeTakesNoVolume(node) !== undefined) return undefined;
@@ -91,9 +100,9 @@ async function nodeFor(client: ApiClient, backup: Backup, directory: string | un
 }
 
 /**
- * The restore manages only the data source. The other fields are the application's. If the restore owned them, each
- * server-side apply that changes one would conflict, as in a Helm upgrade. The API stores these entries as they are
- * only for `undoManager`.
+ * The `managedFields` of a restored claim: the restore owns only `dataSourceRef`. If it owned the other fields, each
+ * server-side apply that changes one of them would conflict, as in a Helm upgrade. The claim is created with the field
+ * manager `undoManager`, because the API stores `managedFields` unchanged only for that manager.
  */
 const onlyDataSource = [
   {
@@ -111,14 +120,16 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
     ? await unlessNotFound(client.get(storageclasses, { name: storageClassName }))
     : undefined;
   if (storageClass === undefined || !isLocalPathClass(storageClass)) {
-    // A manifest cannot name a foreign backup.
+    // `dataSourceRef` is not suggested for a backup of another cluster or of an earlier namespace: a manifest alone may
+    // not use such a backup.
     const remedy = isForeign(backup)
       ? 'create it, with provisioner: balsa.io/local-path and volumeBindingMode: WaitForFirstConsumer'
       : `create it, or create a claim of another class with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
   const node = await nodeFor(client, backup, classDirectoryOf(storageClass));
-  // A copy under another name is not the application's, and a tool that prunes by label would delete it.
+  // Labels and annotations are restored only if the claim keeps its name. A claim with another name is not part of the
+  // application, and a tool that prunes by label would delete it.
   const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
   const isEnforced = storageClass.parameters?.[enforceSizeParameter] === 'true';
   const storage = (isEnforced && sizeToRestore(size, Number(backup.usedBytes))) || size;
@@ -141,7 +152,9 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
   };
 }
 
-/** Waits until the claim is bound. Undefined if it is not in time. */
+/**
+ * Waits until the new claim is bound, and returns the restore operation that fills its volume. Returns undefined after a timeout.
+ */
 async function firstOperationOf(client: ApiClient, name: ClaimName): Promise<RestoreBackupResponse['operation']> {
   const findId = async (): Promise<string | undefined> => {
     const { volumeName } = (await client.get(persistentvolumeclaims, { namespace: name.namespace, name: name.claim }))

@@ -16,7 +16,9 @@ function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume):
   return only?.metadata.name === name && second === undefined;
 }
 
-/** The volumes whose data is on this node alone. Left out are those that go with their pod, and those that are being deleted. */
+/**
+ * Lists the volumes whose data is only on this node. Generic ephemeral volumes, and volumes that are being deleted, are left out.
+ */
 export async function volumesOn(client: ApiClient, node: string): Promise<NodeVolume[]> {
   const all = (await client.list(nodes)).items;
   const volumes = (await client.list(persistentvolumes)).items.filter(

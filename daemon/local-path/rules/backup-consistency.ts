@@ -1,4 +1,4 @@
-// The consistency that a claim requests for its backups, and which claims are backed up at one moment.
+// The consistency that a claim requests for its backups, and which claims are backed up as a group, at the same point in time.
 import { claimsOf, isActive } from '../../apimachinery/claim-users.ts';
 import type { PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 
@@ -20,8 +20,9 @@ export const badConsistencyNote = `the annotation ${consistencyAnnotation} is ig
 export const liveCopyWarning = `a database may be damaged in it, because its files were copied at different times. To stop the pods for backups, annotate the claim with ${consistencyAnnotation}=Stopped; to accept such copies, with ${consistencyAnnotation}=Live`;
 
 /**
- * The claim, and those of `others` that pods use together with it, directly or through one another. A claim that accepts a live copy
- * stays by itself. `pods` are those of its namespace.
+ * Returns the group that is backed up at the same point in time as `claim`: the claim itself, each of `others` that
+ * shares a pod with it, each that shares a pod with one of those, and so on. A claim with the consistency `Live` joins
+ * no group. `pods` are the pods of the claim's namespace.
  */
 export function claimsAtOneMoment(
   claim: PersistentVolumeClaim,

@@ -15,7 +15,10 @@ export interface StoreIdentity {
   readonly store: { status(): Promise<{ readonly clusterId: bigint }> };
 }
 
-/** The facts `cluster` and `incarnation` of this cluster's backups. */
+/**
+ * Returns the tags that identify this cluster's backups. `cluster` stays the same when the cluster is restored from a
+ * snapshot, and `incarnation` changes with each such restore.
+ */
 export const backupOriginOf = async (
   client: ApiClient,
   { clusterId, store }: StoreIdentity,
@@ -24,7 +27,7 @@ export const backupOriginOf = async (
   incarnation: (clusterId || (await store.status()).clusterId).toString(16),
 });
 
-/** The request that each of the volumes gets, for a backup at one moment. */
+/** Returns the operation request for backing up `members` as one group. The same request is written to each member's volume. */
 export const backupRequestFor = (
   members: readonly { readonly claim: PersistentVolumeClaim; readonly volume: PersistentVolume }[],
 ): Omit<OperationSpec, 'orderedBy'> => ({
@@ -33,13 +36,19 @@ export const backupRequestFor = (
   ...(members.some(({ claim }) => consistencyOf(claim) === 'Stopped') && { stopsPods: true }),
 });
 
-/** The grant is stored in kube-system, where the namespace's users cannot write it. */
+/**
+ * Names the ConfigMap whose existence allows a namespace to restore a backup (see `grantBackup`). It is in kube-system,
+ * where the namespace's users cannot create it.
+ */
 const grantKey = (namespaceUid: string, backup: string) => ({
   namespace: 'kube-system',
   name: `balsa-backup-${backup}-for-${namespaceUid}`,
 });
 
-/** Lets a namespace restore one backup of an earlier namespace of its name. The grant goes with the namespace. */
+/**
+ * Allows a namespace to restore one backup that was made in an earlier namespace with the same name. The permission is
+ * a ConfigMap that the namespace owns, so it is deleted with the namespace.
+ */
 export async function grantBackup(client: ApiClient, namespace: string, backup: string, user: string): Promise<void> {
   const uid = await namespaceUidOf(client, namespace);
   if (await isGranted(client, uid, backup)) return;

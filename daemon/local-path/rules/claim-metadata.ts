@@ -26,7 +26,7 @@ export function encodeClaimMetadata({ metadata }: PersistentVolumeClaim): string
   return json === '{}' ? undefined : Buffer.from(json).toString('base64url');
 }
 
-/** Damaged text must not prevent a restore. */
+/** Decodes the result of `encodeClaimMetadata`. Damaged text counts as no metadata, so that it does not prevent a restore. */
 export function decodeClaimMetadata(text = ''): ClaimMetadata {
   try {
     const { labels, annotations } = JSON.parse(Buffer.from(text, 'base64url').toString());
@@ -36,7 +36,9 @@ export function decodeClaimMetadata(text = ''): ClaimMetadata {
   }
 }
 
-/** Names what `encodeClaimMetadata` has no space for. */
+/**
+ * Returns a note for the user that names the labels and annotations which exceed the size limit, and so are not in the backup.
+ */
 export function claimMetadataNote({ metadata }: PersistentVolumeClaim): string | undefined {
   const lost = [metadata.labels, metadata.annotations].flatMap((map = {}) => {
     const kept = withinLimit(map) ?? {};

@@ -11,9 +11,12 @@ export interface CopyPass {
   readonly kind: 'Bulk' | 'Live' | 'Last';
   /** Compares the checksums of all files, whatever the earlier passes have seen. */
   readonly comparesAll?: boolean;
-  /** The new files are declared whole afterwards, unless a `Last` pass finds a difference. */
+  /** If true, the target marks its copy as complete after this pass, unless a `Last` pass finds a difference from the source. */
   readonly closes?: boolean;
-  /** A difference in link counts or times is accepted, and any other fails the pass. */
+  /**
+   * True for a `Last` pass that is repeated after a difference was found. It accepts differences in link counts or
+   * times, and fails on any other.
+   */
   readonly isRepeated?: boolean;
   /** Compresses the stream, which helps with sparse files: rsync sends their holes as zeros. */
   readonly compresses?: boolean;
@@ -36,11 +39,11 @@ export interface PassResult {
 
 /** The result of the job `survey-source`. */
 export interface CopySource {
-  /** Every change of a file changes its ctime. */
+  /** True if the source's file system updates a file's ctime at every change, so that changes can be found without checksums. */
   readonly tracksChanges: boolean;
   /** Only if the job's input is `{ measures: true }`. */
   readonly size?: CopySize;
-  /** With `size`: much of what rsync would send are holes. */
+  /** True if much of the files' size consists of holes. Present only if `size` is. */
   readonly isSparse?: boolean;
 }
 

@@ -16,7 +16,10 @@ export interface DiskFreeSpace {
   readonly directories: readonly string[];
   /** The bytes that can be written before the disk is full or pods are evicted, to within `freeSpaceTolerance`. 0 if it does not answer. */
   readonly freeBytes: number;
-  /** Why it takes no new volume, such as `is read-only`. Only for a disk other than the kubelet's, which has DiskPressure. */
+  /**
+   * Why the disk takes no new volume, such as `is read-only`. It is not set for the kubelet's own disk, whose faults
+   * show as the node condition DiskPressure.
+   */
   readonly fault?: string;
 }
 
@@ -36,7 +39,7 @@ const isDisk = ({ directories, freeBytes, fault = '' }: DiskFreeSpace): boolean 
   fault.length < 100 &&
   freeBytes >= 0;
 
-/** compat(0.2.0): Undefined for a node of an earlier release. */
+/** Returns the disks that a node reports. compat(0.2.0): Undefined for a node of an earlier release, which reports none. */
 export function disksOf(node: Node): readonly DiskFreeSpace[] | undefined {
   if (!parsedDisks.has(node))
     parsedDisks.set(node, isRolledBack(node) ? undefined : listIn(node, freeSpaceAnnotation, isDisk));

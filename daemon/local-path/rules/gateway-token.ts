@@ -20,13 +20,16 @@ export interface GatewayGrant {
 const signatureOf = (secret: string, payload: string): string =>
   createHmac('sha256', secret).update(`balsa backup gateway ${payload}`).digest('base64url');
 
-/** `secret` is one that all servers have, and no agent. */
+/** Returns a token that holds `grant`, signed with `secret`. All servers know the secret, and no agent does. */
 export function issueToken(secret: string, grant: GatewayGrant): string {
   const payload = Buffer.from(JSON.stringify(grant)).toString('base64url');
   return `${payload}.${signatureOf(secret, payload)}`;
 }
 
-/** Undefined unless a server has issued the token, its step is still in flight, and its node is still in the cluster. */
+/**
+ * Verifies a token, and returns the access that it grants. Returns undefined unless a server has signed the token, the
+ * operation is still at the step that the token names, and the token's node is still in the cluster.
+ */
 export async function grantOf(client: ApiClient, secret: string, token: string): Promise<GatewayGrant | undefined> {
   const [payload = '', signature = ''] = token.split('.');
   const [given, expected] = [Buffer.from(signature), Buffer.from(signatureOf(secret, payload))];

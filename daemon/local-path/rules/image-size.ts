@@ -1,8 +1,9 @@
-// How large the XFS image of a local-path volume is. The node makes it, and the scheduler finds space for it.
+// Computes the size of the XFS image file of a file-backed volume. The node creates the file, and the scheduler finds
+// space for it.
 
 const MiB = 2 ** 20;
 const smallestImageBytes = 16 * MiB;
-/** mkfs.xfs 5.19 and later make a file system with a smaller log only when told to. */
+/** The usual size of the XFS journal. mkfs.xfs 5.19 and later create a smaller journal only when told to. */
 export const regularLogBytes = 64 * MiB;
 const smallLogBytes = 10 * MiB;
 
@@ -10,7 +11,9 @@ const smallLogBytes = 10 * MiB;
 export const totalFor = (bytes: number): number =>
   Math.ceil((bytes * 1.012 + Math.min(bytes * 0.06 + MiB, 33 * MiB)) / MiB) * MiB;
 
-/** The XFS journal of a tiny volume takes up the rest of the smallest image. */
+/**
+ * Returns the size of the XFS journal. A tiny volume's journal is enlarged, so that the image file reaches `smallestImageBytes`.
+ */
 export const logFor = (bytes: number): number =>
   bytes >= 256 * MiB ? regularLogBytes : Math.max(smallLogBytes, smallestImageBytes - totalFor(bytes));
 

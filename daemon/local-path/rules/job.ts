@@ -17,7 +17,10 @@ export interface JobRequest {
 }
 
 export interface SecretInput {
-  /** The input gives access to the whole cluster, so the kubelet must prove that it is a server's. */
+  /**
+   * The job's input gives access to the whole cluster, so the leader sends it only to a kubelet whose certificate
+   * proves that it runs on a server.
+   */
   readonly isForServer?: true;
 }
 

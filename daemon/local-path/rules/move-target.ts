@@ -1,4 +1,5 @@
-// Whether a node can take a volume and its pods. A pod has stopped by the time the scheduler is asked, so this answers ahead of it.
+// Predicts whether a node can take a volume and its pods. The scheduler sees the replacement pods only after the old
+// ones were stopped, which is too late to refuse a move.
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import { collide, hostPortsOf } from '../../apimachinery/host-ports.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';

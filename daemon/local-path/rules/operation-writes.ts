@@ -1,4 +1,5 @@
-// Writes the operation of a local-path volume. Each write names the version that was read.
+// Writes the operation of a local-path volume. Each write carries the resourceVersion that was read, so no concurrent
+// change is lost.
 import { randomBytes } from 'node:crypto';
 import { apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -31,7 +32,7 @@ export const withOperation = (volume: PersistentVolume, operation: VolumeOperati
   },
 });
 
-/** The operation at its step `Undo`. */
+/** Returns the operation as failed: at the step `Undo`, with `error` as the cause. */
 export const failed = (operation: VolumeOperation, error: string): VolumeOperation => ({
   ...operation,
   step: 'Undo',
@@ -64,7 +65,10 @@ export function finished(
   };
 }
 
-/** Reads a volume and writes what `change` makes of it, again after a conflict. Returns undefined if `change` does. */
+/**
+ * Reads a volume, applies `change` and writes the result, and starts over after a conflict. If `change` returns
+ * undefined, nothing is written and undefined is returned.
+ */
 export async function changeVolume(
   client: ApiClient,
   name: string,
@@ -104,8 +108,8 @@ const isSame = (
   operation.target.node === target.node;
 
 /**
- * The operation for a request: the one in flight if that is the same. Throws if another is, or the volume is not a
- * bound local-path one.
+ * Returns a new operation for the request `order`, or the operation in flight if it does the same thing. Throws if a
+ * different operation is in flight, or if the volume is not a bound local-path volume.
  */
 export function operationFor(volume: PersistentVolume, order: OperationSpec): VolumeOperation {
   const { name, uid: volumeUid = '' } = volume.metadata;
@@ -120,7 +124,10 @@ export function operationFor(volume: PersistentVolume, order: OperationSpec): Vo
   return { id, source, ...rest, step: stepsOf[order.type][0], volumeUid, target, generation };
 }
 
-/** Puts an operation on a bound local-path volume. If the same is in flight, returns that; rejects if another is. */
+/**
+ * Writes a new operation to a bound local-path volume, and returns it. If an equivalent operation is already in flight,
+ * returns that one instead. Rejects if a different operation is in flight.
+ */
 export async function requestOperation(
   client: ApiClient,
   name: string,

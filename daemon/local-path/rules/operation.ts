@@ -14,7 +14,7 @@ export const leftoversAnnotation = 'balsa.io/volume-leftovers';
 /** Annotation of a Node whose release runs the jobs of operations. */
 export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
 
-/** In a claim's `dataSourceRef`, with a backup's ID as the name. The API has no such kind. */
+/** The group and kind with which a claim's `dataSourceRef` names a backup by its ID. The API serves no objects of this kind. */
 export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
 /** Annotation of a claim: the ID of the backup that its new volume gets, instead of its data source's files. */
 export const sourceBackupAnnotation = 'balsa.io/source-backup';
@@ -25,7 +25,7 @@ export interface Progress {
   readonly totalBytes: number;
 }
 
-/** Where the cluster that is migrated keeps a volume. Only balsactl reads that path. */
+/** The location of a volume in the old cluster that is being imported. Only balsactl reads from that path. */
 export interface OldDirectory {
   readonly node: string;
   readonly path: string;
@@ -38,29 +38,38 @@ export interface VolumeOperation {
   readonly id: string;
   readonly type: OperationType;
   readonly step: OperationStep;
-  /** Makes the operation void on a copy of the PersistentVolume. Absent if the volume was created with the operation, and has no files yet. */
+  /**
+   * The UID of the PersistentVolume, so that the operation is ignored if its annotation is copied to another object.
+   * Absent if the volume was created with the operation, and has no files yet.
+   */
   readonly volumeUid?: string;
   /** Where the volume was when the operation was requested. For a clone, the volume that is copied. */
   readonly source: LocalPath;
   /** Where the volume is afterwards. */
   readonly target: LocalPath;
-  /** The generation of the identity that the new files get. */
+  /** The generation that the new files get. A volume's generation rises each time its directory is replaced. */
   readonly generation: number;
   /** The ID of the restic snapshot to restore. */
   readonly backup?: string;
   /** For an import, the volume's directory in the old cluster. An import's `source` equals its `target`. */
   readonly oldDirectory?: OldDirectory;
-  /** The import ends with an empty volume, at an administrator's request. */
+  /** True if an administrator has given up on the import's data. The import then ends with an empty volume. */
   readonly isGivenUp?: boolean;
   /** The volumes that move or are backed up together, because a pod uses several of them. */
   readonly group?: readonly string[];
   /** True if the backup stops the volume's pods, and keeps new pods waiting until it ends. */
   readonly stopsPods?: boolean;
-  /** Pods that no controller would create again may be deleted. */
+  /** If true, the operation may also delete pods that no controller would recreate. */
   readonly force?: boolean;
-  /** The volume's files were lost. The operation replaces none, and fails if they turn up. */
+  /**
+   * True if the operation recovers a volume whose files were lost. It then replaces no existing files, and fails if the
+   * lost ones turn up.
+   */
   readonly isRecovery?: boolean;
-  /** The operation came from a restored snapshot. If it has installed its files, pods may have used them, so `Undo` leaves them. */
+  /**
+   * True if the operation was in flight in the snapshot from which the cluster was restored. If its new files are
+   * already installed, pods may have used them since, so `Undo` leaves them in place.
+   */
   readonly keepsInstalled?: boolean;
   readonly orderedBy: string;
   readonly progress?: Progress | undefined;
@@ -81,7 +90,7 @@ export interface Outcome {
   readonly isCancelled?: boolean | undefined;
   /** Further information for the user, such as the backup's ID or files that were left behind. */
   readonly message?: string | undefined;
-  /** Why a success may not be what the user needs. The message has it too. */
+  /** A caveat on a successful operation, such as that a backup is a live copy. `message` contains this text too. */
   readonly warning?: string | undefined;
 }
 
@@ -136,7 +145,7 @@ export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string
 
 export const runsVolumeJobs = (node: Node): boolean => reportedAnnotation(node, volumeJobsAnnotation) !== undefined;
 
-/** The operation gives a new volume its first files. */
+/** Whether the operation gives a new volume its first files. */
 export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
 
 /** The directory whose files an import still waits for. */
@@ -145,7 +154,7 @@ export const awaitedDirectoryOf = (operation: VolumeOperation | undefined): OldD
     ? operation.oldDirectory
     : undefined;
 
-/** The operation replaces the files of a volume where it is. */
+/** Whether the operation is a restore that replaces an existing volume's files on the same node. */
 export const isInPlace = (operation: VolumeOperation): boolean =>
   operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
 
@@ -180,14 +189,20 @@ export function blockingOperationOf(volume: PersistentVolume): VolumeOperation |
   return operation && ruleOf(operation).holdsPods.includes(caseOf(operation)) ? operation : undefined;
 }
 
-/** The volume at the operation's target. This one write is the operation's commit. */
+/**
+ * Returns the PersistentVolume with the node, path and generation of the operation's target. Writing this object
+ * commits the operation.
+ */
 export function committed(volume: PersistentVolume, { target, generation }: VolumeOperation): PersistentVolume {
   const { spec } = localPathObject(target, volume.spec, volume.spec.local === undefined ? 'hostPath' : 'local');
   const annotations = { ...volume.metadata.annotations, [generationAnnotation]: String(generation) };
   return { ...volume, metadata: { ...volume.metadata, annotations }, spec };
 }
 
-/** The stored volume as an update is validated against it: that commit alone may change a volume's node and path. */
+/**
+ * Returns the object against which the API validates an update of a PersistentVolume. A volume's node and path are immutable,
+ * except in the update that commits an operation. For that update, this returns `stored` with the target's node and path.
+ */
 export function relocated(stored: PersistentVolume, update: PersistentVolume): PersistentVolume {
   const operation = operationOf(stored);
   return operation !== undefined && ruleOf(operation).commits && operationOf(update)?.step === nextStepOf(operation)

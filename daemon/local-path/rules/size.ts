@@ -5,7 +5,9 @@ import { operationOf } from './operation.ts';
 
 /** Parameter of a StorageClass: "true" or "false". */
 export const enforceSizeParameter = 'enforceSize';
-/** Annotation of a volume whose class enforced sizes when it was provisioned: "true". Each node chooses the means. */
+/**
+ * Annotation of a volume: "true" if its class enforced sizes when it was provisioned. The node chooses how to enforce the size.
+ */
 export const enforceSizeAnnotation = 'balsa.io/enforce-size';
 /** Annotation of a volume: the controller's request to grow it to that quantity. */
 export const growRequestAnnotation = 'balsa.io/grow-to';
@@ -17,16 +19,26 @@ export const sizeNotApplied = 'SizeNotApplied';
 export const enforcesSize = ({ metadata }: PersistentVolume): boolean =>
   metadata.annotations?.[enforceSizeAnnotation] === 'true';
 
-/** A move or restore makes its new directory with the size that the volume had at its start. */
+/**
+ * Whether the volume may be expanded now. It may not during any operation but a backup, because a move or restore
+ * creates the new directory with the size that the volume had when the operation began.
+ */
 export const mayGrow = (volume: PersistentVolume): boolean => (operationOf(volume)?.type ?? 'Backup') === 'Backup';
 
 /** Parses a quantity as bytes. Returns 0 for an invalid one. */
 export const bytesOf = (text: string | undefined): number => Number(tryParseQuantity(text ?? '0')?.value() ?? 0);
 
-/** The bytes that a volume has, and that its copy must have. A growth counts once the node has reported it. */
+/**
+ * Returns the volume's size in bytes, which a moved or restored copy must get too. An expansion counts as soon as the
+ * node has reported it.
+ */
 export const sizeOf = ({ metadata, spec }: PersistentVolume): number =>
   Math.max(bytesOf(spec.capacity?.['storage']), bytesOf(metadata.annotations?.[grownAnnotation]));
 
-/** The larger size that a restore needs if files shared their blocks, which a backup does not record. A new volume has a tenth to spare. */
+/**
+ * Returns the size that a restore needs, if the backup's files do not fit into `size`. That happens when files shared
+ * disk blocks, because a restore writes each file separately. An excess of up to a tenth is ignored, since a restored
+ * volume can get that much extra space.
+ */
 export const sizeToRestore = (size: string | undefined, usedBytes: number): string | undefined =>
   usedBytes > bytesOf(size) * 1.1 ? `${Math.ceil(usedBytes / 2 ** 20)}Mi` : undefined;

@@ -30,13 +30,16 @@ export type VolumeCase =
 export interface StepRule {
   /** Precondition: the step fails if the claim has been deleted. */
   readonly needsClaim: boolean;
-  /** Precondition of the node's part: a node runs only these jobs, and only if it has that role in the operation. */
+  /** The jobs that a node may run during the step, each with the role that the node must have in the operation. */
   readonly jobs: Readonly<Record<string, 'source' | 'target'>>;
   /** The cases in which new pods wait during the step. */
   readonly holdsPods: readonly VolumeCase[];
   /** The write that ends the step also gives the PersistentVolume the target's node, path and generation. */
   readonly commits?: true;
-  /** The reaction to a failure: the step `Undo`, or the end with a note that files may be left behind. */
+  /**
+   * If the step fails, `Undo` sends the operation to the step `Undo`, and `End` ends it with a note that files may be
+   * left behind.
+   */
   readonly onFailure: 'Undo' | 'End';
   /** The cases in which the step is repeated until it succeeds or the claim is deleted, because no other files are usable. */
   readonly neverFails: readonly VolumeCase[];
@@ -45,8 +48,9 @@ export interface StepRule {
   /** Whether a user can send the operation to `Undo`. */
   readonly isCancellable: boolean;
   /**
-   * Whether the step goes on in a cluster that was restored or reset. Pods may have written newer files since the snapshot, so this is
-   * only for steps that remove no more than what the disks still mark as the operation's. The others go to `Undo`.
+   * Whether the step continues after the cluster was restored from a snapshot, or reset. Pods may have written newer
+   * files since the snapshot, so a step may continue only if it deletes nothing but files that are still marked on disk
+   * as this operation's. In any other step, the operation goes to `Undo`.
    */
   readonly survivesRestore: boolean;
 }
@@ -86,13 +90,13 @@ export const stepTable = {
   },
   /** Waits for the other volumes of the pods. */
   Filled: { ...undoable, jobs: {} },
-  /** The pods are evicted, and the source sets its fence. */
+  /** The pods are evicted, and the source node writes a fence file, which keeps it from starting pods on the volume. */
   Stop: { ...undoable, jobs: { 'confirm-loss': 'source', fence: 'source' }, holdsPods: always },
   /** The changes since `Fill` are copied. */
   Sync: { ...undoable, jobs: { 'survey-source': 'source', send: 'source', receive: 'target' }, holdsPods: always },
   /** The new files are renamed to the volume's path, and get the next generation. */
   Install: { ...undoable, jobs: { install: 'target', 'adopt-copy': 'target' }, holdsPods: always },
-  /** Waits for the other volumes of the pods, and makes the new files the volume. */
+  /** Waits for the other volumes of the pods, and then points the PersistentVolume at the new files. */
   Commit: { ...undoable, jobs: {}, holdsPods: always, commits: true, isCancellable: false, survivesRestore: true },
   /** The target checks the new files. Then the old files are removed. */
   CleanUp: {
@@ -104,7 +108,10 @@ export const stepTable = {
   },
   /** A second copy is deleted, once the target has shown that it has the volume. */
   Discard: { ...undoable, jobs: { identify: 'target', 'discard-copy': 'source' } },
-  /** Until a restore in place is undone, its directory may hold the old files or the new ones. */
+  /**
+   * Reverts a failed operation. For a restore in place, new pods wait and the step is repeated until it succeeds,
+   * because the volume's directory may hold either the old files or the new ones until then.
+   */
   Undo: {
     ...final,
     jobs: { 'check-source': 'source', undo: 'target' },

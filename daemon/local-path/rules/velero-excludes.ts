@@ -4,7 +4,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 /** Annotation of a pod: the names of its volumes that are not backed up, separated by commas. */
 export const excludesAnnotation = 'backup.velero.io/backup-volumes-excludes';
 
-/** The claims, as `namespace/name`, that pods use and that each of those pods excludes. */
+/** Returns the claims, as `namespace/name`, that every pod which uses them excludes from backups with Velero's annotation. */
 export function claimsExcludedBy(pods: readonly Pod[]): Set<string> {
   const [excluded, wanted] = [new Set<string>(), new Set<string>()];
   for (const { metadata, spec } of pods) {

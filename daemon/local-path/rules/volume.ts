@@ -15,14 +15,23 @@ export const localPathFinalizer = 'balsa.io/local-path-directory';
 export const deleteRequestAnnotation = 'balsa.io/delete-directory';
 /** `status.reason` of a volume whose node has removed the directory. */
 export const directoryRemoved = 'DirectoryRemoved';
-/** Annotation of a volume: the request to make the directory with that generation. The node removes it before a pod can write. */
+/**
+ * Annotation of a volume: asks the node to create the directory, with the value as its generation. The node removes the
+ * annotation before a pod can write to the directory.
+ */
 export const makeRequestAnnotation = 'balsa.io/make-directory';
-/** Annotation of a volume: the generation of the identity on its disk. Each `balsactl volume accept` raises it. */
+/**
+ * Annotation of a volume: the generation in the identity file that the node keeps for the volume's directory. Each
+ * `balsactl volume accept` raises it.
+ */
 export const generationAnnotation = 'balsa.io/directory-generation';
 export const firstGeneration = 1;
 /** `status.reason` of a volume that its node does not find. */
 export const volumeMissing = 'VolumeMissing';
-/** Annotation of a Node whose release follows `makeRequestAnnotation`. An earlier one would leave the request open. */
+/**
+ * Annotation of a Node whose release acts on `makeRequestAnnotation`. A node of an earlier release would never remove
+ * that request.
+ */
 export const identitiesAnnotation = 'balsa.io/local-path-identities';
 /** Annotation of a Node, which may not list volumes: the names of the volumes that it is to delete, separated by commas. */
 export const volumesToDeleteAnnotation = 'balsa.io/volumes-to-delete';
@@ -34,7 +43,10 @@ export const orphanGenerationsAnnotation = 'balsa.io/orphaned-volume-generations
 /** Annotation of a Node: where its volumes go unless their class names a `path`. */
 export const localPathRootAnnotation = 'balsa.io/local-path-root';
 
-/** compat(0.1.0): Undefined for a node of release 0.1.0, which also makes the directory of a `hostPath` volume only. */
+/**
+ * Returns the node's default directory for volumes. compat(0.1.0): Undefined for a node of release 0.1.0. Such a node
+ * also creates directories only for `hostPath` volumes, not for `local` ones.
+ */
 export function localPathRootOf({ metadata }: Node): string | undefined {
   const root = metadata.annotations?.[localPathRootAnnotation] ?? '';
   return isAbsolute(root) ? root : undefined;
@@ -50,7 +62,10 @@ export const directoryParameterOf = ({ provisioner }: StorageClass): string =>
 export const classDirectoryOf = (storageClass: StorageClass | undefined): string | undefined =>
   storageClass?.parameters?.[directoryParameterOf(storageClass)];
 
-/** The source that a volume has in its spec. Backup agents skip `hostPath` volumes. */
+/**
+ * The volume source in a local-path PersistentVolume's spec. The choice matters to backup tools such as Velero, which
+ * skip `hostPath` volumes.
+ */
 export type VolumeType = 'hostPath' | 'local';
 
 export const directoryOf = ({ spec }: Pick<PersistentVolume, 'spec'>): string | undefined =>
@@ -84,7 +99,10 @@ export function localPathOf({ metadata, spec }: PersistentVolume): LocalPath | u
   return { volume, node, path };
 }
 
-/** Whether a volume is that directory or a part of it, as one is that an administrator wrote to recover the data. */
+/**
+ * Whether a PersistentVolume points at `directory` or at a path inside it. An administrator may have created such a
+ * volume to recover the directory's data.
+ */
 export const usesDirectory = (volume: PersistentVolume, directory: string): boolean =>
   `${directoryOf(volume)}/`.startsWith(`${directory}/`);
 
@@ -114,7 +132,10 @@ export function localPathObject(
   };
 }
 
-/** The deletion request names the object and its claim, so it is void on a copy of the volume and after a rebind. */
+/**
+ * Returns the value of `deleteRequestAnnotation`. It holds the UIDs of the volume and its claim, so the request is
+ * ignored on a copy of the object, and after the volume is bound to another claim.
+ */
 export const deleteRequestFor = ({ metadata, spec }: PersistentVolume): string =>
   `${metadata.uid}/${spec.claimRef?.uid}`;
 
@@ -128,7 +149,7 @@ function generationIn({ metadata }: PersistentVolume, annotation: string): numbe
   return /^\d{1,9}$/.test(text) ? Number(text) : 0;
 }
 
-/** 0 until the node has reported an identity. */
+/** Returns the generation of the volume's directory, or 0 until the node has reported one. */
 export const generationOf = (volume: PersistentVolume): number => generationIn(volume, generationAnnotation);
 
 /** Returns the generation with which the directory is to be created, or 0 if that is not requested. */
@@ -143,7 +164,9 @@ export const isAccepted = (volume: PersistentVolume): boolean => makeRequestOf(v
 export const isMissing = (volume: PersistentVolume): boolean =>
   volume.status?.reason === volumeMissing && localPathOf(volume) !== undefined;
 
-/** `movedTo`: another directory of volumes that holds this one. */
+/**
+ * Describes a missing volume, with the remedy. `movedTo` is another parent directory in which the volume's directory was found.
+ */
 export function missingMessage({ volume, node, path }: LocalPath, problem: string, movedTo?: string): string {
   const remedy =
     movedTo === undefined

@@ -16,7 +16,10 @@ import {
 
 const chunkBytes = 1 << 20;
 
-/** Without `config` the share is not mounted, and the file would go to the disk below it. restic gives all files the mode of `config`. */
+/**
+ * Writes one file of the repository. The script fails if the file `config` is missing, because then the share is not
+ * mounted, and the data would go to the local disk. The new file gets the mode of `config`, as it would from restic.
+ */
 const writeScript = `set -e
 mode=$(stat -c %a "$1/config")
 umask 077

@@ -24,7 +24,10 @@ export function regionIn(document: string): string | undefined {
 
 const statusOf = (error: unknown): unknown => (error as { status?: number }).status;
 
-/** Without a long-term key, restic takes the credentials from a file or a role, which the gateway cannot. */
+/**
+ * Whether the repository's environment has a static access key. Without one, restic gets credentials from a file or a
+ * role, which the gateway does not support.
+ */
 export const hasLongTermKey = ({ env }: Repository): boolean =>
   Boolean(env['AWS_ACCESS_KEY_ID'] && env['AWS_SECRET_ACCESS_KEY']) &&
   !Object.keys(env).some((name) => /^(AWS_SESSION_TOKEN|RESTIC_AWS_ASSUME_ROLE_ARN)$/.test(name));
@@ -44,7 +47,10 @@ export function s3Storage({ location, env, caCert }: Repository): Storage {
     });
   }
 
-  /** Asks the bucket, as restic does. A key that may not ask gets the region of the host's name. */
+  /**
+   * Asks the bucket for its region, as restic does. If the access key is not allowed to ask, the region is taken from
+   * the host name.
+   */
   async function findRegion(signal: AbortSignal): Promise<string> {
     const [, ofHost = defaultRegion] = /\/\/s3[.-](?:dualstack\.)?([a-z0-9-]+)\.[^.]+\.[^.]+/.exec(origin) ?? [];
     const client = await clientFor(ofHost, signal);

@@ -41,7 +41,7 @@ export const lengthOf = ({ start, end = Number.POSITIVE_INFINITY }: ByteRange, s
 export const transferTimeoutMs = 30 * 60_000;
 export const idleTimeoutMs = 120_000;
 
-/** An agent can add any number of files, and a list is held in memory. */
+/** Limits the listing of a folder, because a listing is held in memory, and an agent can add any number of files. */
 export const maxListedFiles = 100_000;
 export const tooManyFiles = (folder: string): Error =>
   new Error(`the folder ${folder} has more than ${maxListedFiles} files: keep fewer backups`);

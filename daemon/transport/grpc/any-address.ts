@@ -17,7 +17,10 @@ async function endpointsOf(address: string): Promise<experimental.Endpoint[]> {
   return found.map(({ address: host }) => ({ addresses: [{ host, port: Number(new URL(url).port) }] }));
 }
 
-/** grpc-js's own resolvers take one name with one port, or addresses of one family. */
+/**
+ * Resolves a list of `host:port` addresses. grpc-js's own resolvers accept only one name with one port, or IP addresses
+ * of one family.
+ */
 class ListResolver implements experimental.Resolver {
   readonly #list: string;
   readonly #listener: experimental.ResolverListener;
@@ -46,7 +49,10 @@ class ListResolver implements experimental.Resolver {
     });
   }
 
-  /** Also called for an idle channel, which resolves again at its next call. */
+  /**
+   * grpc-js also calls this when a channel goes idle, and uses the resolver again at the channel's next call. So the
+   * resolver must stay usable.
+   */
   destroy(): void {
     this.#inFlight = undefined;
   }

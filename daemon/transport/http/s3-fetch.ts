@@ -26,7 +26,8 @@ function toResponse(message: IncomingMessage, isDownload: boolean): Response {
   const hasBody = !statusesWithoutBody.includes(status);
   if (!hasBody) message.resume();
   const headers = new Headers(Object.entries(message.headers).map(([name, value]) => [name, String(value)]));
-  // The client reads an error's code only from exactly this type, and servers also say text/xml or add a charset.
+  // The S3 client parses an error's code only if the content type is exactly application/xml, but some servers send
+  // text/xml or add a charset.
   if (headers.get('content-type')?.includes('xml')) headers.set('content-type', 'application/xml');
   const body = isDownload && status < 300 ? message : documentOf(message);
   return new Response(hasBody ? body : null, { status, headers });

@@ -1,4 +1,5 @@
-// Reads the server name and the protocols of a TLS connection before any TLS server has it (RFC 8446, 4.1.2; RFC 6066, 3; RFC 7301, 3.1).
+// Reads the server name (SNI) and the ALPN protocols from a connection's ClientHello, before the connection is handed
+// to a TLS server (RFC 8446, 4.1.2; RFC 6066, 3; RFC 7301, 3.1).
 import type { Socket } from 'node:net';
 
 const handshakeRecord = 22;
@@ -11,7 +12,10 @@ const alpnExtension = 16;
 /** As Node's timeout for a handshake. */
 const helloTimeoutMs = 120_000;
 
-/** Returns the name in the first record: empty if it has none or is no ClientHello, undefined while it is incomplete. */
+/**
+ * Returns the server name in the first TLS record. The result is empty if the record has no name or is not a
+ * ClientHello, and undefined while the record is incomplete.
+ */
 export const serverNameIn = (bytes: Buffer): string | undefined =>
   // The name follows the list's length and the name's type.
   vectorIn(bytes, serverNameExtension, 3);
@@ -42,8 +46,9 @@ function vectorIn(bytes: Buffer, extension: number, offset: number): string | un
 }
 
 /**
- * Calls back once: with the server name, the socket paused and its bytes put back; or with undefined if the socket has closed.
- * It holds one TLS record at most, as a TLS server would.
+ * Reads a connection's ClientHello, and calls `done` once with its server name. The socket is then paused, and the
+ * bytes that were read are put back. The name is undefined if the socket has closed first. At most one TLS record is
+ * buffered, as in a TLS server.
  */
 export function peekServerName(socket: Socket, done: (name: string | undefined, received: Buffer) => void): void {
   let received: Buffer = Buffer.alloc(0);

@@ -12,7 +12,10 @@ export interface PortRouterOptions {
   readonly ownIp: string;
   /** Undefined until the service has started. */
   readonly service: (name: 'join' | 'control') => AcceptConnection | undefined;
-  /** The only hosts that connections are forwarded to. Clients are not authenticated yet, so no API object may decide this. */
+  /**
+   * Returns the only hosts that connections may be forwarded to. A client is not yet authenticated when it is
+   * forwarded, so this list must not come from an API object.
+   */
   readonly serverIps: () => Promise<readonly string[]>;
   readonly logger: Logger;
 }
@@ -33,7 +36,8 @@ export class PortRouter {
     const route = routeOfServerName(serverName);
     if (route === undefined) return false;
     const { server, service } = route;
-    // With the local address, a connection is forwarded once at most, even if a server's recorded address is out of date.
+    // The connection's local address counts as this server's too. So a forwarded connection is never forwarded again,
+    // even if a server's recorded address is out of date.
     const own = [this.#options.ownIp, unmappedIp(socket.localAddress ?? '')].map(serverLabel);
     if (server !== undefined && !own.includes(server)) void this.#forward(socket, server);
     else if (service === 'api') return false;
@@ -49,7 +53,10 @@ export class PortRouter {
     for (const socket of this.#forwarded) socket.destroy();
   }
 
-  /** TLS ends at the other server, which also ends a connection that is idle or not welcome. */
+  /**
+   * Forwards the raw bytes to another server. That server terminates TLS, and also closes connections that are idle or
+   * that it refuses.
+   */
   async #forward(socket: Socket, server: string): Promise<void> {
     const port = socket.localPort ?? 0;
     let upstream: Socket | undefined;

@@ -1,12 +1,17 @@
-// The messages between the API's thread and the TLS thread. Bytes travel as latin1 strings, so that neither thread has a buffer to
-// collect for each write.
+// The messages between the API's thread and the TLS thread. Bytes travel as latin1 strings, so that neither thread has
+// to garbage-collect a Buffer for each write.
 import type { SecureContextOptions } from 'node:tls';
 
-/** This many of a connection's bytes may wait in the TLS thread before its writer waits too. */
+/**
+ * The most bytes of one connection that may be queued in the TLS thread. Beyond this, the writer on the API's thread has to wait.
+ */
 export const writeWindowBytes = 32 * 1024;
-/** This many bytes of all connections may wait for the API's thread before they are read no further. */
+/**
+ * The most received bytes, over all connections, that may be queued for the API's thread. Beyond this, the TLS thread
+ * stops reading.
+ */
 export const readWindowBytes = 2 ** 20;
-/** A chunk's share of the read window. Its message takes memory too. */
+/** The bytes that a chunk counts against `readWindowBytes`: its length, plus an allowance for the memory of its message. */
 export const readCostOf = (bytes: string): number => bytes.length + 256;
 
 export interface Peer {
@@ -34,7 +39,7 @@ export type Report =
 /** The ID for messages about the whole thread. */
 export const noConnection = 0;
 
-/** Each message is about the connection whose ID has the same index. */
+/** Messages that are posted together. `messages[i]` is about the connection `ids[i]`. */
 export interface Batch<T> {
   readonly ids: number[];
   readonly messages: T[];

@@ -7,8 +7,9 @@ import type { ClientSocket } from '../tls/client-socket.ts';
 import { type Command, type Peer, type Report, type Send, writeWindowBytes } from './messages.ts';
 
 /**
- * The plain text of a connection that the TLS thread has. It emits `secure` after the handshake, or else `handshakeError`.
- * Its reader must not pause it: HTTP/2's windows hold a client back.
+ * The decrypted stream of a connection whose TLS runs in the TLS thread. It emits `secure` after the handshake, or else
+ * `handshakeError`. It applies no backpressure to reads, so its reader must not pause it. HTTP/2's flow control limits
+ * the client instead.
  */
 export class ThreadSocket extends Duplex implements ClientSocket {
   readonly remoteAddress: string | undefined;

@@ -20,7 +20,10 @@ import { ThreadSocket } from './thread-socket.ts';
 
 const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
-/** A thread for the handshakes, the encryption and the system calls of HTTP/2 connections. If it fails, they close. */
+/**
+ * A worker thread for the TLS handshakes, the encryption and the system calls of HTTP/2 connections. If the thread
+ * fails, its connections are closed.
+ */
 export class TlsThread {
   readonly #worker: Worker;
   readonly #send: Send<Command>;
@@ -52,7 +55,10 @@ export class TlsThread {
     return this.#sockets.size;
   }
 
-  /** Takes a TCP connection, of which `received` has been read, and destroys `socket`. Undefined: the caller has to serve it. */
+  /**
+   * Moves a TCP connection to the TLS thread, and destroys `socket`. `received` holds the bytes that were already read from it.
+   * Returns undefined if the thread cannot take the connection: `socket` then stays open, and the caller has to serve it.
+   */
   adopt(socket: Socket, received: Buffer): ThreadSocket | undefined {
     const fd = this.#state === 'ready' ? duplicateOf(socket) : undefined;
     if (fd === undefined) return undefined;
@@ -80,7 +86,8 @@ export class TlsThread {
     const bytes = this.#unreportedReadBytes;
     if (bytes < readWindowBytes / 4) return;
     this.#unreportedReadBytes = 0;
-    // Node takes up to 1,000 messages in a row, so a window that opened at once would let one turn go on and on.
+    // The TLS thread is allowed to read more only after this iteration of the event loop. Node handles up to 1,000 worker
+    // messages in a row, so an immediate reply would bring ever more messages, and delay all other work on this thread.
     setImmediate(() => this.#send(noConnection, { type: 'read', bytes }));
   }
 }

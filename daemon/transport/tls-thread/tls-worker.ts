@@ -29,15 +29,21 @@ interface Connection {
   failure: string | undefined;
 }
 
-/** A larger batch is a change for every node. It is spread over turns, so that responses overtake it. */
+/**
+ * A batch with more messages than this is typically one update that is sent to every node. Its writes are spread out, to this
+ * many connections in each iteration of the event loop, so that responses to other requests need not wait behind all of them.
+ */
 const writesPerTurn = 64;
-/** A paused socket reads on until it holds so many bytes. */
+/** A paused socket keeps reading until it has buffered this many bytes. */
 const highWaterMark = 1024;
 const socketOptions = { readable: true, writable: true, highWaterMark };
 
 const report = batching<Report>(parentPort!, setImmediate);
 const connections = new Map<number, Connection>();
-/** The connections in their handshake, keyed by `addressesOf`, which is all that a TLS socket shows of its TCP socket. */
+/**
+ * The connections whose handshake is in progress, keyed by `addressesOf`. The addresses are the only way to match a TLS
+ * socket to its TCP socket.
+ */
 const handshakes = new Map<string, Connection>();
 const paused = new Set<Socket>();
 let unreadBytes = 0;

@@ -1,7 +1,10 @@
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { commonNameOf, valuesOf } from './subject.ts';
 
-/** TLS's check of the name, for an API server. A kubelet's certificate has the same CA, and names an address that its node chose. */
+/**
+ * Checks an API server's host name as TLS does, and also refuses the certificate of a kubelet. A kubelet's certificate
+ * has the same CA, and names addresses that its node chose, so a node could otherwise pose as an API server.
+ */
 export function checkApiServerIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   const { subject } = certificate;
   if (!valuesOf(subject?.O).includes('system:nodes')) return checkServerIdentity(host, certificate);

@@ -8,7 +8,10 @@ export interface ServerCredentials {
   readonly renewals: Renewals | undefined;
 }
 
-/** Returns a server that is handed its connections. It asks for client certificates, and leaves judging them to authentication. */
+/**
+ * Returns a TLS server that does not listen: the caller hands it connections. It requests client certificates, but
+ * rejects none, because the API's authentication checks them later.
+ */
 export function createApiTlsServer(
   { context, renewals }: ServerCredentials,
   protocols: readonly string[],

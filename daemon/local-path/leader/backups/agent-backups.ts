@@ -43,10 +43,16 @@ export interface AgentBackupOptions {
 const tuningVariable = /^(RESTIC_(COMPRESSION|PACK_SIZE|READ_CONCURRENCY|FEATURES)|GO(GC|MAXPROCS|MEMLIMIT)|TMPDIR)$/;
 const consistencies = ['Instant', 'Hooks', 'Stopped', 'Live'];
 
-/** Copies are queued, because any user can create many claims that name a backup. */
+/**
+ * Backups are copied into volumes' repositories one at a time, because any user can create many claims that each name a backup.
+ */
 const oneCopyAtATime = new FairMutex();
 
-/** Whoever can write to the storage can swap repositories, and so have a server wrap or use a key for them. */
+/**
+ * Refuses storage that the gateway cannot reach, unless `trustAgents` is set, because the agent would need the
+ * storage's credentials. With write access to the storage, an attacker could swap repositories, and so trick a server
+ * into encrypting a key for the attacker, or into using the attacker's key.
+ */
 function refuseSharedStorage({ repository, trustAgents }: AgentBackupOptions): void {
   if (backendOf(repository) === undefined && !trustAgents)
     throw new StepFailed(
@@ -54,7 +60,10 @@ function refuseSharedStorage({ repository, trustAgents }: AgentBackupOptions): v
     );
 }
 
-/** Where the gateway cannot reach the storage, the node needs the storage's credentials. */
+/**
+ * Returns how the node's job reaches the repository: through the backup gateway, with a token. If the gateway does not
+ * support this kind of storage, the node gets the storage's credentials instead.
+ */
 function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, key: NodeKey): RepositoryInput {
   const { repository, folder, keyId } = key;
   if (backendOf(repository) === undefined) return { repository };
@@ -71,7 +80,10 @@ function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, k
   };
 }
 
-/** Opens the volume's repository, and returns a function that runs the node's job and lists its backup in the main repository. */
+/**
+ * Opens the volume's own repository. Returns a function that runs the backup job on the node, and then adds an entry
+ * for the new backup to the main repository.
+ */
 export async function prepareAgentBackup(options: AgentBackupOptions, context: StepContext, facts: BackupFacts) {
   refuseSharedStorage(options);
   const { repository: main, dataDir } = options;
@@ -104,7 +116,10 @@ export async function prepareAgentBackup(options: AgentBackupOptions, context: S
   };
 }
 
-/** Returns restic's warnings. A backup of the main repository goes to the agent by way of a copy in the volume's repository. */
+/**
+ * Restores a backup on an agent, and returns restic's warnings. An agent may not read the main repository, so a backup
+ * that is stored there is first copied into the volume's own repository.
+ */
 export async function restoreOnAgent(
   options: AgentBackupOptions,
   context: StepContext,
@@ -135,7 +150,7 @@ export async function restoreOnAgent(
     })
     .catch((error: unknown) => Promise.reject(signal.aborted ? error : cannotCopy(errorMessage(error))));
   const warnings = await restore(key, copy);
-  // The volume's next backup shares the copy's data, and its next prune frees the rest.
+  // The temporary copy is forgotten but not pruned: the volume's next backup reuses its data, and the next prune frees the rest.
   await runRestic(key.repository, ['forget', copy.id], restic).catch((error: unknown) => {
     signal.throwIfAborted();
     warnings.push(`the copy ${shortId(copy)} stays in ${key.folder} of the repository: ${errorMessage(error)}`);

@@ -22,7 +22,7 @@ import type { RepositoryActions } from './repository-actions.ts';
 import { RepositoryOpener } from './repository-opener.ts';
 import { VolumeBackups } from './volume-backups.ts';
 
-/** A burst of changes becomes one pass. */
+/** The delay before a reconcile pass, so that a burst of changes causes only one pass. */
 const batchMs = 100;
 
 export interface BackupControllerOptions {
@@ -75,7 +75,8 @@ export class BackupController {
     const onVolume = (volume: PersistentVolume, old: PersistentVolume): void => {
       const [outcome] = outcomesOf(volume);
       const isNew = outcome?.id !== outcomesOf(old)[0]?.id;
-      // The repository may be at fault, which would fail every other volume too.
+      // After a failed backup, check that the repository still opens. If it does not, the backups of all other volumes
+      // would fail too.
       if (isNew && outcome?.type === 'Backup' && outcome.error !== undefined) this.#opener.request();
       wake();
     };
@@ -116,7 +117,8 @@ export class BackupController {
     if (!this.#informers.every((informer) => informer.hasSynced())) return batchMs;
     const { client, config, clock } = this.#options;
     const opener = this.#opener;
-    // A task that ends meanwhile has written a newer state, and asks for another pass.
+    // If a background task ends during this pass, `state` is out of date. The pass then starts no backup or
+    // maintenance, and the task's end triggers another pass.
     const endedTasks = this.#endedTasks;
     const isOutdated = (): boolean => endedTasks !== this.#endedTasks;
     let state = await readState(client);

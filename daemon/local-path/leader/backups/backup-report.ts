@@ -61,7 +61,10 @@ function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus
   return [...rows.sort((a, b) => a.name.localeCompare(b.name)).slice(0, maxClaimsShown), ...rest];
 }
 
-/** These warnings do not make the cluster unhealthy, since all that can be done is done. */
+/**
+ * Returns rows for claims whose last backup is a live copy, or that Balsa cannot back up. These rows do not make the
+ * cluster unhealthy, because Balsa has done all that it can for these claims.
+ */
 function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentStatus[] {
   const warned = verdicts.filter(({ warning }) => warning !== undefined);
   const rowOf = (name: string, claims: readonly string[], text: string): ComponentStatus[] => {

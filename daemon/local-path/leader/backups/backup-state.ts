@@ -18,7 +18,7 @@ export interface TaskState {
   readonly succeededAt?: number | undefined;
   readonly successes?: number;
   readonly error?: string | undefined;
-  /** The folders of the volumes' repositories that failed the check, if only those failed. */
+  /** The folders of the per-volume repositories that failed the check. Set only if the main repository has passed it. */
   readonly damaged?: readonly string[] | undefined;
   /** The restore test's last run without an error, which may have found nothing to restore. */
   readonly lastRun?: RestoreTestResult & { readonly at: number; readonly round: number | undefined };
@@ -26,7 +26,10 @@ export interface TaskState {
 
 /** The stored progress of the scheduled backups. Times are milliseconds since the epoch. */
 export interface BackupState extends Readonly<Partial<Record<TaskName, TaskState>>> {
-  /** Digests of the locations at which a repository has been seen. None is created there again. */
+  /**
+   * Digests of the locations at which a repository has existed. If it is missing from one of them later, that is
+   * reported as an error, and no new repository is created.
+   */
   readonly locations?: readonly string[];
   /** restic's ID of the repository that the other fields describe. */
   readonly repository?: string;
@@ -76,7 +79,10 @@ export function withNewRun(state: BackupState, now: number): BackupState {
 
 const graceLimits = { minMs: 60_000, maxMs: 6 * 3_600_000 };
 
-/** When the backup after one at `last` is overdue: one more period after its scheduled time, within `graceLimits`. */
+/**
+ * Returns the time at which the next backup counts as overdue, if the last one was at `last`. That is its scheduled
+ * time plus a grace time of one schedule period, clamped to `graceLimits`.
+ */
 export function overdueAt(last: number, schedule: Schedule): number {
   const due = schedule.next(last, last);
   if (due === undefined) return Number.POSITIVE_INFINITY;

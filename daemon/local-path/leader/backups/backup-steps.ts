@@ -1,4 +1,4 @@
-// The steps that back a volume up and that fill one from a backup. The volume's node runs restic.
+// The operation steps that back up a volume, and that restore a backup's files into a volume. restic runs on the volume's node.
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
 import { isReadOnlyMessage } from '../../../config/backup-config.ts';
@@ -79,7 +79,10 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   return { message: parts.filter(Boolean).join('; '), warning };
 }
 
-/** Any user can name any ID in a new claim, so another namespace's backup gets the same error as a missing one. */
+/**
+ * Finds the backup to restore. Any user can name any backup ID in a new claim, so a backup of another namespace causes
+ * the same error as one that does not exist.
+ */
 async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
   const { client, volume, operation, signal } = context;
   const { namespace = '', name } = volume.spec.claimRef ?? {};
@@ -109,13 +112,16 @@ async function fill(options: BackupStepOptions, context: StepContext): Promise<s
   return (await restore(options, context, await backupFor(options, context)))?.join('; ') || undefined;
 }
 
-/** Makes an error of restic final, because restic has already retried. */
+/**
+ * Turns an error of restic into `StepFailed`, which the leader does not treat as transient, because restic has already retried.
+ */
 const failAfterRestic = (error: unknown): Promise<never> =>
   Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error);
 
 export const backupSteps = (options: BackupStepOptions): DataSteps => ({
   'Backup/BackUp': (context) => backUp(options, context).catch(failAfterRestic),
-  // This only ends restic. A node that does not answer ends it by itself, and must not keep the volume from a restore.
+  // Undoing a backup only stops restic, so errors are ignored. An unreachable node stops restic by itself, and waiting
+  // for that node would block a restore of the volume.
   'Backup/Undo': async ({ runJob, operation }) =>
     void (await Promise.allSettled([runJob(operation.target.node, 'undo')])),
   'Restore/Fill': (context) => fill(options, context).catch(failAfterRestic),

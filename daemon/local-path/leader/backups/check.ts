@@ -4,7 +4,8 @@ import { inVolumeRepositories, type RepositoryOptions, runLong, VolumeRepositori
 /** `part`, such as `2/10`, is the share of the data to read. */
 export async function checkRepositories(options: RepositoryOptions, part: string, signal: AbortSignal): Promise<void> {
   const { repository: main, dataDir } = options;
-  // restic's exclusive lock would hold up backups and restores for hours. This leader does not prune meanwhile.
+  // The check takes no lock, because restic's exclusive lock would block backups and restores for hours. This leader
+  // starts no prune during a check, so no data disappears under it.
   const args = ['check', '--no-lock', `--read-data-subset=${part}`];
   await runLong(options, args, signal);
   const entries = await listBackups(main, { kind: entryKind }, { signal, dataDir });

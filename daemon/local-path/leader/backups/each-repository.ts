@@ -34,7 +34,10 @@ export class VolumeRepositoriesFailed extends ResticError {
   }
 }
 
-/** Visits each volume's repository that one of the entries names. An agent writes it, so its errors harm no other. */
+/**
+ * Calls `visit` for each per-volume repository that `entries` refer to, and returns the errors by folder. Agents write
+ * to these repositories, so an error in one repository must not keep the others from being visited.
+ */
 export async function inVolumeRepositories(
   { repository: main, dataDir }: RepositoryOptions,
   entries: readonly Backup[],

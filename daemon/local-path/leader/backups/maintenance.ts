@@ -16,16 +16,22 @@ const tasks = {
 } as const;
 
 const checkIntervalMs = 7 * 24 * hourMs;
-/** Each check reads the next part of the data. */
+/** Each check reads one of this many parts of the repository's data, and the next check reads the next part. */
 const checkParts = 10;
 /** The longest that a slow volume may delay the cluster's snapshot. */
 const maxSnapshotDelayMs = 15 * minuteMs;
-/** A restore or another cluster may hold a lock. About an hour of that is no failure. */
+/**
+ * A restore or another cluster may hold a lock on the repository. So a prune that finds it locked is reported as failed
+ * only after more than this many attempts in a row, which take about an hour.
+ */
 const toleratedLockedRuns = 8;
 
 type Options = Pick<BackupControllerOptions, 'config' | 'actions' | 'client' | 'events' | 'clock' | 'logger'>;
 
-/** The restore test is due each week, and after each backup run until a volume has been restored. */
+/**
+ * The restore test is due each week, and after a failure. If the last test found no volume backup to restore, it is
+ * also due in each new backup run.
+ */
 function isRestoreTestDue({ restore: { lastRun, error } = {}, round }: BackupState, now: number): boolean {
   if (lastRun === undefined || error !== undefined || Math.abs(now - lastRun.at) >= checkIntervalMs) return true;
   return lastRun.restored?.claim === undefined && lastRun.skipped === undefined && lastRun.round !== round;
@@ -47,7 +53,10 @@ export class Maintenance {
     return pauses.length === 0 ? 0 : Math.min(...pauses);
   }
 
-  /** Starts what is due. Returns whether backups may start: pruning needs the repository for itself. */
+  /**
+   * Starts the maintenance tasks that are due. Returns whether backups may start. They may not while a prune runs or is
+   * about to start, because pruning locks the repository exclusively.
+   */
   startDue(state: BackupState, backups: { readonly isRunning: boolean; readonly isWaiting: boolean }): boolean {
     const { config, actions, clock } = this.#options;
     const { snapshot, prune, check, restore } = this.#tasks;
@@ -62,7 +71,8 @@ export class Maintenance {
     const isRead = backups.isRunning || check.isRunning || restore.isRunning;
     const canPrune = prune.canStart && !isRead && (error === undefined || damaged !== undefined);
     const isPruneNext = prunesBehind > snapshotsBehind || snapshot.pauseMs > 0;
-    // If a backup run is not over before the next begins, pruning takes its turn between two backups.
+    // Pruning normally waits for the end of the backup run. If it is more than one run behind, as when runs overlap, it
+    // starts between two backups instead.
     if (keep !== 'all' && canPrune && isPruneNext && prunesBehind > (isRunOver ? 0 : 1)) {
       if (!snapshot.isRunning) this.#start('prune', state, (signal) => actions.prune(keep, signal, damaged));
       return false;
@@ -82,8 +92,8 @@ export class Maintenance {
     const { actions, client, clock } = this.#options;
     const { successes = 0, succeededAt } = state.restore ?? {};
     const work = async (signal: AbortSignal) => {
-      // The check for agents' access runs with the restore test: it needs a list of all backups too, and the first test
-      // comes right after an upgrade.
+      // Whether agents know the repository's password is checked as part of the restore test. Both need a list of all
+      // backups, and the first restore test runs right after an upgrade.
       if (await actions.isKnownToAgents(signal))
         await changeState(client, (now) =>
           now.repository === state.repository ? { ...now, isKnownToAgents: true } : now,
@@ -100,7 +110,10 @@ export class Maintenance {
     await Promise.all(Object.values(this.#tasks).map((task) => task.stop()));
   }
 
-  /** `stateAfter` returns what the record of a success has besides its time and count. */
+  /**
+   * Starts a task, and records its result in the stored state. After a success, `stateAfter` returns the fields to
+   * record in addition to the time and the count of successes.
+   */
   #start<T>(
     name: TaskName,
     before: BackupState,

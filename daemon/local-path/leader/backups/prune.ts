@@ -19,13 +19,19 @@ export interface PruneOptions extends RepositoryOptions {
   readonly logger: Logger;
 }
 
-/** `damaged` are the folders of the volumes' repositories that are left as they are. */
+/**
+ * Removes the backups that `keep` does not retain. `damaged` lists the folders of per-volume repositories that failed
+ * their check, and are not pruned.
+ */
 export type Prune = (keep: Keep, signal: AbortSignal, damaged?: readonly string[]) => Promise<void>;
 
 /** The most IDs in one call of restic, because a command line's length is limited. */
 const maxIdsPerRun = 1000;
 
-/** Returns the backups that must not be pruned, read from the API each time. A new claim names its backup before it has a volume. */
+/**
+ * Reads from the API, at each call, which backups must not be pruned. Unbound claims are read too, because a new claim
+ * names the backup to restore before it has a volume.
+ */
 export async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
   const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
   const { items } = await client.list(persistentvolumes);
@@ -45,7 +51,11 @@ export function createPruner(options: PruneOptions): Prune {
   const locksSeenAt = new Map<string, Map<string, number>>();
   let hasUnusedData = false;
 
-  /** restic judges a lock by this host's clock, and might prune under a backup. A live lock gets a new ID every five minutes. */
+  /**
+   * Rejects while another restic may be using the repository. restic decides by this host's clock whether a lock is
+   * stale, so with a wrong clock it might prune during a backup. A lock in use gets a new ID every five minutes, so
+   * here a lock counts as stale only when its ID has been seen for `staleLockMs`.
+   */
   async function requireNoLiveLock(repository: Repository, signal: AbortSignal): Promise<void> {
     const output = await runRestic(repository, ['list', 'locks', '--no-lock'], { signal, dataDir });
     const ids = (output.match(/^[0-9a-f]{64}$/gm) ?? []).slice(0, maxIdsPerRun);
@@ -76,14 +86,16 @@ export function createPruner(options: PruneOptions): Prune {
     const first = await surplus();
     if (!hasUnusedData && first.length === 0) return;
     await requireNoLiveLock(main, signal);
-    // A backup's entry in the main repository is removed after its files, so that an interruption leaves no files that nothing names.
+    // An agent's backup is removed from its per-volume repository first, and its entry in the main repository
+    // afterwards. So an interruption cannot leave data that no entry refers to.
     const emptied: Backup[] = [];
     const errors = await inVolumeRepositories(options, first, signal, async (repository, folder, signal) => {
       await requireNoLiveLock(repository, signal);
       const stored = await listBackups(repository, {}, { signal, dataDir });
       const entries = (await surplus()).filter(({ storedIn }) => storedIn === folder);
       const kept = new Set(backups.filter((backup) => !entries.includes(backup)).map(({ storedAs }) => storedAs));
-      // A job that was repeated has left a snapshot without an entry.
+      // Snapshots are matched by their operation, because a backup job that was repeated may have left an extra
+      // snapshot that no entry names.
       const operations = new Set(entries.map(({ operation }) => operation));
       await forgetAndPrune(
         repository,

@@ -15,7 +15,7 @@ export interface RepositoryActions {
   readonly saveSnapshot: ((signal: AbortSignal) => Promise<unknown>) | undefined;
   readonly prune: Prune;
   check(part: string, signal: AbortSignal): Promise<unknown>;
-  /** Restores one backup as a test. `turn` chooses the claim. */
+  /** Restores one backup as a test. `turn` counts the earlier successful tests, and selects the claim in round-robin order. */
   testRestore(turn: number, signal: AbortSignal): Promise<RestoreTestResult>;
 }
 
@@ -27,8 +27,9 @@ export interface ResticActionsOptions
 }
 
 /**
- * compat(0.3.0): Whether release 0.3.0 may have given agents the password. The backups of release 0.3.0 have no sequence number. A
- * restore to an agent left no trace, so any agent counts.
+ * compat(0.3.0): Whether release 0.3.0 may have given agents the repository's password. That release has used the
+ * repository if a backup has no sequence number. Every agent of the cluster then counts, even one without backups,
+ * because a restore to an agent left no trace in the repository.
  */
 async function isKnownToAgents(options: ResticActionsOptions, signal: AbortSignal): Promise<boolean> {
   const { repository: main, dataDir, client, serverNames } = options;

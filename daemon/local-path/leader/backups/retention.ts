@@ -6,7 +6,10 @@ import { consistentBackups, isDatedAhead, newestFirst } from '../../../restic/de
 
 const dayMs = 86_400_000;
 
-/** A rule keeps the newest backup of each of its latest periods that have one. */
+/**
+ * Maps a backup to its period, for each rule of `keep`. A rule with the count N keeps the newest backup in each of the
+ * last N periods that have a backup.
+ */
 const periodOf: Readonly<Record<keyof Keep, (backup: Backup) => unknown>> = {
   last: ({ id }) => id,
   hourly: ({ time }) => Math.floor(time.getTime() / 3_600_000),
@@ -18,8 +21,9 @@ const periodOf: Readonly<Record<keyof Keep, (backup: Backup) => unknown>> = {
 };
 
 /**
- * The backups of one series, newest first, that no rule keeps. A rule with counts left keeps the oldest, as restic's do. Backups that a
- * wrong clock has dated after `now` stay, and push out no other. Nor does a live copy push out the last consistent backup.
+ * Returns the backups of one series that no rule keeps. `series` is sorted newest first. As in restic, a rule that has
+ * not used up its count also keeps the oldest backup. Backups that a wrong clock has dated after `now` are kept, and
+ * count against no rule. The newest consistent backup is always kept, however many live copies are newer.
  */
 function surplusOf(series: readonly Backup[], { keep, now }: Pruning, consistent: ReadonlySet<Backup>): Backup[] {
   const counted = series.filter((backup) => !isDatedAhead(backup, now));
@@ -43,14 +47,18 @@ export interface Pruning {
   readonly origin: Pick<Backup, 'cluster' | 'incarnation'>;
   /** The IDs, or their first digits, of the backups that restores read or wait to read. */
   readonly beingRestored: readonly string[];
-  /** The operations that made each volume's last backup, which a wrong clock may have dated before others. */
+  /**
+   * The IDs of the operations that made each volume's latest backup. These backups are kept, even if a wrong clock
+   * makes them look older than others.
+   */
   readonly lastOperations: ReadonlySet<string>;
 }
 
 /**
- * Each claim, by its UID, has a series of scheduled backups and one of those that users requested, and so has the
- * cluster's snapshot. The rules count backups and never their age, so a deleted claim keeps what it had. The backups of
- * one moment go together.
+ * Returns the backups to remove. The rules apply to each series separately. Each claim, identified by its UID, has one
+ * series of scheduled backups and one of user-requested backups, and the cluster's snapshots have the same two. The
+ * rules count backups and ignore their age, so a deleted claim keeps its last backups. The backups of a pod's claims
+ * that were taken as one group are all kept as long as one of them is.
  */
 export function backupsToForget(backups: readonly Backup[], pruning: Pruning): Backup[] {
   const { now, origin, beingRestored, lastOperations } = pruning;

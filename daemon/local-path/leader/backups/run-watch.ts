@@ -31,7 +31,7 @@ export function watchBackupRuns(options: {
   const { client, schedule, clock, logger, isLeader } = options;
   let problem: string | undefined;
   const timer = every(pollMs, { logger, isAligned: true }, async () => {
-    // Without a quorum nothing is known, and the store reports that itself.
+    // If the state cannot be read, as without a quorum, the previous result stays. The store reports a lost quorum itself.
     problem = isLeader() ? undefined : await missedRun(client, schedule, clock).catch(() => problem);
   });
   return { problem: () => (isLeader() ? undefined : problem), stop: () => timer.stop() };

@@ -7,7 +7,10 @@ export interface TaskLimits {
   readonly retry: BackoffLimits;
 }
 
-/** Work on the repository that runs in the background, once at a time, and pauses after a failure. */
+/**
+ * Runs one kind of work on the repository in the background. Runs never overlap, and after a failure the next run must
+ * wait for a back-off.
+ */
 export class Task {
   readonly #limits: TaskLimits;
   readonly #clock: Clock;

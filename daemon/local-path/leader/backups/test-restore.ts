@@ -26,7 +26,10 @@ export interface RestoreTestResult {
   readonly skipped?: string | undefined;
 }
 
-/** The kubelet evicts pods below 15% of the space, and 5% of the inodes. */
+/**
+ * The test leaves these shares of the disk free, because the kubelet evicts pods when less than 15% of the space or 5%
+ * of the inodes is free.
+ */
 const reservedShare = 0.16;
 const reservedInodeShare = 0.06;
 const spacePollMs = 250;
@@ -39,7 +42,10 @@ async function spareBytesIn(directory: string): Promise<number> {
   return ffree < reservedInodeShare * files ? -1 : (bavail - reservedShare * blocks) * bsize;
 }
 
-/** Returns false if the space runs out: a backup's size is only what its node reported, and files that shared blocks no longer do. */
+/**
+ * Restores the backup, and returns false if the free space runs out meanwhile. That can happen although the recorded size fits:
+ * the size is only what the node reported, and files that shared disk blocks are restored as separate copies.
+ */
 async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, directory: string, given: AbortSignal) {
   const { dataDir } = options;
   const [full, ended] = [new AbortController(), new AbortController()];
@@ -64,7 +70,7 @@ async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, d
   }
 }
 
-/** `latest` has one backup of each claim. */
+/** Test-restores one of `latest`, which holds the newest backup of each claim. */
 async function restoreVolume(
   options: RestoreTestOptions,
   latest: readonly Backup[],
@@ -96,7 +102,10 @@ async function restoreVolume(
   }
 }
 
-/** The claims take turns. If no volume can be restored, the cluster's snapshot is. */
+/**
+ * Test-restores the newest backup of one claim, which `turn` selects in round-robin order. If no volume can be
+ * restored, the cluster's snapshot is fetched and verified instead.
+ */
 export async function testRestore(
   options: RestoreTestOptions,
   turn: number,

@@ -26,9 +26,12 @@ import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volum
 const retryLimits = { initialMs: 15_000, maxMs: 3_600_000 };
 /** A backup that makes no progress for this long, as on a hung disk, does not hold up the other volumes of its node. */
 const stalledAfterMs = 600_000;
-/** A namespace's users decide how long its backups take, by hooks and by their files. Other namespaces wait for one no longer than this. */
+/**
+ * A node runs one scheduled backup at a time, but a namespace's users can make theirs slow, by hooks or by their files. So other
+ * namespaces on the node wait for a backup only until it has made no progress for `withoutProgress`, or has run for `inAll`.
+ */
 const turnMs = { withoutProgress: 30_000, inAll: 600_000 };
-/** A namespace's users read this, so it leaves out the cause. */
+/** This message is shown to a namespace's users, so it leaves out the cause of the error. */
 export const repositoryIsClosed = 'the backup repository cannot be opened: balsactl status says why';
 
 export interface VolumeBackupsOptions {
@@ -61,9 +64,12 @@ export interface Verdict extends Covered {
 
 /** The leader's in-memory state of a volume. A new leader starts without it. */
 interface Memory {
-  /** The backup that was requested, until the informer has it. */
+  /** The operation ID of a backup that was just requested. It is cleared when the informer shows the operation. */
   ordered?: string | undefined;
-  /** Changes when an attempt ends or makes progress. */
+  /**
+   * A fingerprint of the volume's operation, which changes when an attempt makes progress or ends. `progressAt` is when
+   * it last changed.
+   */
   progress?: string;
   progressAt: number;
   /** When the last scheduled backup was requested, or first seen in flight. */
@@ -110,7 +116,8 @@ export class VolumeBackups {
       if (pauseMs > 0) nextRetryMs = Math.min(nextRetryMs, pauseMs);
       else if (!busy.has(covered.node) && !busy.has(shareOf(volume))) waiting.push(covered);
     }
-    // Each node serves first the namespace, and then the volume, that has waited longest, so none starves when backup runs overlap.
+    // On each node, the namespace that has waited longest goes first, and within it the volume that has waited longest.
+    // So no volume starves when backup runs overlap. The list is sorted in reverse, and is read from its end.
     const turnOf = ({ volume }: Covered): number => lastTurns.get(shareOf(volume)) ?? -1;
     waiting.sort(
       (a, b) =>
@@ -216,7 +223,11 @@ export class VolumeBackups {
     return memory;
   }
 
-  /** `busy` has nodes, and namespaces' shares of them. Only scheduled backups count, since users can request any number of their own. */
+  /**
+   * Updates the in-memory state of all volumes. `busy` holds the nodes, and the `node/namespace` pairs, on which no
+   * further backup may start now. Only scheduled backups make them busy, because users can request any number of their
+   * own. `lastTurns` holds when each pair's last scheduled backup began.
+   */
   #observe(): { busy: Set<string>; lastTurns: Map<string, number>; isRunning: boolean } {
     const { volumes, clock } = this.#options;
     for (const name of this.#memories.keys()) if (volumes.get(name) === undefined) this.#memories.delete(name);
@@ -244,7 +255,10 @@ export class VolumeBackups {
     return { busy, lastTurns, isRunning };
   }
 
-  /** A volume that is newer than the backup run waits for the next: it may be half set up, or soon gone. */
+  /**
+   * Whether the volume needs a backup in this run. A volume that was created after the run began waits for the next
+   * run, because it may be only half set up, or short-lived.
+   */
   #isDue({ volume, record }: Covered, { round }: BackupState): boolean {
     if (round === undefined) return false;
     const isNew = round < createdAt(volume) && createdAt(volume) <= this.#options.clock.now() + clockToleranceMs;
@@ -260,7 +274,10 @@ export class VolumeBackups {
     return isMissing(volume) ? `the volume is missing on node ${name}: see balsactl status` : undefined;
   }
 
-  /** An obstacle counts as no attempt, so the backup starts as soon as it is gone. */
+  /**
+   * Writes the volume's backup record. `obstacle` says why no backup can start, such as a node that is not Ready. It is recorded
+   * as an error but not as a failed attempt, so the backup starts without a back-off once the obstacle is gone.
+   */
   async #record({ volume, claim, record }: Covered, obstacle: string | undefined): Promise<void> {
     const { client, events } = this.#options;
     const recorded = (stored: PersistentVolume): PersistentVolume | undefined =>
@@ -275,7 +292,10 @@ export class VolumeBackups {
     });
   }
 
-  /** A volume that cannot be written, as when a webhook refuses it, harms only itself. */
+  /**
+   * Runs a write to the PersistentVolume, and returns whether it succeeded. An error, such as a webhook's refusal, is
+   * kept for this volume and not thrown, so the other volumes are still backed up.
+   */
   async #write(volume: PersistentVolume, write: () => Promise<void>): Promise<boolean> {
     const memory = this.#memoryOf(volume);
     try {
@@ -283,7 +303,7 @@ export class VolumeBackups {
       memory.refusal = undefined;
       return true;
     } catch (error) {
-      // The informer is behind, and its update triggers the next pass.
+      // Conflict and NotFound only mean that the informer is behind. Its next update triggers another pass.
       if (!isApiError(error, 'Conflict') && !isApiError(error, 'NotFound'))
         memory.refusal = { error: errorMessage(error), retryAt: this.#options.clock.elapsed() + retryLimits.initialMs };
       return false;
@@ -291,7 +311,10 @@ export class VolumeBackups {
   }
 }
 
-/** Names the volumes of one namespace on one node, which are backed up one at a time. */
+/**
+ * Returns the key `node/namespace` of a volume. Volumes with the same key are backed up one after another, unless they
+ * form a group.
+ */
 const shareOf = (volume: PersistentVolume): string => `${localPathOf(volume)?.node}/${volume.spec.claimRef?.namespace}`;
 
 const createdAt = ({ metadata }: PersistentVolume): number => Date.parse(metadata.creationTimestamp ?? '') || 0;

@@ -1,4 +1,5 @@
-// How the backups of one volume went. A volume keeps only its last few outcomes, so they are summed up in an annotation.
+// The backup record of one volume. A PersistentVolume keeps the outcomes of only its last few operations, so the
+// results of its backups are summed up in a separate annotation.
 
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { type Outcome, outcomesOf } from '../../rules/operation.ts';
@@ -15,7 +16,7 @@ export interface VolumeRecord {
   readonly round?: number | undefined;
   /** The last outcome that was a success. */
   readonly success?: Pick<Outcome, 'id' | 'finishedAt'> | undefined;
-  /** Why a database may be damaged in that backup. */
+  /** Why a database may be damaged in the backup that `success` names. */
   readonly warning?: string | undefined;
   /** The error of the last attempt, or why none could be made. */
   readonly error?: string | undefined;
@@ -61,7 +62,7 @@ export function recordOf(volume: PersistentVolume, repository: string): VolumeRe
   return outcomes.slice(0, counted === -1 ? undefined : counted).reduceRight(withOutcome, record);
 }
 
-/** The volume with that record, or undefined if it has it already. */
+/** Returns the volume with `record` in its annotation, or undefined if the annotation would not change. */
 export function withRecord(volume: PersistentVolume, record: VolumeRecord): PersistentVolume | undefined {
   const { repository, outcome, round, success, warning, error, failures } = record;
   const text = JSON.stringify({ repository, outcome, round, success, warning, error, failures });

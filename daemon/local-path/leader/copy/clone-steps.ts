@@ -10,11 +10,15 @@ import type { StepContext } from '../operations/step-context.ts';
 import type { DataSteps } from '../operations/steps.ts';
 import { copyVolume } from './copy-volume.ts';
 
-/** Where the files to clone are now. Rejects while they may be deleted or replaced. */
+/**
+ * Returns the present location of the volume to clone. Rejects if that volume is gone or missing, or if an operation
+ * may be replacing its files.
+ */
 async function originalOf(context: StepContext): Promise<{ source: LocalPath; generation: number }> {
   const { client, operation, volume: clone } = context;
   const volume = await unlessNotFound(client.get(persistentvolumes, { name: operation.source.volume }));
-  // A retained volume may have been given to another namespace.
+  // The source must still be bound in the clone's namespace: a retained volume may have been bound to another
+  // namespace's claim since.
   const isOwn = volume?.status?.phase === 'Bound' && volume.spec.claimRef?.namespace === clone.spec.claimRef?.namespace;
   const source = isOwn ? localPathOf(volume) : undefined;
   if (volume === undefined || source === undefined)
@@ -29,8 +33,8 @@ async function fill(context: StepContext): Promise<string | undefined> {
   const before = await originalOf(context);
   const { source } = before;
   const operation = { ...context.operation, source };
-  // The original may have moved since the clone was requested. Its node reads the clone's operation to check that it
-  // may send the files.
+  // The source volume may have moved since the clone was requested, so its present location is written to the clone's
+  // operation. The source's node reads that operation to check that it may send the files.
   await changeVolume(context.client, operation.target.volume, (volume) => {
     const now = operationOf(volume);
     return now?.id === operation.id && !equalJson(now.source, source)
@@ -44,7 +48,8 @@ async function fill(context: StepContext): Promise<string | undefined> {
     return result;
   };
   await copyVolume({ ...context, operation, runJob }, { isFinal: true });
-  // The copy tolerates vanishing files, so it would not notice that the original was deleted, moved or restored meanwhile.
+  // rsync tolerates files that vanish, so it would not notice that the source volume was deleted, moved or restored
+  // during the copy.
   if (!equalJson(await originalOf(context), before)) throw new Error('the claim to clone has changed during the copy');
   return notes?.join('; ');
 }

@@ -1,4 +1,5 @@
-// The leader's part in a copy between nodes: each pass joins a job on the source to one on the target.
+// The leader's part in copying a volume between nodes. For each rsync pass, it connects a job on the source node to a
+// job on the target.
 import type { CopyPass, CopySource, PassResult } from '../../rules/copy-pass.ts';
 import type { JobName } from '../../rules/step-table.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
@@ -6,7 +7,10 @@ import type { StepContext } from '../operations/step-context.ts';
 import { type JobEnd, joinJobs } from './job-stream.ts';
 import { type CopyEnds, copyInOnePass, copyLive, copyRest } from './passes.ts';
 
-/** Returns the receiver's result, with either end's interruption. */
+/**
+ * Runs one rsync pass, and returns the receiver's result. Its `interruption` is set if the sender or the receiver was
+ * interrupted.
+ */
 async function runPass(context: StepContext, input: CopyPass): Promise<PassResult> {
   const { kubelets, operation, runJob, signal } = context;
   const { source, target, id } = operation;
@@ -38,9 +42,9 @@ async function runPass(context: StepContext, input: CopyPass): Promise<PassResul
 }
 
 /**
- * Copies the operation's source to the staging directory of its target, and goes on with what an earlier attempt has
- * left there. With `isFinal` the new files can be installed afterwards. A move must have fenced its source for that; a
- * clone is read in one pass, from a point-in-time copy of its source where one can be made.
+ * Copies the operation's source to the staging directory on its target, and resumes from what an earlier attempt has left there.
+ * With `isFinal`, the copy is complete afterwards and can be installed. For a move, that requires that the source is already
+ * fenced, so that no pod writes to it. A clone is read in one pass, from a point-in-time copy of the source if one can be made.
  */
 export async function copyVolume(context: StepContext, { isFinal }: { readonly isFinal: boolean }): Promise<undefined> {
   const { operation, runJob, signal } = context;

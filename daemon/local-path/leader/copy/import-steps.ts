@@ -12,7 +12,10 @@ async function fill({ operation, runJob, signal }: StepContext): Promise<undefin
   throw signal.reason;
 }
 
-/** Files that cannot be installed, as after a second sender has opened them again, have to be sent once more. */
+/**
+ * Installs the imported files. If that fails, as when a second balsactl has begun to send files meanwhile, the
+ * operation returns to the step `Fill`, and the files have to be sent again.
+ */
 async function install({ client, operation: { id, target }, runJob }: StepContext): Promise<undefined> {
   try {
     await runJob(target.node, 'install');

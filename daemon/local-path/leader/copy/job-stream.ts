@@ -68,7 +68,10 @@ export interface JobEnd<Name = string> {
   readonly request: JobRequest & { readonly job: Name };
 }
 
-/** Runs a job for a caller outside the cluster, who is the other end of its stream if it has one. Returns the job's result. */
+/**
+ * Runs a job on a node for a client outside the cluster, and returns the job's result. If `caller` is given, data is
+ * relayed between it and the job's stream.
+ */
 export async function runCallersJob(
   kubelets: Kubelets,
   { node, request }: JobEnd,
@@ -83,7 +86,8 @@ export async function runCallersJob(
     void relay(caller, stream).then(() => stream?.end());
     const answered = relay(stream, caller);
     const result = await run();
-    // The last bytes may still be on their way. A node that has restarted never ends its stream.
+    // The job's last bytes may still be in transit, so wait for the end of its stream. The wait is limited, because a
+    // node that has restarted never ends the stream.
     await Promise.race([answered, sleep(connectTimeoutMs, undefined, { signal, ref: false })]);
     return result;
   } catch (error) {
@@ -94,8 +98,8 @@ export async function runCallersJob(
 }
 
 /**
- * Starts two jobs, in place of any that run, with a stream between them. `runJob` then tells their results. Returns a function that
- * closes the stream.
+ * Starts two jobs, which replace any that already run, and connects them with a stream. The caller gets their results
+ * with `runJob`. Returns a function that closes the stream.
  */
 export async function joinJobs(
   kubelets: Kubelets,
@@ -106,7 +110,8 @@ export async function joinJobs(
   const close = (): void => {
     for (const stream of streams) stream.destroy();
   };
-  // A job on this server takes the other node's connection as it is, which halves the server's work.
+  // If one of the jobs runs in this server's own kubelet, it is handed the connection to the other node directly. That
+  // needs no relay, and halves the server's work.
   const [far, near] = kubelets.ownJobs?.(ends[1].node) ? ends : [ends[1], ends[0]];
   try {
     const farStream = await openJobStream(kubelets, far.node, far.request, signal);

@@ -1,4 +1,4 @@
-// The order of the passes of a copy, whoever runs its two ends.
+// The sequence of rsync passes that copies a volume. The caller supplies the sender and the receiver, as `CopyEnds`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../lib/backoff.ts';
 import type { CopyPass, CopySize, CopySource, PassResult } from '../../rules/copy-pass.ts';
@@ -8,9 +8,12 @@ import { StepFailed } from '../operations/node-jobs.ts';
 export interface CopyEnds {
   readonly signal: AbortSignal;
   surveySource(input?: { readonly measures: true }): Promise<CopySource>;
-  /** Rejects unless the files fit. Returns the bytes that are there already. */
+  /** Rejects unless the files fit on the target. Returns how many bytes an earlier attempt has already copied there. */
   surveyTarget(size: CopySize | undefined): Promise<unknown>;
-  /** Returns the receiver's result, with either end's interruption. */
+  /**
+   * Runs one rsync pass, and returns the receiver's result. Its `interruption` is set if the sender or the receiver was
+   * interrupted.
+   */
   runPass(pass: CopyPass): Promise<PassResult>;
   report(progress: Progress): Promise<void>;
 }
@@ -20,7 +23,10 @@ const maxInterruptions = 5;
 const retryLimits = { initialMs: 100, maxMs: 2000 };
 /** A `Bulk` pass that has transferred this much counts as progress, even if it was interrupted. */
 const progressBytes = 16 << 20;
-/** After a pass that took longer, so much may have changed that another is made while the pods run. */
+/**
+ * If a live pass takes longer than this, the pods may have changed much meanwhile, so another pass is made before they
+ * are stopped.
+ */
 const longPassMs = 1000;
 const maxCatchUps = 5;
 

@@ -12,7 +12,7 @@ import { type JobReply, type JobRequest, type SecretInput, type StreamJobs, volu
 import type { Progress } from '../../rules/operation.ts';
 
 const pollTimeoutMs = 20_000;
-/** A node that answers at once must not keep the leader busy. */
+/** The least time between two polls, so that a node that answers at once cannot keep the leader in a busy loop. */
 const minPollIntervalMs = 200;
 const maxReplyBytes = 1 << 20;
 
@@ -24,7 +24,10 @@ export interface Kubelets {
   /** An HTTP agent that presents the administrator's certificate. */
   readonly agent: Agent;
   dialerFor(node: string, address: { host: string; port: number }): Dialer;
-  /** The jobs of the kubelet in this process, if it is that node's and runs. */
+  /**
+   * Returns the job interface of the kubelet in this process, or undefined if `node` is another node or that kubelet is
+   * not running.
+   */
   readonly ownJobs?: (node: string) => StreamJobs | undefined;
   /** Replaces the HTTP request, for nodes in this process. */
   readonly poll?: (node: string, request: JobRequest) => Promise<JobReply>;
@@ -42,8 +45,9 @@ export async function kubeletOf(
 }
 
 /**
- * A name does not prove a server: an agent may have had it earlier, and kept its certificates. Only the certificates that a server
- * issues to itself are valid for localhost.
+ * Makes a dialer accept only the kubelet of a server. The node's name is no proof: an agent may have had that name
+ * earlier, and kept its certificates. So the certificate must also be valid for localhost, which is true only of those
+ * that a server issues to itself.
  */
 const toServer = (dialer: Dialer): Dialer => ({
   key: `${dialer.key} as a server`,

@@ -7,7 +7,10 @@ import type { Logger } from '../../../lib/logger.ts';
 import { operationOf } from '../../rules/operation.ts';
 import { type RunOptions, runStep, stepKeyOf } from './operation-run.ts';
 
-/** Workers mostly wait. A new volume that cannot be filled occupies a worker for good, so any limit would let such claims stop all others. */
+/**
+ * The number of workers is unlimited, since they mostly wait. A new volume whose restore or clone keeps failing
+ * occupies a worker until its claim is deleted, so with any limit such claims could block all other operations.
+ */
 const workers = Number.POSITIVE_INFINITY;
 const recheckMs = 1000;
 

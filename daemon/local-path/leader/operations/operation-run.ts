@@ -27,12 +27,18 @@ export interface RunOptions {
 }
 
 const retryLimits = { initialMs: 500, maxMs: 5000 };
-/** A new volume's files have nothing to fall back on, so a failed step is repeated until the claim is deleted. */
+/**
+ * The back-off after `StepFailed` in a step that may not fail. A new volume, for example, has no old files to return
+ * to, so its failed step is repeated until the claim is deleted.
+ */
 const refillLimits = { initialMs: 5000, maxMs: 300_000 };
-/** Each report is a write, so a long step reports less often. */
+/** The interval between progress reports. Each report is a write to the API, so the interval grows as a step goes on. */
 const reportLimits = { initialMs: 250, maxMs: 10_000 };
 
-/** A volume that another cluster has retained is imported without a claim. */
+/**
+ * Whether the volume has lost its claim. During an import that counts only with the reclaim policy Delete, because a
+ * volume that the old cluster had retained is imported without a claim.
+ */
 const isReleased = (volume: PersistentVolume): boolean =>
   ['Released', 'Failed'].includes(volume.status?.phase ?? '') &&
   (operationOf(volume)?.type !== 'Import' || volume.spec.persistentVolumeReclaimPolicy === 'Delete');
@@ -134,7 +140,7 @@ class StepRun {
       const note = message?.slice(0, maxMessageLength) ?? now.note;
       const advanced = withOperation(volume, { ...now, step: next, note, progress: undefined, waitingFor: undefined });
       if (!ruleOf(now).commits) return advanced;
-      // A request for an empty directory is older than the new files, and would replace them.
+      // A pending request to create an empty directory is dropped: it predates the new files, and would replace them.
       delete advanced.metadata.annotations?.[makeRequestAnnotation];
       return committed(advanced, now);
     });

@@ -1,6 +1,9 @@
 import type { DataSteps } from './steps.ts';
 
-/** The steps that adopt or discard a copy of a volume on another node. */
+/**
+ * The steps for a second copy of a volume's directory on another node: `Adopt` makes that copy the volume, and
+ * `Discard` deletes it.
+ */
 export const secondCopySteps: DataSteps = {
   'Adopt/Install': async ({ runJob, operation }) => void (await runJob(operation.target.node, 'adopt-copy')),
   async 'Discard/Discard'({ runJob, operation: { source, target } }) {

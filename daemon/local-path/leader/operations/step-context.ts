@@ -24,5 +24,5 @@ export interface StepContext {
 /** A message for the outcome. Only an operation's last step can add a warning. */
 export type StepResult = string | undefined | Pick<Outcome, 'message' | 'warning'>;
 
-/** Does a step, which may have been begun or even completed before. */
+/** Runs a step. It must be idempotent, because an earlier attempt may have begun or even completed the step. */
 export type StepAction = (context: StepContext) => Promise<StepResult>;

@@ -7,7 +7,7 @@ import { StepFailed } from './node-jobs.ts';
 import type { StepAction, StepContext } from './step-context.ts';
 import { evictStragglers, stopPods } from './stop-pods.ts';
 
-/** The steps that depend on where the files come from or go. */
+/** Step implementations for one type of operation, keyed as in `Move/Fill`. They take precedence over `commonSteps`. */
 export type DataSteps = Readonly<Partial<Record<`${OperationType}/${OperationStep}`, StepAction>>>;
 
 /** Whether another volume of the group has reached this volume's step. */
@@ -53,7 +53,10 @@ async function cleanUp(context: StepContext): Promise<undefined> {
   if (type === 'Move') await context.runJob(source.node, 'remove-source');
 }
 
-/** A move often leaves a failing machine. If the source is lost meanwhile, the unfinished copy is all that is left. */
+/**
+ * Undoes a failed operation on its target. A move first checks that the source still has the volume, and otherwise keeps the
+ * unfinished copy. Volumes are often moved off a failing machine, so that copy may be all that is left of the data.
+ */
 async function undo({ runJob, operation }: StepContext): Promise<undefined> {
   const { type, source, target } = operation;
   if (type === 'Move')

@@ -13,7 +13,10 @@ async function usersOf({ client, volume }: StepContext): Promise<Pod[]> {
   return podsUsing((await client.list(pods, { namespace })).items, name);
 }
 
-/** An eviction rejects with an error that is retried while a disruption budget forbids it. */
+/**
+ * Evicts or deletes a pod. If a PodDisruptionBudget forbids the eviction, this rejects with an error after which the
+ * step is retried.
+ */
 async function evict(client: ApiClient, { metadata }: Pod, how: 'Evict' | 'Delete' | 'DeleteAtOnce'): Promise<void> {
   const { namespace = '', name = '', uid = '' } = metadata;
   const deleteOptions = { preconditions: { uid } };
@@ -31,21 +34,24 @@ async function evict(client: ApiClient, { metadata }: Pod, how: 'Evict' | 'Delet
   }
 }
 
-/** Only a request to restore or adopt a volume elsewhere says that its node is gone for good. */
+/**
+ * Whether the source node counts as gone for good. That needs a node that is not Ready, and a request to restore or
+ * adopt the volume on another node.
+ */
 async function isSourceGivenUp({ client, operation: { type, source, target } }: StepContext): Promise<boolean> {
   if (!['Restore', 'Adopt'].includes(type) || source.node === target.node) return false;
   const node = await unlessNotFound(client.get(nodes, { name: source.node }));
   return !isConditionTrue(node?.status?.conditions, 'Ready');
 }
 
-/** Ends the pods that use the volume. Their replacements stay Pending, while the operation blocks the volume. */
+/** Stops the pods that use the volume. Their replacements stay Pending for as long as the operation blocks the volume. */
 export async function stopPods(context: StepContext): Promise<undefined> {
   const { client, operation, runJob, report, nextChange } = context;
   if (fillsNewVolume(operation)) return;
   const { source, target, isRecovery } = operation;
   let isGivenUp = await isSourceGivenUp(context);
   if (isRecovery && !isGivenUp) await runJob(source.node, 'confirm-loss');
-  // No pod runs on a missing volume, so those that wait for it may stay.
+  // A recovery on the same node evicts no pods: the volume is missing, so its pods are only waiting for it, and none is running.
   if (isRecovery && source.node === target.node) return void (await runJob(source.node, 'fence'));
   for (let users = await usersOf(context); users.length > 0; users = await usersOf(context)) {
     for (const pod of users) {
@@ -53,7 +59,8 @@ export async function stopPods(context: StepContext): Promise<undefined> {
       if (problem !== undefined) throw new StepFailed(problem);
     }
     for (const pod of users) {
-      // A disruption budget refuses the eviction of a broken application's pods, which is when a restore is needed.
+      // A restore deletes a pod that is not Ready instead of evicting it. A disruption budget would refuse to evict the
+      // pods of a broken application, which is just when a restore is needed.
       const isBroken = operation.type === 'Restore' && !isConditionTrue(pod.status?.conditions, 'Ready');
       await evict(client, pod, isGivenUp ? 'DeleteAtOnce' : isBroken ? 'Delete' : 'Evict');
     }
@@ -74,7 +81,10 @@ export async function evictStragglers(context: StepContext): Promise<void> {
       await evict(context.client, pod, 'Evict');
 }
 
-/** A pod that no controller would create again keeps running, and is frozen instead. Returns a note on those. */
+/**
+ * Evicts the volume's pods for a backup. A pod that no controller would recreate keeps running, and is frozen instead.
+ * Returns a note for the user if there is such a pod.
+ */
 export async function stopPodsForBackup(context: StepContext): Promise<string | undefined> {
   for (;;) {
     const users = await usersOf(context);

@@ -19,13 +19,16 @@ async function originalOf(client: ApiClient, namespace: string, name: string): P
   if (claim === undefined) return `the claim ${name} to clone does not exist`;
   const { volumeName } = claim.spec;
   const volume = volumeName ? await unlessNotFound(client.get(persistentvolumes, { name: volumeName })) : undefined;
-  // A claim may name the volume of another namespace.
+  // A claim's `volumeName` can name any volume, even one of another namespace, so the volume must refer back to the claim.
   if (volume === undefined || volume.spec.claimRef?.uid !== claim.metadata.uid)
     return `the claim ${name} to clone is not bound yet`;
   return localPathOf(volume) ?? `the claim ${name} to clone has no local-path volume`;
 }
 
-/** The operation that a claim's new volume is created with, or why there can be none. Neither for an empty volume. */
+/**
+ * Returns the restore or clone operation that fills a claim's new volume, or the `problem` that prevents it. Returns
+ * neither if the claim names no backup and no claim to clone.
+ */
 export async function firstFillOf(
   client: ApiClient,
   claim: PersistentVolumeClaim,

@@ -1,4 +1,5 @@
-// The controller's part in the growth of a local-path volume: the node first, then the PersistentVolume, then the claim.
+// The controller's part in expanding a local-path volume. The node grows the volume first. Then the PersistentVolume
+// gets the new capacity, and then the claim's status.
 
 import { withCondition } from '../../../apimachinery/conditions.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
@@ -43,7 +44,10 @@ async function writeStatus(
   return true;
 }
 
-/** As upstream, the claim shows a resize before its volume grows: clients take a grown volume without that mark for the end. */
+/**
+ * As upstream does, gives the claim the condition `Resizing` before the PersistentVolume's capacity is raised. A client
+ * that sees the larger volume and no such condition assumes that the resize has finished.
+ */
 async function markResizing(
   context: ControllerContext,
   claim: PersistentVolumeClaim,
@@ -86,7 +90,10 @@ function growingStatus(
   };
 }
 
-/** Takes the next step for a bound claim. Each write names the version that was read. */
+/**
+ * Takes the next step in expanding a bound claim. Each write carries the resourceVersion that was read, so it fails if
+ * the object has changed.
+ */
 export async function expandLocalPath(
   context: ControllerContext,
   claim: PersistentVolumeClaim,

@@ -7,7 +7,7 @@ import { enforceSizeParameter } from '../../rules/size.ts';
 import { localPathObject, type VolumeType } from '../../rules/volume.ts';
 import { clonedClaimOf } from './data-source.ts';
 
-/** Returns the claim's request that a local-path volume cannot meet, if any. */
+/** Returns the field of the claim's spec that local-path volumes do not support, if it has one. */
 export function unsupportedByLocalPath(claim: PersistentVolumeClaim): string | undefined {
   const { spec } = claim;
   if (spec.volumeMode === 'Block') return 'volumeMode: Block';

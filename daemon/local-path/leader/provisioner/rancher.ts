@@ -1,4 +1,5 @@
-// Balsa's provisioner stands in for Rancher's, which k3s ships, unless that is installed.
+// Balsa's provisioner also serves the classes of Rancher's local-path provisioner, which k3s ships, unless Rancher's
+// provisioner is installed in the cluster.
 import { isAbsolute, resolve } from 'node:path';
 import { isApiError } from '../../../apimachinery/api-error.ts';
 import type { Deployment } from '../../../apimachinery/types/apps-v1.ts';
@@ -34,7 +35,10 @@ function runsRancherProvisioner({ image = '', command = [], args = [], env = [] 
 export const isRancherProvisioner = ({ spec }: Deployment): boolean =>
   spec?.template?.spec?.containers?.some(runsRancherProvisioner) ?? false;
 
-/** Any user can write a Deployment that looks like the provisioner. Only an administrator can let it create volumes. */
+/**
+ * Whether the Deployment's service account may create PersistentVolumes. Any user can write a Deployment that looks
+ * like Rancher's provisioner, but only an administrator can give it that permission.
+ */
 async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec }: Deployment): Promise<boolean> {
   const account = `${metadata.namespace}:${spec.template.spec?.serviceAccountName || 'default'}`;
   const { status } = await client.review(subjectaccessreviews, {
@@ -53,8 +57,8 @@ async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec 
 const standsIn = ({ settings }: ControllerContext): boolean => settings.k3sNames === true && !settings.withoutLocalPath;
 
 /**
- * Returns the provisioner that gets a claim. A provisioner acts only on claims that are annotated with its name, and a claim that
- * Balsa has got stays Balsa's, so no claim has two.
+ * Returns the name of the provisioner that is to serve a claim. A provisioner acts only on claims that are annotated with its
+ * name, and a claim that is annotated with Balsa's keeps that name. So two provisioners never serve the same claim.
  */
 export async function provisionerFor(
   context: ControllerContext,
@@ -83,7 +87,7 @@ function pathIn(text: string, className: string, claim: PersistentVolumeClaim): 
   if (node === undefined) return undefined;
   const entry = nodePathMap.find((one) => one.node === node) ?? nodePathMap.find((one) => one.node === otherNodes);
   const paths = entry?.paths ?? [];
-  // Rancher's provisioner chooses at random.
+  // Rancher's provisioner picks one of the paths at random. Here the claim's UID picks it.
   const path = paths[(Number.parseInt(claim.metadata.uid?.slice(-4) ?? '', 16) || 0) % paths.length];
   if (path === undefined) throw new Error(`nodePathMap has no path for node ${node}`);
   if (path === '%{DEFAULT_LOCAL_STORAGE_PATH}%') return undefined;
@@ -91,7 +95,10 @@ function pathIn(text: string, className: string, claim: PersistentVolumeClaim): 
   return resolve(path).startsWith(k3sDataDir) ? undefined : path;
 }
 
-/** Where a claim's volume goes: by its class, or by the ConfigMap that k3s has for that. No `directory`: the node's default. */
+/**
+ * Chooses the parent directory of a claim's volume, from its StorageClass or else from k3s's ConfigMap
+ * `local-path-config`. An undefined `directory` means the node's default directory.
+ */
 export async function chooseDirectory(
   context: ControllerContext,
   claim: PersistentVolumeClaim,

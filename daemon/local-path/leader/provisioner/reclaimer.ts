@@ -18,7 +18,7 @@ import {
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
 
-/** A Node may be deleted and register again: only after this long does a volume stop waiting for it. */
+/** How long the deletion of a volume waits for a Node that no longer exists. A deleted Node may register again. */
 const missingNodeTimeoutMs = 120_000;
 const recheckMs = 20_000;
 /** The most volumes to delete that a Node lists at once, which keeps the object small. The rest follow as these are deleted. */
@@ -81,7 +81,8 @@ export class LocalPathReclaimer {
     const isHeld = metadata.finalizers?.includes(localPathFinalizer) === true;
     if (local === undefined && !isHeld) return false;
     const deletes = local !== undefined && spec.persistentVolumeReclaimPolicy === 'Delete';
-    // A terminating volume cannot become bound. An unbound one is never released, and a finalizer would keep it for ever.
+    // The finalizer is removed from a volume that is terminating and unbound. Such a volume can no longer be bound, so
+    // it is never released, and the finalizer would keep it for ever.
     const isUnbound = !spec.claimRef?.uid || ['Pending', 'Available'].includes(volume.status?.phase ?? '');
     const hold = deletes && (!isTerminating(volume) || (isHeld && !isUnbound));
     const { [deleteRequestAnnotation]: order, ...annotations } = metadata.annotations ?? {};
@@ -95,7 +96,10 @@ export class LocalPathReclaimer {
     return true;
   }
 
-  /** Takes the next step with a Released volume. Each write names the version that was read, so a newer policy wins. */
+  /**
+   * Takes the next step in deleting a Released volume. Each write carries the resourceVersion that was read, so it
+   * fails if the reclaim policy has been changed meanwhile.
+   */
   async reclaim(volume: PersistentVolume): Promise<void> {
     const local = localPathOf(volume);
     if (local === undefined || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
@@ -125,7 +129,10 @@ export class LocalPathReclaimer {
     return now - since >= missingNodeTimeoutMs;
   }
 
-  /** First the deletion, then the finalizer: `updateMetadata` would put it back on a volume that is not terminating. */
+  /**
+   * Deletes the object first, and removes the finalizer in a later call. In the other order, `updateMetadata` would add
+   * the finalizer again, because the volume would not be terminating yet.
+   */
   async #delete(volume: PersistentVolume): Promise<void> {
     const { uid = '', resourceVersion = '', finalizers = [] } = volume.metadata;
     if (!isTerminating(volume)) {

@@ -11,7 +11,7 @@ import { runsVolumeJobs } from '../../rules/operation.ts';
 import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../rules/size.ts';
 import { classDirectoryOf, generationOf, isLocalPathClass, localPathOf, localPathRootOf } from '../../rules/volume.ts';
 
-/** A volume counts with its whole request for this long: its pod may still be filling it. */
+/** For this long after its creation, a volume's whole requested size counts as taken, because its pod may still be filling it. */
 const fillingMs = 300_000;
 /** How long after a class is created pods wait for the nodes to measure its path. */
 const measuringMs = 30_000;
@@ -29,7 +29,7 @@ interface Demand {
   readonly isFirm: boolean;
 }
 
-/** A disk of a node, and what the pod's claims want of it. */
+/** A disk of a node, and the space that the pod's claims need on it. */
 export interface DiskDemand {
   readonly disk: DiskFreeSpace;
   readonly claims: readonly PersistentVolumeClaim[];
@@ -56,7 +56,7 @@ const demandOf = (claim: PersistentVolumeClaim, storageClass: StorageClass): Dem
 const chosenNodeOf = ({ cache }: Cycle, claim: PersistentVolumeClaim): string | undefined =>
   cache.assumedBindings.of(claim)?.nodeName ?? claim.metadata.annotations?.[selectedNode];
 
-/** By node: the volumes that its report may not show yet. */
+/** Returns, by node, the new volumes whose space the node's report of free space may not include yet. */
 function placedDemands(cycle: Cycle): Map<string, Demand[]> {
   const { volumes, claims } = cycle.listers;
   const placed = new Map<string, Demand[]>();
@@ -79,7 +79,10 @@ function placedDemands(cycle: Cycle): Map<string, Demand[]> {
 }
 
 const total = (demands: readonly Demand[]): number => demands.reduce((sum, { bytes }) => sum + bytes, 0);
-/** A node may have to use file-backed volumes, which take more space than quotas. */
+/**
+ * Sums the space for the volumes with an enforced size. Each is counted as a file-backed volume, which takes more space
+ * than one with a quota, because the node may have to use that kind.
+ */
 const firm = (demands: readonly Demand[]): number =>
   demands.reduce((sum, { bytes, isFirm }) => sum + (isFirm ? imageBytesFor(bytes) : 0), 0);
 
@@ -88,7 +91,7 @@ export const lacksFirmRoom = ({ firmBytes, firmRoomBytes }: DiskDemand): boolean
 /** Scores a disk: 1 if all volumes fit, and above 0.5 if the pod's own claims fit. More free space scores higher. */
 function rankOf({ disk: { freeBytes }, bytes, placedBytes }: DiskDemand): number {
   const share = freeBytes / Math.max(1, bytes + placedBytes);
-  // The score rises in steps, or a few bytes would outweigh the pod's preferences.
+  // The score rises in steps. Otherwise a few more free bytes on one node would outweigh the pod's scheduling preferences.
   return share >= 1 ? 1 : 2 ** Math.floor(Math.log2(share)) / 2 + (freeBytes >= Math.max(1, bytes) ? 0.5 : 0);
 }
 
@@ -115,7 +118,10 @@ export class NewLocalVolumes {
     this.#classes = classes;
   }
 
-  /** A class often comes in one file with its first claim. Without this wait, that claim would be placed blindly. */
+  /**
+   * Makes the pod wait until the nodes have measured the free space at the path of a new StorageClass. A class is often
+   * applied together with its first claim, which would otherwise be placed without regard to free space.
+   */
   whyTooEarly(): Rejection | undefined {
     const { nodes } = this.#cycle.cache;
     for (const [claim, storageClass] of this.#classes) {

@@ -18,12 +18,18 @@ const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
   Content: ['--force'],
 };
 
-/** A prune of a large repository takes hours. */
+/** How long a backup waits for a locked repository. A prune of a large repository holds its lock for hours. */
 const lockTimeoutMs = 12 * staleLockMs;
-/** A live lock is renewed every 5 minutes, and is stale after 30. */
+/**
+ * If this node's clock is more than this ahead of the leader's, the node removes no stale locks, because it could
+ * mistake a lock in use for a stale one. restic renews a lock every 5 minutes, and considers it stale after 30.
+ */
 const maxClockLeadMs = 15 * 60_000;
 
-/** Returns the snapshot's new ID. */
+/**
+ * Changes the consistency tag of a restic snapshot from `from` to that in `facts`. Returns the snapshot's ID, which
+ * changes with its tags.
+ */
 async function retag(repository: Repository, id: string, facts: BackupFacts, from: string, options: ResticOptions) {
   const [[, before = ''], [, after = '']] = [
     tagFlags({ consistency: from }),
@@ -36,10 +42,13 @@ async function retag(repository: Repository, id: string, facts: BackupFacts, fro
   return backup === undefined ? id : shortId(backup);
 }
 
-/** Waits until the repository can be written, so that no hook runs while it is out of reach or locked. Returns the backups for `placeAfter`. */
+/**
+ * Waits until the repository can be written, so that no backup hook runs in a pod while the repository is unreachable
+ * or locked. Returns the earlier backups from which `placeAfter` computes the new backup's sequence number.
+ */
 async function openRepository({ kubelet, signal, input }: JobContext, options: ResticOptions): Promise<Backup[]> {
   const { repository, facts } = input as BackupInput;
-  // A restic that was killed, or that lost the repository, has left its lock, which would hold up a prune.
+  // Removes stale locks, which would hold up a prune. restic leaves its lock behind when it is killed or loses its connection.
   const unlocking = options.keepsLocks
     ? undefined
     : runRestic(repository, ['unlock'], { signal }).catch((err: unknown) =>
@@ -67,7 +76,7 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
       'a prune or a check has locked the repository; if it has crashed, its lock expires after 30 minutes',
     );
   const options = { signal, dataDir, lockTimeoutMs, onLocked, keepsLocks: Date.now() - now > maxClockLeadMs };
-  /** The volumes of a group take turns at restic, which needs much memory. */
+  /** Runs restic for only one volume of a group at a time, because restic needs much memory. */
   const inTurn = async <T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> => {
     const unlock = await lock([`restic ${operation.id}`], signal);
     return task().finally(unlock);

@@ -1,7 +1,10 @@
 import type { RepositoryInput } from '../../../restic/job-messages.ts';
 import type { Job } from '../jobs/job.ts';
 
-/** Runs a job whose repository may be behind the servers' backup gateway. A relay of its own then takes restic to a server that is ready. */
+/**
+ * Wraps a job whose repository may be behind the servers' backup gateway. If it is, the wrapper opens a local relay for
+ * the duration of the job, which forwards restic's connections to a server that is ready.
+ */
 export const withGatewayRelay =
   (job: Job): Job =>
   async (context) => {

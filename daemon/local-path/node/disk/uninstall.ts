@@ -20,7 +20,10 @@ export interface VolumePlan {
 const isVolume = (path: string): boolean =>
   !path.split('/').some((name) => [identitiesName, stagingName, imagesName, snapshotsName].includes(name));
 
-/** `root`: the real path of the data directory. Volumes outside it, or on a file system mounted for them, are always kept. */
+/**
+ * Decides which volumes `--clean` deletes. `root` is the real path of the data directory. Volumes outside that
+ * directory, or on a separate file system that is mounted inside it, are always kept.
+ */
 export async function planVolumes(root: string, keepAll: boolean): Promise<VolumePlan> {
   // Every entry counts as a volume, also under a name that the provisioner did not choose.
   const inParent = await defaultEntries(root);

@@ -1,4 +1,5 @@
-// The snapshot of a volume whose file system takes none: a copy beside it, of which only the last changes are made during the freeze.
+// Makes a point-in-time copy of a volume on a file system without snapshots. rsync copies the volume to a directory
+// beside it while the pods run. The pods are frozen only for the last pass, which copies the latest changes.
 import { join } from 'node:path';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from '../copy/copy-program.ts';
@@ -19,10 +20,16 @@ const shortPassMs = 300;
 const maxLivePasses = 6;
 const maxInterruptions = 3;
 
-/** The disk space that this node's first copies in flight may still need. */
+/**
+ * The disk space that is reserved for the initial copies now running on this node, so that two of them do not count on
+ * the same free space.
+ */
 let promisedBytes = 0;
 
-/** Returns how long rsync ran. `First` copies into an empty directory, which needs no comparison. */
+/**
+ * Runs one rsync pass, and returns how long rsync ran. A `First` pass copies into an empty directory, so it compares no
+ * checksums.
+ */
 async function pass(context: JobContext, place: SnapshotSource, kind: 'First' | 'Live' | 'Last', signal: AbortSignal) {
   const mountPath = mountPathOf(context.operation.source);
   const wrap = wrapperFor({ directory: place.directory }, mountPath);
@@ -48,7 +55,10 @@ async function pass(context: JobContext, place: SnapshotSource, kind: 'First' | 
   return transferMs;
 }
 
-/** Copies while the pods run, as long as each pass is shorter than the one before. Rejects if the last would outlast a freeze. */
+/**
+ * Repeats rsync passes while the pods run, until a pass is short or the passes no longer get shorter. Rejects if the
+ * latest pass took longer than the pods may be frozen, because the pass during the freeze would take about as long.
+ */
 async function livePasses(context: JobContext, place: SnapshotSource, first: 'First' | 'Live', signal: AbortSignal) {
   let [lastMs, passes, interruptions] = [Number.POSITIVE_INFINITY, 0, 0];
   for (let kind = first; passes < maxLivePasses; kind = 'Live') {

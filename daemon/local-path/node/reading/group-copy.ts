@@ -1,4 +1,5 @@
-// The claims of a pod are backed up at one moment. Each has a job of its own, and the last that is ready takes the snapshots of all.
+// The claims of a pod are backed up as a group, so that their backups show the same point in time. Each volume has its own job.
+// The jobs wait for one another, and the last one to become ready takes the snapshots of all volumes in one freeze.
 import { randomBytes } from 'node:crypto';
 import { errorMessage } from '../../../lib/errors.ts';
 import type { JobContext } from '../jobs/job.ts';
@@ -10,7 +11,9 @@ import { UndoRecord } from './undo-record.ts';
 /** How long a group waits for all its jobs, which the leader starts together. */
 const joinTimeoutMs = 60_000;
 
-/** The volumes could not be backed up at one moment. Each can still be backed up by itself. */
+/**
+ * The snapshots of a group's volumes could not be taken at the same point in time. Each volume can still be backed up by itself.
+ */
 export class NotTogether extends Error {
   /** True if the attempt has begun, so that partial snapshots may exist. */
   readonly wasTried: boolean;
@@ -24,7 +27,10 @@ export class NotTogether extends Error {
 export interface GroupSeat {
   /** Resolves when the snapshots of all volumes are taken. A volume that no pod can write needs none. */
   takeTogether(volume: Prepared | undefined): Promise<void>;
-  /** The others go on without this volume, unless it has taken part. */
+  /**
+   * Withdraws this volume, so that the other jobs stop waiting and back up their volumes one by one. It has no effect
+   * once all volumes have called `takeTogether`.
+   */
   leave(): void;
 }
 
@@ -67,7 +73,7 @@ class Group {
     void Promise.allSettled([this.taken]);
   }
 
-  /** Only the first call counts. */
+  /** Settles `taken` with the result of `outcome`. Later calls are ignored. */
   decide(outcome: () => Promise<void>): void {
     this.#decide?.(outcome);
     this.#decide = undefined;
@@ -92,7 +98,7 @@ function gather(id: string): Group {
   return group;
 }
 
-/** Undefined for a volume that is backed up by itself. */
+/** Registers the job with the other jobs of its group. Returns undefined if the volume is backed up by itself. */
 export function joinGroup({ operation, volume, signal }: JobContext): GroupSeat | undefined {
   const { id, group: volumes, source } = operation;
   if (volumes === undefined) return undefined;

@@ -25,7 +25,10 @@ export interface PointInTimeOptions {
 
 export const noSnapshot = (cause: unknown): string => `no snapshot of the volume was taken: ${errorMessage(cause)}`;
 
-/** A snapshot takes space as the pods overwrite their files. It must leave them 2% of the disk, or 512 MiB. */
+/**
+ * Returns the free space that a snapshot must leave to the pods: 2% of the disk, but at most 512 MiB. A snapshot grows
+ * as the pods overwrite their files.
+ */
 export async function reserveBytesAt({ scratch, signal }: SnapshotSource): Promise<number> {
   const { blocks, bsize } = await isolatedFiles(scratch, { signal }).statfs(scratch);
   return Math.min(blocks * bsize * 0.02, 512 * 2 ** 20);
@@ -36,7 +39,10 @@ async function hasRoom(place: SnapshotSource, reserves: number): Promise<boolean
   return bavail * bsize >= reserves * (await reserveBytesAt(place));
 }
 
-/** Calls `onFull` when a snapshot should give its space back. Returns a function that ends the watch. */
+/**
+ * Calls `onFull` when the disk's free space falls below the reserve, so that the caller removes its snapshot. Returns a
+ * function that ends the watch.
+ */
 export function watchFreeSpace(
   { kubelet: { logger } }: JobContext,
   place: SnapshotSource,
@@ -52,7 +58,10 @@ export function watchFreeSpace(
 const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
   isolatedFiles(path, { signal }).mkdir(path, { recursive: true, mode: 0o700 });
 
-/** Does all that needs no freeze. Returns those of `methods` that are left to try, and notes why none is. */
+/**
+ * Does the preparations for a snapshot that need no freeze. Returns the `methods` that are still worth trying. If the
+ * preparations fail, it returns none, and adds the reason to `notes`.
+ */
 export async function preparePointInTimeCopy(
   { place, record, notes }: PointInTimeOptions,
   methods: Method[],
@@ -110,7 +119,7 @@ const takeOne = ({ options: { place, record }, method }: Prepared, signal: Abort
     ? method.take(signal)
     : withFreeze({ kind: 'file-system', paths: [place.directory] }, record, signal, method.take);
 
-/** Rejects only when all have ended. */
+/** Like `Promise.all`, but waits for all tasks to end before it rejects with the first error. */
 export async function allEnded(tasks: readonly (Promise<unknown> | undefined)[]): Promise<void> {
   for (const result of await Promise.allSettled(tasks)) if (result.status === 'rejected') throw result.reason;
 }
@@ -122,11 +131,15 @@ export async function usersOfAll(volumes: readonly Prepared[]): Promise<VolumeUs
   return [...new Map(users.map((user) => [user.uid, user])).values()];
 }
 
-/** Takes the snapshots of one namespace's volumes in one freeze. `record` notes the freeze of their pods. */
+/**
+ * Takes the snapshots of volumes of one namespace in a single freeze. The freeze of their pods is written to `record`
+ * beforehand, so that the next kubelet can thaw them after a crash.
+ */
 export async function takeFrozen(volumes: readonly Prepared[], record: UndoRecord, signal: AbortSignal): Promise<void> {
   const [{ context, method }] = volumes as [Prepared];
   const { kubelet, volume, dataDir } = context;
-  // One freeze at a time on the node, and the namespaces take turns.
+  // Only one freeze runs on the node at a time. The namespace's lock is taken first, so one namespace cannot fill the
+  // queue for the node's lock.
   const unlock = await lock([`${dataDir}/${volume.spec.claimRef?.namespace}`, dataDir], signal);
   const watches = volumes.map(({ options }) => options.watch);
   try {
@@ -145,7 +158,10 @@ export async function takeFrozen(volumes: readonly Prepared[], record: UndoRecor
   }
 }
 
-/** Returns the method that has taken the snapshot, or notes why none has. */
+/**
+ * Takes the snapshot with the first method that works, and returns that method. If none works, returns undefined and
+ * adds the reason to `notes`.
+ */
 export async function takePointInTimeCopy(
   context: JobContext,
   options: PointInTimeOptions,
@@ -160,7 +176,8 @@ export async function takePointInTimeCopy(
     place.signal.throwIfAborted();
     try {
       await removeScratch(place.scratch, place.signal);
-      // btrfs refuses the snapshot of a subvolume that has a swap file. A freeze that ran out is not repeated.
+      // The next method is tried only if a program has failed, which gives the error a `cause`. btrfs, for example, refuses to
+      // snapshot a subvolume that has a swap file. A freeze that has exceeded its time limit is not repeated.
       if (others.length === 0 || (error as Error).cause === undefined) throw error;
       await makeDirectory(place.scratch, place.signal);
       await firstThatPasses(others, place.signal);

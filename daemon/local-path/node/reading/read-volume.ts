@@ -28,15 +28,21 @@ export type { Comparison };
 export type Consistency = 'Instant' | 'Hooks' | 'Stopped' | 'Live';
 
 export interface ReadOnlyMount {
-  /** The mount's path. It exists only for wrapped programs, so it cannot be their `cwd`. */
+  /**
+   * The mount's path. It exists only in the mount namespace of a program that is run through `wrap`, so it cannot be
+   * passed as that program's `cwd`.
+   */
   readonly path: string;
   /** The command line that runs a program for which `path` shows the volume, read-only and with nosymfollow. */
   readonly wrap: Wrap;
   /** The job's signal, which is also aborted when a snapshot fills the disk. `use` is then called again, with the live volume. */
   readonly signal: AbortSignal;
-  /** The result's consistency, unless a container starts or ends before `use` does: then that is `Live`. */
+  /**
+   * The consistency that the result is expected to have. If the live files are read, and a container starts or ends
+   * before `use` has finished, the result is `Live` instead.
+   */
   readonly expected: Consistency;
-  /** `previous` is the ID of the backup that the new one builds on. */
+  /** Returns how restic must compare files to find all changes since the backup with the ID `previous`. */
   comparisonWith(previous: string): Promise<Comparison>;
   /** Names the backup that was made from this mount, for the next `comparisonWith`. */
   recordAs(backup: string): void;
@@ -63,7 +69,10 @@ function refuseClone({ operation }: JobContext): void {
     throw new Error('this node has no nosymfollow, which needs Linux 5.10: stop the pods of the volume to clone it');
 }
 
-/** Returns what `use` has returned, and the name that it has given to its backup. */
+/**
+ * Calls `use` with a read-only mount of `source`. Returns the result of `use`, and the backup ID that `use` has passed
+ * to `recordAs`.
+ */
 async function show<T>(
   context: JobContext,
   { notes }: PointInTimeOptions,
@@ -128,7 +137,8 @@ async function readInPlace<T>(
   const { directory, signal } = place;
   const fromMs = Date.now();
   const mappedBefore = steady ? await mappedInodes(context, users) : [];
-  // The next write to a clean page shows in the file's times.
+  // A write to a memory-mapped page that is already dirty changes no timestamp. The sync makes the pages clean, so that
+  // the next write shows in the file's timestamps.
   if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
   const quiet = hasWriter(users) ? 'Hooks' : 'Stopped';
   const expected = (!hasWriter(users) || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
@@ -156,7 +166,11 @@ async function readSteadily<T>(context: JobContext, options: PointInTimeOptions,
   return 'value' in taken ? taken : readSnapshot(context, options, taken, use);
 }
 
-/** The methods that may work, the best first. A clone is a copy already, and a privileged hook may freeze a file system of the volume's own. */
+/**
+ * Returns the snapshot methods that may work, the best first. The last resort is a temporary copy by rsync. A clone
+ * does not use it, because a clone is itself a copy. Nor does a volume outside a group that has its own file system and
+ * a privileged pre hook, because the hook may freeze that file system.
+ */
 async function methodsOf(context: JobContext, { place }: PointInTimeOptions, users: VolumeUser[], wanted: ReadOptions) {
   const mayFsfreeze = users.some(({ pod }) => hookOf(pod, 'pre')?.isPrivileged);
   const isCopied =
@@ -167,7 +181,10 @@ async function methodsOf(context: JobContext, { place }: PointInTimeOptions, use
   return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, place)] : [])];
 }
 
-/** Reads a volume at another moment than the other claims of its pods. */
+/**
+ * Reads a volume of a group by itself, after the group's joint snapshot has failed. The result counts as `Live`,
+ * because it may not match the backups of the pods' other claims.
+ */
 async function readApart<T>(context: JobContext, options: PointInTimeOptions, methods: Method[], use: Use<T>) {
   const { value } = await readSteadily(context, options, methods, (mount) => use({ ...mount, expected: 'Live' }));
   return { value, consistency: 'Live' } as const;
@@ -207,13 +224,13 @@ async function read<T>(context: JobContext, options: PointInTimeOptions, wanted:
 export interface ReadOptions {
   /** If false, the volume is read without hooks, freeze or snapshot. */
   readonly steady: boolean;
-  /** On a file system without snapshots, the live files are read, without a temporary copy. */
+  /** If true, and the file system has no snapshots, the live files are read instead of a temporary copy. */
   readonly acceptsLive?: boolean | undefined;
   /** Set if the volume is backed up together with the other claims of its pods. */
   readonly seat?: GroupSeat | undefined;
 }
 
-/** Lets `use` read the operation's source. */
+/** Calls `use` with a read-only mount of the operation's source volume, or of a point-in-time copy of it. */
 export async function withReadOnlyMount<T>(
   context: JobContext,
   wanted: ReadOptions,
@@ -225,7 +242,7 @@ export async function withReadOnlyMount<T>(
   const generation = source.volume === volume.metadata.name ? generationOf(volume) : 0;
   const problem = whyMissing(await inspectVolume(source, signal), generation);
   if (problem !== undefined) throw new Error(missingMessage(source, problem));
-  // An interrupted attempt's post hooks come before this one's pre hooks.
+  // If an earlier attempt was interrupted, its pending post hooks must run before the pre hooks of this attempt.
   if (steady) await releasePods(context);
   const name = `${source.volume}.${randomBytes(4).toString('hex')}`;
   const place = await placeOf(source.path, name, signal);
