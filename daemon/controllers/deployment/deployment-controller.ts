@@ -164,7 +164,7 @@ class DeploymentController {
   async #rollingUpdate(deployment: Deployment, sets: readonly ReplicaSet[]): Promise<void> {
     const rollout = await syncReplicaSets(this.#context, deployment, sets, this.#writer);
     const { newSet, old } = rollout;
-    if (newSet === undefined) throw new Error('a rollout was synced without its new replica set');
+    if (newSet === undefined) throw new Error('internal error: the rollout has no new ReplicaSet');
     const current = rollout.deployment;
     const grown = resizeNew(current, [...old, newSet], newSet);
     if (grown !== undefined) {
@@ -191,7 +191,7 @@ class DeploymentController {
     if (rollout.newSet === undefined)
       rollout = await syncReplicaSets(this.#context, rollout.deployment, sets, this.#writer);
     const { newSet } = rollout;
-    if (newSet === undefined) throw new Error('a rollout was synced without its new replica set');
+    if (newSet === undefined) throw new Error('internal error: the rollout has no new ReplicaSet');
     await this.#resize(rollout.deployment, [{ set: newSet, replicas: desiredReplicas(rollout.deployment) }]);
     if (isComplete(rollout.deployment, rollout.deployment.status)) {
       await this.#deleteHistory(rollout.deployment, rollout.old);

@@ -157,7 +157,7 @@ export class BoltReader {
     const flags = page.readUInt16LE(8);
     const count = page.readUInt16LE(10);
     if (flags !== pageFlags.leaf && flags !== pageFlags.branch) {
-      throw new BoltFileError(`a page of the tree is of another kind (${flags})`);
+      throw new BoltFileError(`it is damaged: a B+tree page is neither a branch nor a leaf (flags ${flags})`);
     }
     if (pageHeaderBytes + count * elementBytes > page.length)
       throw new BoltFileError('a page has more than fits into it');

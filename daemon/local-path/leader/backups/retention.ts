@@ -43,7 +43,7 @@ function surplusOf(series: readonly Backup[], { keep, now }: Pruning, consistent
 export interface Pruning {
   readonly keep: Keep;
   readonly now: number;
-  /** Only the backups of this incarnation of this cluster are pruned. */
+  /** Only the backups that this cluster has made since it was created or last restored (its incarnation) are pruned. */
   readonly origin: Pick<Backup, 'cluster' | 'incarnation'>;
   /** The IDs, or their first digits, of the backups that restores read or wait to read. */
   readonly beingRestored: readonly string[];

@@ -15,7 +15,7 @@ import { allEnded, reserveBytesAt, watchFreeSpace } from './point-in-time-copy.t
 import { blocksLinks, mountPathOf, wrapperFor } from './private-mount.ts';
 import { type Method, type SnapshotSource, snapshotIn } from './snapshots.ts';
 
-/** After a live pass shorter than this, no further live pass is made. */
+/** rsync copies the files repeatedly while the pods run. Once such a live pass takes less than this, it is not repeated. */
 const shortPassMs = 300;
 const maxLivePasses = 6;
 const maxInterruptions = 3;
