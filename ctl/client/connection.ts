@@ -13,6 +13,7 @@ import { explainingFailures } from './failure-interceptor.ts';
 import { describeKubeconfig, type FoundKubeconfig, findKubeconfig, type KubeconfigFlags } from './find-kubeconfig.ts';
 import { pemProblem } from './kubeconfig-problems.ts';
 import { proxyRoute, type Route } from './proxy-route.ts';
+import { readingServerClock } from './server-clock.ts';
 
 export interface ConnectionFlags extends KubeconfigFlags {
   readonly server?: string;
@@ -109,7 +110,9 @@ export function connect(flags: ConnectionFlags, client: ClientClass<Client> = Co
     client: pair,
   };
   const connected: Client = new client(route?.target ?? anyOf(addresses), credentials, {
-    interceptors: members.has(flags) ? [] : [explainingFailures(attempt, () => connected.getChannel())],
+    interceptors: members.has(flags)
+      ? []
+      : [readingServerClock, explainingFailures(attempt, () => connected.getChannel())],
     ...options,
     ...route?.options,
     // A list is one message, and the default of 4 MiB is that of a few thousand pods.

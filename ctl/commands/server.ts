@@ -5,6 +5,7 @@ import type {
   ListCertificatesResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { linesOf } from '../objects/pod-logs.ts';
 import { type Colour, coloured, paint } from '../output/colours.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
@@ -52,7 +53,7 @@ export function addServer(program: Command): void {
         const reply = await call<ListCertificatesResponse>((done) => client.listCertificates({}, done));
         if (flags.output) return void process.stdout.write(serialize(flags, reply.certificates));
         const left = (seconds: bigint): string => {
-          const rest = Number(seconds) - Date.now() / 1000;
+          const rest = Number(seconds) - serverTime() / 1000;
           return rest <= 0 ? '<expired>' : formatAge(rest);
         };
         const rows = reply.certificates.map(({ name, subject, issuer, expiresUnixSeconds, isAuthority }) => [

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { type ClusterComponents, clusterComponents } from '../cluster/components.ts';
 import { askMembers, type OfServer, ofEveryServer, roleOf } from '../cluster/member-status.ts';
 import { pluginDifferences } from '../cluster/plugin-differences.ts';
@@ -191,7 +192,7 @@ export function addStatus(program: Command): void {
                 volumeDecisions: decisions,
                 stores: [...stores.values()],
               })
-            : print(reply, stores, failingChecks, components, differences, Date.now()) +
+            : print(reply, stores, failingChecks, components, differences, serverTime()) +
                 printMissingVolumes(missing) +
                 printDecisions(decisions) +
                 causesText(causes),

@@ -5,6 +5,7 @@ import type {
   ListTokensResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
@@ -57,7 +58,7 @@ export function addToken(program: Command): void {
       if (flags.output) return void process.stdout.write(serialize(flags, reply.tokens));
       const left = (unixSeconds: bigint): string => {
         if (unixSeconds === 0n) return '<never>';
-        const seconds = Number(unixSeconds) - Date.now() / 1000;
+        const seconds = Number(unixSeconds) - serverTime() / 1000;
         return seconds <= 0 ? '<expired>' : formatAge(seconds);
       };
       const rows = reply.tokens.map(({ id, role, expiresUnixSeconds, description }) => [

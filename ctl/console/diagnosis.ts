@@ -1,4 +1,5 @@
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { serverTime } from '../client/server-clock.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import {
   type Explanation,
@@ -94,7 +95,7 @@ export function findProblems(
   acceptsConnection: PortCheck,
 ): { problems: Problems; unhealthy: ReadonlyMap<string, Health> } {
   try {
-    const broken = unhealthyObjects(heldIn(mirrors), Date.now(), acceptsConnection).sort((a, b) =>
+    const broken = unhealthyObjects(heldIn(mirrors), serverTime(), acceptsConnection).sort((a, b) =>
       orderOf(a) < orderOf(b) ? -1 : 1,
     );
     const all = grouped(broken);

@@ -32,7 +32,7 @@ export interface WhyOptions {
   readonly connect?: boolean;
   /** Used to ask the other servers about their components. */
   readonly connection?: ConnectionFlags;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since 1970, by this machine's clock. */
   readonly now?: number;
   /** Lists the checks whatever the verdict is. */
   readonly verbose?: boolean | undefined;

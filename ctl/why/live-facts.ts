@@ -15,6 +15,7 @@ import { groupBy } from '../../daemon/lib/group-by.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { readServerComponents, type ServerComponents } from '../cluster/components.ts';
 import { inOrder } from '../objects/event-rows.ts';
 import { inNamespace, list } from '../objects/objects.ts';
@@ -74,10 +75,10 @@ const ifNotFound =
 
 /** Facts from a server, read with the caller's rights. `settle` runs the checks again until all that they ask for is read. */
 export class LiveFacts implements Facts {
-  readonly now: number;
   readonly thorough = true;
   readonly isActive: boolean;
   readonly #client: ControlClient;
+  readonly #startedAt: number;
   readonly #reach: Reach;
   readonly #connection: ConnectionFlags | undefined;
   readonly #answers = new Map<string, PromiseSettledResult<unknown>>();
@@ -91,12 +92,16 @@ export class LiveFacts implements Facts {
   #attempts = 0;
   #attemptsEnd: number | undefined;
 
-  constructor(client: ControlClient, now: number, reach: Reach, connection?: ConnectionFlags) {
+  constructor(client: ControlClient, startedAt: number, reach: Reach, connection?: ConnectionFlags) {
     this.#connection = connection;
     this.#client = client;
-    this.now = now;
+    this.#startedAt = startedAt;
     this.#reach = reach;
     this.isActive = reach === 'all';
+  }
+
+  get now(): number {
+    return serverTime(this.#startedAt);
   }
 
   async settle<T>(check: () => T): Promise<Settled<T>> {

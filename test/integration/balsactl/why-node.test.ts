@@ -213,6 +213,14 @@ await t.test('an Ingress that works, and a pod that has recovered', async (t) =>
     ),
   );
   t.match(await ask('pod/recovered'), /has warnings[\s\S]*Note: container main runs again after exit code 1\n/);
+
+  const [program, ...args] = node.programs.balsactl;
+  const hourAhead = '--import=data:text/javascript,const { now } = Date; Date.now = () => now() + 3_600_000;';
+  t.match(
+    await node.namespace.exec([program, hourAhead, ...args, `--kubeconfig=${node.kubeconfig}`, 'why', 'pod/recovered']),
+    /has warnings[\s\S]*runs again after exit code 1\n/,
+    "the restart is recent by the server's clock, whatever the client's says",
+  );
 });
 
 await t.test('what the caller may not read is not checked, and never absent', async (t) => {
