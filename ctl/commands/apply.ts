@@ -30,6 +30,8 @@ const outcomes: Record<ApplyResponse_Outcome, string> = {
   [ApplyResponse_Outcome.REFUSED]: 'refused',
 };
 
+const conflictHint = 'another client manages these fields: take them over with --force, or use kubectl apply';
+
 function filesOf(path: string): string[] {
   if (path === '-' || !statSync(path).isDirectory()) return [path];
   return readdirSync(path)
@@ -114,13 +116,15 @@ export function addApply(program: Command): void {
         };
         // The server answers once for each object, in order.
         for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
-          const { object, error } = reply;
+          const { object, error, warning } = reply;
           const outcome = outcomes[reply.outcome];
           const text = `${object} ${outcome}${flags.dryRun ? ' (dry run)' : ''}${places.shift() ?? ''}`;
           const isRefused = reply.outcome === ApplyResponse_Outcome.REFUSED;
           if (isRefused) process.exitCode = exitCodes.refused;
           if (isRefused && flags.output !== 'json') process.stderr.write(`${object} refused: ${error}\n`);
           else tell(flags, text, { object, outcome, error });
+          if (warning) process.stderr.write(`Warning: ${object} ${warning}\n`);
+          if (/^Apply failed with \d+ conflict/.test(error)) process.stderr.write(`hint: ${conflictHint}\n`);
         }
       });
     });

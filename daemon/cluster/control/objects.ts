@@ -19,6 +19,7 @@ import { readManifests } from '../../apimachinery/manifests.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import { InputError } from '../../apimachinery/text-file.ts';
 import { heapBytes } from '../../lib/heap-size.ts';
+import { kubectlLeftoverWarning } from './kubectl-leftovers.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 import { boundedText } from './rest-response.ts';
@@ -122,7 +123,7 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
       : isUnchanged
         ? ApplyResponse_Outcome.UNCHANGED
         : ApplyResponse_Outcome.CONFIGURED;
-  return { object: objectName(resource, name), outcome, error: '' };
+  return { object: objectName(resource, name), outcome, error: '', warning: kubectlLeftoverWarning(object, after) };
 }
 
 /** Applies each document in order; one that is refused does not stop the rest. */
@@ -133,7 +134,7 @@ export async function* applyObjects(caller: RestCaller, request: ApplyRequest): 
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       const shown = `${object.kind?.toLowerCase()}/${object.metadata?.name ?? ''}`;
-      yield { object: shown, outcome: ApplyResponse_Outcome.REFUSED, error: error.message };
+      yield { object: shown, outcome: ApplyResponse_Outcome.REFUSED, error: error.message, warning: '' };
     }
   }
 }

@@ -30,6 +30,9 @@ const configMap = (name: string, a = '1') => ({
 });
 const home = t.testdir({
   'same.json': JSON.stringify(configMap('applied')),
+  'full.json': JSON.stringify({ ...configMap('mixed'), data: { a: '1', b: '1' } }),
+  'fewer.json': JSON.stringify(configMap('mixed')),
+  'other.json': JSON.stringify(configMap('mixed', '2')),
   'changed.json': JSON.stringify(configMap('applied', '2')),
 });
 const shippedKubectl = join(process.execPath, '../../fallback/kubectl');
@@ -115,6 +118,7 @@ t.test('both print the same', async (t) => {
     'logs pod/db-0 side --tail -1 --follow=false',
     'annotate --overwrite=true pod db-0 kubectl.kubernetes.io/default-container=side',
     'logs db-0',
+    'label cm one set=x',
     'scale --replicas=1 deploy web',
     'rollout -n default status deploy/web -w --timeout=1m',
     'rollout status deploy unpulled --watch=false',
@@ -193,6 +197,23 @@ t.test('a dry run of apply tells a change from none', async (t) => {
     (await balsactl(`apply --dry-run=server -f ${home}/same.json ${home}/changed.json`)).out,
     / unchanged .*\n.* configured /,
   );
+});
+
+t.test("apply says where it differs from kubectl's, for an object that kubectl has applied", async (t) => {
+  await kubectl(`apply -f ${home}/full.json`);
+  t.has(await balsactl(`apply -f ${home}/full.json`), { code: 0, err: '' });
+  t.match(await balsactl(`apply -f ${home}/other.json`), {
+    code: 1,
+    err: /conflict.*\nhint: .* --force, or use kubectl/,
+  });
+  t.match(await balsactl(`apply -f ${home}/fewer.json`), { code: 0, err: 'configmap/mixed keeps .data.b from' });
+  await kubectl(`apply -f ${home}/fewer.json`);
+  t.has(await balsactl(`apply -f ${home}/fewer.json`), { code: 0, err: '' }, 'the advice works');
+});
+
+t.test('label does not claim to have removed a mistyped key', async (t) => {
+  const expected = { code: 0, out: 'configmap/one not labeled\n', err: 'label "ste" not found.\n' };
+  t.strictSame(await balsactl('label cm one ste-'), expected);
 });
 
 t.test('delete goes on after a missing object', async (t) => {
