@@ -154,7 +154,7 @@ function finding(severity: Severity, isolation: Isolation, effect: string, peer?
 const portText = ({ port }: Destination): string => (port === undefined ? '' : ` to port ${port}`);
 
 /** Both ends must allow a connection. */
-function blocksClient(client: Pod, to: Destination, facts: Facts): Finding[] {
+function blocksClient(client: Pod, to: Destination, facts: Facts, target = ` to ${shortName(to.pod)}`): Finding[] {
   if (client.metadata.uid === to.pod.metadata.uid) return [];
   const isOwnNode = client.spec.hostNetwork || to.pod.spec.hostNetwork;
   if (isOwnNode && client.spec.nodeName === to.pod.spec.nodeName) return [];
@@ -165,7 +165,7 @@ function blocksClient(client: Pod, to: Destination, facts: Facts): Finding[] {
   return ends.flatMap(({ isolation, peer }) =>
     isolation === undefined || isolation.rules.some((rule) => allowsPeer(rule, addressOf(peer)) && allowsPort(rule, to))
       ? []
-      : finding('fault', isolation, `blocks ${isolation.direction} from ${shortName(client)}${portText(to)}`, peer),
+      : finding('fault', isolation, `blocks ${isolation.direction} from ${shortName(client)}${target}`, peer),
   );
 }
 
@@ -275,7 +275,7 @@ export function checkServicePolicies(service: Service, pods: readonly Pod[], { f
       if (port === undefined) return [];
       const to = { pod, port, protocol: servicePort.protocol ?? 'TCP' };
       return client
-        ? blocksClient(client, to, facts)
+        ? blocksClient(client, to, facts, `${portText(to)} of the pods behind ${shortName(service)}`)
         : [...blocksEverybody(service, to, facts), ...blocksNeighbours(to, facts)];
     }),
   );

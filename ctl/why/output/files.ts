@@ -45,7 +45,7 @@ const readOnly: Rule = (output, walk) => {
     };
   }
   if (!mount.readOnly && !volume.persistentVolumeClaim?.readOnly) return undefined;
-  const next = `remove readOnly from volume ${volume.name} and its mount`;
+  const next = `remove readOnly wherever volume ${volume.name} or its mount has it`;
   return { reason: `${mount.mountPath} is mounted readOnly`, ...changeTemplate(pod, walk, next) };
 };
 

@@ -250,7 +250,7 @@ export const broken: Record<string, Setup> = {
       policy('in', 'web', { ingress: [{ from: [{ namespaceSelector: inOwn('default') }] }] }),
     ],
     causes: ['NetworkPolicy'],
-    says: /in blocks ingress from pod\/client to port 8080\n.*all pods in namespaces with kubernetes.io\/metadata.name=default/,
+    says: /in blocks ingress from pod\/client to port 8080 of the pods behind service\/web\n.*all pods in namespaces with kubernetes.io\/metadata.name=default/,
   },
   'egress-policy': {
     ask: 'service/web',
