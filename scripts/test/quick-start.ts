@@ -8,9 +8,6 @@ import { nodeOptions } from '../node-options.mjs';
 /** V8 starts with a heap that needs no collection, and does not wait for helper threads that have no free core. */
 const largeInitialHeap = ['--initial-old-space-size=128', '--min-semi-space-size=16', '--no-parallel-scavenge'];
 
-/** The snapshots have these modules loaded. Node.js supports only some of its modules in a snapshot, and warns of any other. */
-const preloadedModules = ['assert', 'crypto', 'fs/promises', 'net', 'os', 'stream/promises', 'v8', 'zlib'];
-
 export interface QuickStart {
   /** Node's flags for a test's process. */
   readonly flags: readonly string[];
@@ -22,13 +19,12 @@ export function prepareQuickStart(node: string, env: NodeJS.ProcessEnv, director
   const run = (...args: string[]) => execFileSync(node, args, { env });
   // Some tests run programs as another user.
   chmodSync(directory, 0o755);
-  const preloadScript = join(directory, 'preload.js');
-  writeFileSync(preloadScript, preloadedModules.map((name) => `require('node:${name}');`).join('\n'));
+  const emptyScript = join(directory, 'empty.js');
+  writeFileSync(emptyScript, '');
   // Node.js compiles its own modules at each start, unless it has a snapshot that was built with the same V8 flags.
   const withSnapshot = (name: string, otherFlags: readonly string[]): string[] => {
-    // Each process keeps the snapshot's hash seed, instead of computing a new one and rehashing all tables.
-    const flags = [...largeInitialHeap, '--no-rehash-snapshot', `--snapshot-blob=${join(directory, name)}`];
-    run(...otherFlags, ...flags, '--build-snapshot', preloadScript);
+    const flags = [...largeInitialHeap, `--snapshot-blob=${join(directory, name)}`];
+    run(...otherFlags, ...flags, '--build-snapshot', emptyScript);
     return flags;
   };
   const flags = withSnapshot('any-program', []);
