@@ -28,7 +28,8 @@ const balsad = host.enter([
   ...withoutQuickStart(builtPrograms.balsad),
 ]);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
-node.configure(...size.flags);
+// The test's peak comes close to the eviction threshold. By default, a moment of MemoryPressure keeps pods away for five minutes.
+node.configure(...size.flags, '--eviction-pressure-transition-period=0s');
 
 const timeout = 600_000;
 const until = eventuallyWithin(timeout / 2);
