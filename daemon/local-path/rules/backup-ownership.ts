@@ -1,5 +1,5 @@
 // Decides which cluster and namespace own a backup. The control API and the leader share these rules.
-import { unlessNotFound } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { ConfigMap, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -51,11 +51,14 @@ const grantKey = (namespaceUid: string, backup: string) => ({
  */
 export async function grantBackup(client: ApiClient, namespace: string, backup: string, user: string): Promise<void> {
   const uid = await namespaceUidOf(client, namespace);
-  if (await isGranted(client, uid, backup)) return;
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Namespace', name: namespace, uid }];
   const metadata = { ...grantKey(uid, backup), ownerReferences };
   const grant: ConfigMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { grantedBy: user } };
-  await client.create(configmaps, grant);
+  try {
+    await client.create(configmaps, grant);
+  } catch (error) {
+    if (!isApiError(error, 'AlreadyExists')) throw error;
+  }
 }
 
 export const isGranted = async (client: ApiClient, namespaceUid: string, backup: string): Promise<boolean> =>
