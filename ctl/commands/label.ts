@@ -51,13 +51,10 @@ export function addLabel(program: Command): void {
           const type = PatchRequest_Type.MERGE;
           const reply = await patch(client, reference, { type, patch: { metadata: { [field]: changes } } });
           const place = metadata?.namespace ? impliedPlace(flags) : '';
-          const keys = Object.keys(changes);
-          const absent = keys.filter((key) => changes[key] === null && !Object.hasOwn(present, key));
-          const isUnchanged = keys.every((key) => absent.includes(key) || changes[key] === present[key]);
-          // kubectl says both only of labels.
+          const absent = Object.keys(changes).filter((key) => changes[key] === null && !Object.hasOwn(present, key));
+          // kubectl says this only of labels.
           if (verb === 'label') for (const key of absent) process.stderr.write(`label "${key}" not found.\n`);
-          const result = verb === 'label' && isUnchanged ? `not ${done}` : done;
-          tell(flags, `${reply.object} ${result}${place}`, { object: reply.object, outcome: done });
+          tell(flags, `${reply.object} ${done}${place}`, { object: reply.object, outcome: done });
         }),
       );
 }
