@@ -4,6 +4,7 @@ import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { isNotFound } from '../client/errors.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { describeObject, withoutSecrets } from '../objects/describe.ts';
 import { inOrder } from '../objects/event-rows.ts';
 import { get, list, type ObjectReference } from '../objects/objects.ts';
@@ -76,7 +77,7 @@ export function addDescribe(program: Command): void {
             ),
           );
         if (described.length === 0 && !hasFailed) process.stderr.write('No resources found\n');
-        const texts = described.map(({ object, events }) => describeObject(object, events, Date.now()));
+        const texts = described.map(({ object, events }) => describeObject(object, events, serverTime()));
         process.stdout.write(texts.join('\n\n'));
       }),
     );

@@ -8,6 +8,7 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
 import { list, noneFound, parseReference, watch, wholeRequest } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -61,7 +62,7 @@ export function addEvents(program: Command): void {
       const headings = [...(flags.allNamespaces === true ? ['namespace'] : []), ...eventHeadings];
 
       const events = inOrder((await list<Event>(client, request)).filter(wanted));
-      const rows = events.map((event) => [...spaces(event), ...eventRow(event, Date.now())]);
+      const rows = events.map((event) => [...spaces(event), ...eventRow(event, serverTime())]);
       if (flags.output === 'json') process.stdout.write(`${JSON.stringify(events, undefined, 2)}\n`);
       else if (rows.length === 0) process.stderr.write(noneFound(flags, 'events'));
       else process.stdout.write(formatColumns(headings, rows));
@@ -69,7 +70,7 @@ export function addEvents(program: Command): void {
         const shown = new Set(events.map((event) => event.metadata.resourceVersion));
         for await (const { type, object } of watch<Event>(client, request)) {
           if (type === 'DELETED' || !wanted(object) || shown.has(object.metadata.resourceVersion)) continue;
-          const row = [...spaces(object), ...eventRow(object, Date.now())];
+          const row = [...spaces(object), ...eventRow(object, serverTime())];
           process.stdout.write(flags.output === 'json' ? `${JSON.stringify(object)}\n` : `${row.join('   ')}\n`);
         }
       }

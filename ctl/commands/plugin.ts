@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { withSettings } from '../client/settings-client.ts';
 import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
@@ -21,7 +22,7 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
   const silent = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name);
   const rows = plugins.map((plugin) => {
     const ago =
-      plugin.errorUnixSeconds === 0n ? '' : ` (${formatAge(Date.now() / 1000 - Number(plugin.errorUnixSeconds))} ago)`;
+      plugin.errorUnixSeconds === 0n ? '' : ` (${formatAge(serverTime() / 1000 - Number(plugin.errorUnixSeconds))} ago)`;
     return [
       plugin.server,
       plugin.name,

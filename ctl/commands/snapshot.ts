@@ -19,6 +19,7 @@ import type {
   SnapshotSchedule,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '../cluster/snapshot-bucket.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -280,7 +281,7 @@ export function addSnapshot(program: Command): void {
       const rows = reply.snapshots.map(({ path, size, takenUnixSeconds }) => [
         path,
         formatBytes(Number(size)),
-        formatAge(Date.now() / 1000 - Number(takenUnixSeconds)),
+        formatAge(serverTime() / 1000 - Number(takenUnixSeconds)),
       ]);
       if (rows.length > 0) process.stdout.write(formatColumns(['file', 'size', 'age'], rows));
       if (reply.schedule !== undefined) process.stderr.write(`${scheduleText(reply.schedule)}\n`);

@@ -6,6 +6,7 @@ import {
 } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { serverTime } from '../client/server-clock.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 
@@ -24,7 +25,7 @@ export async function withBackups<T>(program: Command, work: (client: BackupsCli
 }
 
 export const shortIdOf = ({ id }: VolumeBackup): string => id.slice(0, 8);
-export const ageOf = ({ time }: VolumeBackup): string => formatAge((Date.now() - Date.parse(time)) / 1000);
+export const ageOf = ({ time }: VolumeBackup): string => formatAge((serverTime() - Date.parse(time)) / 1000);
 
 /** Newest first. An empty `namespace` or `claim` means all. */
 export const backupsOf = async (client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> =>

@@ -216,11 +216,16 @@ await t.test('an Ingress that works, and a pod that has recovered', async (t) =>
 
   const [program, ...args] = node.programs.balsactl;
   const hourAhead = '--import=data:text/javascript,const { now } = Date; Date.now = () => now() + 3_600_000;';
+  const withWrongClock = (...command: string[]) =>
+    node.namespace.exec([program, hourAhead, ...args, `--kubeconfig=${node.kubeconfig}`, ...command]);
   t.match(
-    await node.namespace.exec([program, hourAhead, ...args, `--kubeconfig=${node.kubeconfig}`, 'why', 'pod/recovered']),
+    await withWrongClock('why', 'pod/recovered'),
     /has warnings[\s\S]*runs again after exit code 1\n/,
     "the restart is recent by the server's clock, whatever the client's says",
   );
+  const minutesAgo = /^(?=.*Scheduled)(.* )?(\d+s|\dm(\d+s)?) /m;
+  t.match(await withWrongClock('describe', 'pod/recovered'), minutesAgo);
+  t.match(await withWrongClock('events', '--for', 'pod/recovered'), minutesAgo);
 });
 
 await t.test('what the caller may not read is not checked, and never absent', async (t) => {
