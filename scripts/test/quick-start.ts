@@ -8,6 +8,13 @@ import { nodeOptions } from '../node-options.mjs';
 /** V8 starts with a heap that needs no collection, and does not wait for helper threads that have no free core. */
 const largeInitialHeap = ['--initial-old-space-size=128', '--min-semi-space-size=16', '--no-parallel-scavenge'];
 
+/** V8 optimizes only what runs for long, since most of the tests' processes end before that pays. Each V8 has some of these flags. */
+const lateOptimization = {
+  '--interrupt-budget': 1_000_000,
+  '--invocation-count-for-maglev': 4000,
+  '--invocation-count-for-turbofan': 45_000,
+};
+
 export interface QuickStart {
   /** Node's flags for a test's process. */
   readonly flags: readonly string[];
@@ -21,9 +28,13 @@ export function prepareQuickStart(node: string, env: NodeJS.ProcessEnv, director
   chmodSync(directory, 0o755);
   const emptyScript = join(directory, 'empty.js');
   writeFileSync(emptyScript, '');
+  const v8Options = String(run('--v8-options'));
+  const optimizationFlags = Object.entries(lateOptimization)
+    .filter(([name]) => v8Options.includes(`  ${name} `))
+    .map(([name, value]) => `${name}=${value}`);
   // Node.js compiles its own modules at each start, unless it has a snapshot that was built with the same V8 flags.
   const withSnapshot = (name: string, otherFlags: readonly string[]): string[] => {
-    const flags = [...largeInitialHeap, `--snapshot-blob=${join(directory, name)}`];
+    const flags = [...largeInitialHeap, ...optimizationFlags, `--snapshot-blob=${join(directory, name)}`];
     run(...otherFlags, ...flags, '--build-snapshot', emptyScript);
     return flags;
   };
