@@ -62,6 +62,8 @@ const slowUnit = [
 ];
 const slowUnitPattern = `daemon/(${slowUnit.join('|')})\\.`;
 
+const longestWithoutNodes = ['proxy-ipvs', 'replicated-faults', 'small-heap\\.', 'why\\.'];
+
 const integrationTests = (beginnings: readonly string[]): RegExp =>
   new RegExp(`^test/integration/[^/]+/(${beginnings.join('|')})`);
 
@@ -128,12 +130,17 @@ const suites: readonly Suite[] = [
   },
   { name: 'slow-unit', match: new RegExp(`^${slowUnitPattern}`), groups: ['slow'], precompiled: true, beside: 'busy' },
   // Too heavy to run beside tests with short timeouts, but they wait for minutes themselves. Only the first suite's use the host's cgroups.
-  { name: 'heavy-nodes', match: integrationTests(['recorded-node', 'small-heap']), groups: ['slow', 'integration'] },
+  {
+    name: 'heavy-nodes',
+    match: integrationTests(['recorded-node', 'small-heap-reports']),
+    groups: ['slow', 'integration'],
+  },
   {
     name: 'heavy-without-nodes',
-    match: integrationTests(['proxy-ipvs', 'replicated-faults', 'recorded-answers', 'recorded-surveys']),
-    first: integrationTests(['proxy-ipvs', 'replicated-faults']),
+    match: integrationTests([...longestWithoutNodes, 'credentials', 'kubectl-tour', 'recorded-(answers|surveys)']),
+    first: integrationTests(longestWithoutNodes),
     groups: ['slow', 'integration'],
+    jobs: 2,
     beside: 'heavy-nodes',
   },
   // These spend most of their time waiting for elections, leases and certificates to expire.
@@ -157,7 +164,7 @@ const suites: readonly Suite[] = [
     match: /^test\/integration\//,
     groups: ['slow', 'integration'],
     jobs: 4,
-    first: integrationTests(['isolation', 'matrix', 'postgresql', 'why\\.']),
+    first: integrationTests(['cis-profile', 'isolation', 'lost-disk', 'matrix', 'postgresql']),
   },
   // Hours in all: `npm run test:stacks` runs them one by one.
   { name: 'other-systems', match: /^test\/stacks\//, groups: [] },
