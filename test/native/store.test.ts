@@ -54,7 +54,7 @@ t.test('fuzzers of every decoder, each for a bounded number of inputs', async (t
   for (const fuzzer of fuzzers) {
     await passes(
       join(directory, fuzzer),
-      [`-seed=${seed}`, '-runs=200000', '-max_len=4096', `-artifact_prefix=${findings}/`],
+      [`-seed=${seed}`, `-runs=${halfInCi(200_000)}`, '-max_len=4096', `-artifact_prefix=${findings}/`],
       {},
       test,
     );

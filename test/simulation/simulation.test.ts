@@ -1,12 +1,16 @@
 import t from 'tap';
+import { sampleInCi } from '../harness/short-form.ts';
 import { Schedule } from './schedule.ts';
 import { variants } from './variants.ts';
 
 t.setTimeout(3_600_000);
 
-t.test('700 schedules hold', async (t) => {
+const allSeeds = Array.from({ length: 700 }, (_, index) => index + 1);
+const seeds = sampleInCi(allSeeds, 3);
+
+t.test(`${seeds.length} schedules hold`, async (t) => {
   let answered = 0;
-  for (let seed = 1; seed <= 700; seed++) {
+  for (const seed of seeds) {
     try {
       answered += new Schedule(seed).run().answered;
     } catch (error) {
@@ -14,11 +18,11 @@ t.test('700 schedules hold', async (t) => {
       return;
     }
   }
-  t.ok(answered > 2000, 'clients got answers');
+  t.ok(answered > 3 * seeds.length, 'clients got answers');
 });
 
-t.test('every broken variant is caught', async (t) => {
-  for (const variant of variants) {
+t.test('broken variants are caught', async (t) => {
+  for (const variant of sampleInCi(variants, 4)) {
     let caught: string | undefined;
     const from = variant.from ?? 1;
     for (let seed = from; seed < from + variant.within && caught === undefined; seed++) {

@@ -372,7 +372,7 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   }
 }
 
-const inAllLayouts = [...sampleInCi(releases.slice(0, -1), releases.length), previousRelease];
+const inAllLayouts = sampleInCi(releases, releases.length);
 
 for (const release of releases) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>

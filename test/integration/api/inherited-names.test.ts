@@ -57,7 +57,7 @@ for (const { title, handle, collection, object, enters } of samples()) {
     const found: string[] = [];
     const tryAll = async (which: RegExp, method: string, path: string, type: string) => {
       const matching = named.filter((one) => which.test(titleOf(one)));
-      for (const variant of sampleInCi(matching, 3)) {
+      for (const variant of sampleInCi(matching, 4)) {
         const lines = await differences(method, path, type, JSON.stringify(withVariant(object, variant)));
         found.push(...lines.map((line) => `${type} ${titleOf(variant)} ${line}`));
       }

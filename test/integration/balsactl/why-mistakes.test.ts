@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { prepare, startCluster } from '../../mistakes/cluster.ts';
 import { mistakeOf, numbersOf } from '../../mistakes/mistakes.ts';
@@ -18,11 +19,12 @@ if (inPrivateNetwork(t, import.meta.url))
     const balsactl = `${dist}/balsactl.js`;
     const cluster = await startCluster(t, dist, balsactl);
     const { manifests, untouched } = numbersOf(1);
+    const mistakes = sampleInCi(manifests.slice(0, 11), 2);
     const results = [];
     const options = { balsactls: [balsactl], settleMs: 100_000, jobs: 20, onResult: (result) => results.push(result) };
-    await tryManifests(cluster, [...manifests.slice(0, 11), ...untouched].map(mistakeOf), options);
+    await tryManifests(cluster, [...mistakes, ...untouched].map(mistakeOf), options);
     t.comment(tableOf(results, 0));
     const broken = results.filter(({ outcome }) => outcome === 'breaks');
-    t.ok(broken.length >= 5, 'the sample breaks applications');
+    t.ok(broken.length >= Math.floor(mistakes.length / 2), 'the sample breaks applications');
     t.same(findingsOf(results, 0), []);
   });

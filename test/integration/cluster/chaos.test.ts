@@ -1,6 +1,7 @@
 import t from 'tap';
 import { leaderOf, runChaos, startServers } from '../../chaos/chaos.ts';
 import { faults } from '../../chaos/faults.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { createTestCluster, eventually, kubectls, requireRoot } from '../../harness/test-node.ts';
 
 /** The quick form of `npm run test:chaos`: each fault once, to whoever leads. How long things take is for the report alone. */
@@ -11,6 +12,7 @@ t.jobs = 1;
 const cluster = createTestCluster(t, 3);
 const [address = ''] = cluster.loadBalancerAddresses;
 const clientHost = cluster.outside();
+const triedFaults = sampleInCi(faults, 2);
 
 await t.test('kubectl that knows one address goes on when the server that led is cut off', async (t) => {
   await startServers(cluster.nodes, address, cluster.apiAddress);
@@ -34,20 +36,20 @@ await t.test('kubectl that knows one address goes on when the server that led is
   await eventually('it is back', () => leader.kubectl(['get', 'configmap', 'without', own]));
 });
 
-await t.test('the leader of three servers is killed, cut off and stopped', async (t) => {
+await t.test(`the leader of three servers suffers: ${triedFaults.map(({ name }) => name).join(', ')}`, async (t) => {
   const reports = await runChaos({
     servers: cluster.nodes,
     clientHost,
     address,
     apiAddress: cluster.apiAddress,
     next: (round, leader) => {
-      const fault = faults[round - 1];
+      const fault = triedFaults[round - 1];
       return fault === undefined ? undefined : { fault, node: leader, seconds: 4 };
     },
     onReport: ({ lost, unseen, ...report }) =>
       t.comment(JSON.stringify({ ...report, lost: lost.length, unseen: unseen.length })),
   });
-  t.equal(reports.length, faults.length);
+  t.equal(reports.length, triedFaults.length);
   for (const { fault, acknowledged, requests, requestsLost, lost, unseen } of reports) {
     t.same(lost, [], `${fault}: no acknowledged write is lost`);
     t.same(unseen, [], `${fault}: a watch that goes on misses none`);

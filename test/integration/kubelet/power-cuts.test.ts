@@ -1,5 +1,6 @@
 import t from 'tap';
 import { runCommand } from '../../harness/commands.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 /** A few cuts of `npm run test:power-cuts`. An odd seed runs on the host's containerd, an even one on the shipped one. */
@@ -12,7 +13,7 @@ const runs = [
   { args: ['--seed=2', '--within=0', '--operations=repair,pull'], cuts: 2 },
 ];
 
-for (const { args, cuts } of runs)
+for (const { args, cuts } of sampleInCi(runs, 2))
   t.test(args.join(' '), async (t) => {
     const result = await runCommand('npm', ['run', '-s', 'test:power-cuts', '--', ...args]);
     t.match(result, { code: 0, stdout: `\n${cuts} passed, 0 failed` });

@@ -16,7 +16,7 @@ if (rows.length === 0) throw new Error(`${pattern} matches none of: ${networks.m
 
 const timeout = 1_200_000;
 t.setTimeout(rows.length * timeout);
-for (const { network, stack, title } of sampleInCi(rows, 2)) {
+for (const { network, stack, title } of sampleInCi(rows, 4)) {
   await t.test(title, { timeout }, async (t) => {
     const cluster = await startCluster(t, network, stack);
     for (const [name, check] of Object.entries(checks)) await t.resolves(check(cluster), name);

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { onOwnHost } from '../../harness/own-host.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { Random } from '../../simulation/random.ts';
 import { Site } from '../../volumes/site.ts';
@@ -27,7 +28,7 @@ if (onOwnHost(t, import.meta.url, 1_200_000)) {
   });
 
   const random = new Random(1);
-  for (const name of trials) {
+  for (const name of sampleInCi(trials, 2)) {
     await t.test(name, (t) => t.resolves(runTrial(site, parseTrial(name), random)));
     if (!t.passing()) break;
   }

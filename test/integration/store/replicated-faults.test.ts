@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { type Namespace, Switch } from '../../harness/namespace.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { findNonLinearizable } from '../../simulation/linearizability.ts';
 import type { Progress, Report } from './store-clients.ts';
 import { flipBit, inFirstBlock, largest, recover, tables } from './store-files.ts';
@@ -302,7 +303,7 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
 };
 
 t.test('whatever happens to some members, clients see one consistent store', async (t) => {
-  for (const [name, fault] of Object.entries(faults)) {
+  for (const [name, fault] of sampleInCi(Object.entries(faults), 2)) {
     await until(() => progress.healthy.length === 3 && progress.leader !== undefined);
     await moreAnswers(50);
     const leader = progress.leader!;

@@ -26,7 +26,7 @@ for (const first of sampleInCi([1, 8, 15], 3))
       t.equal((await simulate('--seed', `${first + index}`)).split('\n')[0], output.split('\n')[index]);
   });
 
-for (const { name, breaks } of variants) {
+for (const { name, breaks } of sampleInCi(variants, 4)) {
   t.test(`the variant ${name} is caught`, async (t) => {
     t.match(await simulate('--variant', name), `"${breaks}" is broken`);
   });
