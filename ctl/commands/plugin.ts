@@ -22,7 +22,9 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
   const silent = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name);
   const rows = plugins.map((plugin) => {
     const ago =
-      plugin.errorUnixSeconds === 0n ? '' : ` (${formatAge(serverTime() / 1000 - Number(plugin.errorUnixSeconds))} ago)`;
+      plugin.errorUnixSeconds === 0n
+        ? ''
+        : ` (${formatAge(serverTime() / 1000 - Number(plugin.errorUnixSeconds))} ago)`;
     return [
       plugin.server,
       plugin.name,
