@@ -15,6 +15,9 @@ const lateOptimization = {
   '--invocation-count-for-turbofan': 45_000,
 };
 
+/** V8 keeps the snapshot's hash seed, instead of computing a new one and rebuilding its tables. */
+const keptHashSeed = '--no-rehash-snapshot';
+
 export interface QuickStart {
   /** Node's flags for a test's process. */
   readonly flags: readonly string[];
@@ -34,7 +37,7 @@ export function prepareQuickStart(node: string, env: NodeJS.ProcessEnv, director
     .map(([name, value]) => `${name}=${value}`);
   // Node.js compiles its own modules at each start, unless it has a snapshot that was built with the same V8 flags.
   const withSnapshot = (name: string, otherFlags: readonly string[]): string[] => {
-    const flags = [...largeInitialHeap, ...optimizationFlags, `--snapshot-blob=${join(directory, name)}`];
+    const flags = [...largeInitialHeap, ...optimizationFlags, keptHashSeed, `--snapshot-blob=${join(directory, name)}`];
     run(...otherFlags, ...flags, '--build-snapshot', emptyScript);
     return flags;
   };
