@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { sampleInCi } from '../../test/harness/short-form.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
 import { prepareQuickStart } from './quick-start.ts';
@@ -115,7 +116,7 @@ async function launchOf(run: Run, stack: Stack): Promise<Launch> {
 async function execute(run: Run): Promise<RunResult> {
   console.log(`== ${run.name}`);
   const start = performance.now();
-  const queue = run.files.values();
+  const queue = sampleInCi(run.files, run.partsInCi ?? 1).values();
   const files: FileResult[] = [];
   const work = async (): Promise<void> => {
     for (const file of queue) {

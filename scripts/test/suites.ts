@@ -15,6 +15,8 @@ export interface Run {
   readonly background?: boolean;
   /** The suite just before it, with which it starts together. What follows waits for both. */
   readonly beside?: string;
+  /** In CI, only every so many of the files run: for files that another suite runs too. */
+  readonly partsInCi?: number;
   /** Compiles the sources once for all files, instead of loading them through tsx in each. */
   readonly precompiled?: boolean;
   /** For files that the caller has compiled. */
@@ -125,7 +127,7 @@ const suites: readonly Suite[] = [
   // One at a time, since they take both cores at times, or drive a browser.
   {
     name: 'busy',
-    match: integrationTests(['ageing', 'chaos', 'console', 'why-mistakes']),
+    match: integrationTests(['ageing', 'chaos', 'console', 'why-mistakes', 'why-node']),
     groups: ['slow', 'integration'],
   },
   { name: 'slow-unit', match: new RegExp(`^${slowUnitPattern}`), groups: ['slow'], precompiled: true, beside: 'busy' },
@@ -181,6 +183,7 @@ const hostSelection: Run & Pick<Suite, 'groups'> = {
   groups: ['ci-stacks'],
   stack: 'host',
   jobs: 2,
+  partsInCi: 3,
   beside: 'upgrade',
 };
 

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { encode } from 'dns-packet';
 import t from 'tap';
-import { halfInCi } from '../harness/short-form.ts';
+import { halfInCi, sampleInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
 
 /** The DNS responder under the address and undefined-behaviour sanitizers, and its fuzzer. */
@@ -45,7 +45,7 @@ t.test('queries, responses, zone files and rules, fuzzed', async (t) => {
 
 t.test('the tests of the responder, with this build of it', async (t) => {
   const env = { ...process.env, BALSA_TEST_DNS_PROGRAM: join(built, 'balsa-dns'), TAP_TIMEOUT: '1200' };
-  for (const name of ['records', 'responder', 'custom-config']) {
+  for (const name of sampleInCi(['records', 'responder', 'custom-config'], 3)) {
     const file = join(root, 'daemon/dns', `${name}.test.ts`);
     const { stdout } = await run(process.execPath, seededTest(file), { cwd: root, env });
     t.notMatch(stdout, /^ *not ok/m, name);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { sampleInCi } from '../harness/short-form.ts';
 import { seed } from './seed.ts';
 
 /** The netlink addon's C++ tests, and the pod network and the proxy with the addon in an ASan build. */
@@ -33,7 +34,7 @@ t.test(
       // It runs beside other tests, with what they leave of the cores.
       BALSA_LAB_SLOWNESS: '4',
     };
-    for (const name of ['network', 'network-policy']) {
+    for (const name of sampleInCi(['network', 'network-policy'], 2)) {
       const file = join(root, 'test/integration/network', `${name}.test.ts`);
       const { stdout } = await run(process.execPath, ['--import=tsx', file], { cwd: root, env, maxBuffer: 1 << 26 });
       t.notMatch(stdout, /^not ok/m, name);

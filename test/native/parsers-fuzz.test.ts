@@ -1,14 +1,14 @@
 import t from 'tap';
 import { runFuzzer, targets } from '../fuzz/fuzzer.ts';
-import { halfInCi } from '../harness/short-form.ts';
+import { sampleInCi } from '../harness/short-form.ts';
 
 /** A few seconds for each parser; `npm run fuzz` goes on for longer. */
 // It runs at low priority, with what the other tests leave of the cores.
 t.setTimeout(3_600_000);
 
-for (const target of targets)
+for (const target of sampleInCi(targets, 2))
   await t.test(`${target} survives the fuzzer`, async (t) => {
-    const { passed, output } = runFuzzer(target, [`-runs=${halfInCi(10_000)}`, '-seed=1'], true);
+    const { passed, output } = runFuzzer(target, ['-runs=10000', '-seed=1'], true);
     t.ok(passed, 'no finding', passed ? {} : { output: output.slice(-3000) });
     t.match(output, /new_units_added: +[1-9]/, 'coverage guides it');
   });

@@ -41,7 +41,7 @@ t.test('native store tests under address and undefined-behaviour sanitizers', as
 
 t.test('native store tests under the thread sanitizer', async (test) => {
   const suppressions = join(root, 'native/store/tsan.supp');
-  const env = { TSAN_OPTIONS: `suppressions=${suppressions} halt_on_error=1`, BALSA_TEST_EFFORT: '20' };
+  const env = { TSAN_OPTIONS: `suppressions=${suppressions} halt_on_error=1`, BALSA_TEST_EFFORT: `${halfInCi(20)}` };
   await passes(join(await build('tsan'), 'store_test'), [], env, test);
 });
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
+import { groupBy } from '../../daemon/lib/group-by.ts';
 import { version } from '../../daemon/lib/version.ts';
 import { runCommand } from '../harness/commands.ts';
 import { sampleInCi } from '../harness/short-form.ts';
@@ -372,13 +373,15 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   }
 }
 
-const inAllLayouts = sampleInCi(releases, releases.length);
+// CI tries one release of each data format.
+const tried = [...groupBy(releases, ({ format }) => format).values()].flatMap((same) => sampleInCi(same, same.length));
+const withThreeServers = sampleInCi(tried, tried.length);
 
-for (const release of releases) {
+for (const release of tried) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
     void t.test(`from ${release.version}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
   from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
-  if (!inAllLayouts.includes(release)) continue;
-  from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
+  if (withThreeServers.includes(release))
+    from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
   if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
 }

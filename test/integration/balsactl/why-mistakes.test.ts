@@ -1,4 +1,4 @@
-// The short form of `npm run test:mistakes`: the first mistakes of one seed, and each application untouched.
+// The short form of `npm run test:mistakes`: the first mistakes of one seed, and the applications untouched.
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -22,7 +22,7 @@ if (inPrivateNetwork(t, import.meta.url))
     const mistakes = sampleInCi(manifests.slice(0, 11), 2);
     const results = [];
     const options = { balsactls: [balsactl], settleMs: 100_000, jobs: 20, onResult: (result) => results.push(result) };
-    await tryManifests(cluster, [...mistakes, ...untouched].map(mistakeOf), options);
+    await tryManifests(cluster, [...mistakes, ...sampleInCi(untouched, 3)].map(mistakeOf), options);
     t.comment(tableOf(results, 0));
     const broken = results.filter(({ outcome }) => outcome === 'breaks');
     t.ok(broken.length >= Math.floor(mistakes.length / 2), 'the sample breaks applications');

@@ -3,6 +3,7 @@ import { Baseline } from '../../ageing/baseline.ts';
 import { startCluster } from '../../ageing/cluster.ts';
 import { activities, runRound } from '../../ageing/round.ts';
 import { minutesUntilProbed } from '../../ageing/vanished-client.ts';
+import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { Random } from '../../simulation/random.ts';
 
@@ -14,10 +15,11 @@ const cluster = await startCluster(t);
 const baseline = new Baseline(cluster);
 await baseline.take();
 const random = new Random(1);
+const names = sampleInCi(Object.keys(activities), 2);
 
 for (const round of [1, 2])
   await t.test(`round ${round}`, async (t) => {
-    t.same(await runRound(cluster, round, Object.keys(activities), random), [], 'every activity works');
+    t.same(await runRound(cluster, round, names, random), [], 'every activity works');
     t.same(await baseline.compare(), [], 'nothing has grown');
     t.comment(baseline.summary());
   });

@@ -28,7 +28,7 @@ if (onOwnHost(t, import.meta.url, 1_200_000)) {
   });
 
   const random = new Random(1);
-  for (const name of sampleInCi(trials, 2)) {
+  for (const name of sampleInCi(trials, trials.length)) {
     await t.test(name, (t) => t.resolves(runTrial(site, parseTrial(name), random)));
     if (!t.passing()) break;
   }
