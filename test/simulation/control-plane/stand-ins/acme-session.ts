@@ -9,10 +9,16 @@ const orderAt = (url: string) => ({
   identifiers: url.split(',').map((value) => ({ type: 'dns', value })),
 });
 
+/**
+ * openssl dates a certificate by the real clock, and an event names its expiry. Each certificate gets one more day, so that whether two
+ * events are merged does not depend on the machine's speed.
+ */
+let validDays = 90;
+
 function sign(hosts: string, key: string): string {
   const names = `subjectAltName=${hosts.split(',').map((host) => `DNS:${host}`)}`;
-  const script = 'echo "$1" | openssl req -x509 -key /dev/stdin -subj /CN=site -days 90 -addext "$2"';
-  return execFileSync('sh', ['-c', script, 'sh', key, names], { encoding: 'utf8' });
+  const script = 'echo "$1" | openssl req -x509 -key /dev/stdin -subj /CN=site -days "$3" -addext "$2"';
+  return execFileSync('sh', ['-c', script, 'sh', key, names, `${validDays++}`], { encoding: 'utf8' });
 }
 
 export async function openSession({ signal }: SessionOptions) {
