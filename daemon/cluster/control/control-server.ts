@@ -368,20 +368,13 @@ export async function startControlServer(
   server.addService(ImportsService, importHandlers(options.store.store, logger, adapters));
   server.addService(UpgradesService, upgradeHandlers(options, adapters));
   server.addService(SupportService, supportHandlers(options, adapters));
-  const { port, accept, close } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
+  const { port, accept, stop } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
   logger.info({ port }, 'control API serving');
   return {
     port,
     accept,
     async stop() {
-      close();
-      await new Promise<void>((resolve) => {
-        const force = setTimeout(() => server.forceShutdown(), 1000);
-        server.tryShutdown(() => {
-          clearTimeout(force);
-          resolve();
-        });
-      });
+      await stop();
       callers.close();
     },
   };

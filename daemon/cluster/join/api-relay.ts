@@ -5,6 +5,7 @@ import { every, type Periodic } from '../../lib/periodic.ts';
 import { connectTimeoutFor } from '../../lib/slow-links.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
+import { trackSockets } from '../../transport/track-sockets.ts';
 import type { ServerChoice } from './server-choice.ts';
 
 export interface ApiRelayOptions {
@@ -133,15 +134,13 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
     }
     client.destroy();
   };
-  const clients = new Set<Socket>();
   const listener = guardListeners(
     logger,
-    createServer({ pauseOnConnect: true, noDelay: true }, (client) => {
-      clients.add(guardListeners(logger, client));
-      client.once('close', () => clients.delete(client));
-      inBackground(logger, pass(client));
-    }),
+    createServer({ pauseOnConnect: true, noDelay: true }, (client) =>
+      inBackground(logger, pass(guardListeners(logger, client))),
+    ),
   );
+  const destroySockets = trackSockets(listener);
   await new Promise<void>((resolve, reject) => {
     listener.once('error', reject);
     listener.listen(options.port, '127.0.0.1', () => {
@@ -153,7 +152,7 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
     port: (listener.address() as { port: number }).port,
     async stop() {
       const closed = new Promise<void>((resolve) => listener.close(() => resolve()));
-      for (const client of clients) client.destroy();
+      destroySockets();
       await closed;
     },
   };

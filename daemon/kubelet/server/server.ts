@@ -15,6 +15,7 @@ import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
+import { trackSockets } from '../../transport/track-sockets.ts';
 import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
@@ -268,11 +269,8 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   server.requestTimeout = 0;
   server.keepAliveTimeout = serverKeepAliveMs;
   server.on('secureConnection', boundHeaders(server));
-  const sockets = new Set<Duplex>();
-  server.on('secureConnection', (socket) => {
-    sockets.add(guardListeners(logger, socket));
-    socket.on('close', () => sockets.delete(socket));
-  });
+  server.on('secureConnection', (socket) => guardListeners(logger, socket));
+  const destroySockets = trackSockets(server);
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(serving.port, serving.host, () => {
@@ -285,7 +283,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
     stop: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
-        for (const socket of sockets) socket.destroy();
+        destroySockets();
       }),
   };
 }

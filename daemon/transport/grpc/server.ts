@@ -16,6 +16,7 @@ import type { AcceptConnection } from '../shared-port/port-router.ts';
 import { followRenewals, type Renewals } from '../tls/renewals.ts';
 import { isClientRevoked, type Revocations } from '../tls/revocations.ts';
 import { commonNameOf } from '../tls/subject.ts';
+import { trackSockets } from '../track-sockets.ts';
 import type { UnfinishedRequests } from '../unfinished-requests.ts';
 import { frame, Unframer } from './framing.ts';
 import { type CallStatus, encodeMessage, GrpcError, grpcStatus, statusOf, unimplemented } from './status.ts';
@@ -161,12 +162,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     tls === undefined
       ? createServer({ noDelay: true, ...tcpKeepalive }, (socket) => distinguish(socket, serveHttp2, serveHttp1))
       : secureServer(tls, logger, (socket) => (socket.alpnProtocol === 'h2' ? serveHttp2(socket) : serveHttp1(socket)));
-  // Also those that have not said yet which protocol they speak.
-  const sockets = new Set<Socket>();
-  server.on('connection', (socket: Socket) => {
-    sockets.add(socket);
-    socket.once('close', () => sockets.delete(socket));
-  });
+  const destroySockets = trackSockets(server);
   server.on('tlsClientError', (error) => logger.debug({ err: error }, 'a client connection failed'));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -183,9 +179,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       new Promise((resolve) => {
         server.close(() => resolve());
         for (const connection of connections) connection.close();
-        setTimeout(() => {
-          for (const socket of sockets) socket.destroy();
-        }, stopTimeoutMs).unref();
+        setTimeout(destroySockets, stopTimeoutMs).unref();
       }),
   };
 }

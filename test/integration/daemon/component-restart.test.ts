@@ -1,11 +1,29 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 import t from 'tap';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(300_000);
+
+/** Leaves stalled connections on each TCP port of balsad's, until the test ends. */
+async function stallClients(t, node) {
+  const addresses = (await node.namespace.exec(['ss', '-Hltnp']))
+    .split('\n')
+    .filter((line) => line.includes(`pid=${node.pid},`))
+    .map((line) => line.split(/\s+/)[3].replace(/^(\*|0\.0\.0\.0|\[::\]):/, '127.0.0.1:'));
+  t.match(addresses.join(), ':10250');
+  const script = fileURLToPath(new URL('stalled-clients.mjs', import.meta.url));
+  const clients = spawn(...node.namespace.enter([process.execPath, script, node.kubeconfig, ...addresses]), {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  t.teardown(() => clients.kill());
+  t.equal(String(await Promise.race([once(clients.stdout, 'data'), once(clients, 'exit')])), 'stalled\n');
+}
 
 await t.test('a component that throws in a listener is restarted, and the rest go on', async (t) => {
   const [program, ...args] = builtPrograms.balsad;
@@ -58,5 +76,13 @@ await t.test('a component that throws in a listener is restarted, and the rest g
   await node.kubectl(['create', 'deployment', 'web', '--image=balsa.local/demo:v1']);
   await node.kubectl(['rollout', 'status', 'deployment/web', '--timeout=120s']);
   t.match(await eventually('the DNS answers at the end', lookUp), /10\.96\.0\.1\b/);
-  t.equal(await node.stop(), 0);
+
+  await t.test('stalled clients hold up neither a change of settings nor the shutdown', async (t) => {
+    await stallClients(t, node);
+    const { code, stderr } = await node.balsactl('config', 'set', 'history-retention=48h');
+    t.strictSame({ code, stderr }, { code: 0, stderr: '' });
+    await eventually('all components run', async () => (await components()).every(({ state }) => state === 'running'));
+    await stallClients(t, node);
+    t.equal(await node.stop(), 0);
+  });
 });
