@@ -7,7 +7,7 @@ import type { ListSettingsResponse, SettingChange } from '../../proto/generated/
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { withSettings } from '../client/settings-client.ts';
-import { askMembers, ofEveryServer } from './member-status.ts';
+import { askMembers, type OfServer, ofEveryServer } from './member-status.ts';
 
 const pollMs = 1000;
 /** A server may miss a poll while it restarts its API server. */
@@ -20,6 +20,22 @@ const repositoryComponents = /^volume-backups(\/repository)?$/;
 
 export const listOptions = (program: Command): Promise<ListSettingsResponse> =>
   withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
+
+type ServerComponent = OfServer<StatusResponse['components'][number]>;
+
+const messagesOf = (components: readonly ServerComponent[]): string[] =>
+  components.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
+
+/** Says why the `unfinished` components do not run. A server stops its components last to first, so the last one that is stopping holds up the others. */
+export function whyNotApplied(unfinished: readonly ServerComponent[], all: readonly ServerComponent[]): string[] {
+  const lastStopping = new Map(
+    all.filter(({ state }) => state === 'stopping').map(({ server, name }) => [server, name]),
+  );
+  return [
+    ...messagesOf(unfinished.filter(({ state }) => state !== 'stopping')),
+    ...[...lastStopping].map(([server, name]) => `${server}: the component ${name} is still stopping`),
+  ];
+}
 
 /** Resolves to warnings once every server that answers runs with the stored settings. */
 async function waitUntilApplied(
@@ -37,13 +53,12 @@ async function waitUntilApplied(
     const open = components.filter(
       ({ name, state }) => affected.some((pattern) => pattern.test(name)) && state !== 'running',
     );
-    const lines = open.filter(({ message }) => message !== '').map(({ server, message }) => `${server}: ${message}`);
     const hasFailed = open.some(({ name, state }) => state === 'failed' || name === 'settings/not-applied');
     if (hasFailed || performance.now() - since > applyTimeoutMs)
       throw new Error(
         [
           'the change is stored, but not every server runs with it: see balsactl status, or change it back',
-          ...lines,
+          ...whyNotApplied(open, components),
         ].join('\n'),
       );
     if (open.some(({ state }) => state !== 'unhealthy')) return undefined;
@@ -56,7 +71,7 @@ async function waitUntilApplied(
       .flatMap(({ message }) => message.split('; '))
       .filter((warning) => warning.split(/[ :]/).some((word) => flags.includes(word)));
     return [
-      ...lines,
+      ...messagesOf(open),
       ...new Set(ofOptions),
       ...unaware.map(({ name }) => `${name} does not answer or is not upgraded, and follows later`),
     ];
