@@ -51,6 +51,7 @@ const grantKey = (namespaceUid: string, backup: string) => ({
  */
 export async function grantBackup(client: ApiClient, namespace: string, backup: string, user: string): Promise<void> {
   const uid = await namespaceUidOf(client, namespace);
+  if (await isGranted(client, uid, backup)) return;
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Namespace', name: namespace, uid }];
   const metadata = { ...grantKey(uid, backup), ownerReferences };
   const grant: ConfigMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { grantedBy: user } };
