@@ -15,7 +15,7 @@ export interface Run {
   readonly background?: boolean;
   /** The suite just before it, with which it starts together. What follows waits for both. */
   readonly beside?: string;
-  /** In CI, only every so many of the files run: for files that another suite runs too. */
+  /** CI runs only one file in this many. Set it only if another suite runs the same files too. */
   readonly partsInCi?: number;
   /** Compiles the sources once for all files, instead of loading them through tsx in each. */
   readonly precompiled?: boolean;
