@@ -36,7 +36,8 @@ async function retag(repository: Repository, id: string, facts: BackupFacts, fro
     tagFlags({ consistency: facts.consistency }),
   ];
   await runRestic(repository, ['tag', '--remove', before, '--add', after, id], options).catch((cause: unknown) => {
-    throw new Error(`backup ${id} is ${facts.consistency}, but is tagged ${from}: ${errorMessage(cause)}`, { cause });
+    const problem = `backup ${id} is kept, but its consistency tag cannot be corrected from ${from} to ${facts.consistency}`;
+    throw new Error(`${problem}, so back up again: ${errorMessage(cause)}`, { cause });
   });
   const [backup] = await listBackups(repository, facts, options);
   return backup === undefined ? id : shortId(backup);
