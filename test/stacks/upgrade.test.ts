@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { version } from '../../daemon/lib/version.ts';
 import { runCommand } from '../harness/commands.ts';
 import { sampleInCi } from '../harness/short-form.ts';
@@ -373,15 +372,16 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   }
 }
 
-// CI tries one release of each data format.
-const tried = [...groupBy(releases, ({ format }) => format).values()].flatMap((same) => sampleInCi(same, same.length));
-const withThreeServers = sampleInCi(tried, tried.length);
+// CI opens the data of every release, but tries each of the other layouts from only one.
+const oneInCi = (all: readonly Release[]): Release[] => sampleInCi(all, all.length);
+const withThreeServers = oneInCi(releases);
+const withEtcd = oneInCi(releases.filter(({ hasExternalEtcd }) => hasExternalEtcd));
 
-for (const release of tried) {
+for (const release of releases) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
     void t.test(`from ${release.version}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
   from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
   if (withThreeServers.includes(release))
     from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
-  if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
+  if (withEtcd.includes(release)) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
 }
