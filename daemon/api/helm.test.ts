@@ -48,7 +48,7 @@ t.test('the requests of a Helm release', async (t) => {
   t.equal((await http.post(`${secrets}?${by}`, release('pending-install'))).code, 201);
 
   // The chart's definitions come first, and their objects as soon as they are established.
-  const file = join(import.meta.dirname, '../../test/operators/certificates.yaml');
+  const file = join(import.meta.dirname, '../../test/rigs/operators/certificates.yaml');
   t.equal((await http.post(`${crds}?${by}`, parse(readFileSync(file, 'utf8')))).code, 201);
   const watch = http.watch(`${crds}?watch=true&fieldSelector=metadata.name%3Dcertificates.certs.example.com`);
   for await (const { object } of watch) {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { Random } from '../../test/simulation/random.ts';
+import { Random } from '../../test/rigs/simulation/random.ts';
 import { node } from '../apimachinery/testing/objects.ts';
 import { namespaces, nodes, pods } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';

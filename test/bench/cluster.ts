@@ -1,7 +1,7 @@
 // A whole control plane under simulated kubelets and Deployments: Balsa beside Kubernetes and the previous release, then Balsa alone at larger sizes.
 import { execFileSync } from 'node:child_process';
-import { programPath } from '../differential/programs.ts';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
+import { programPath } from '../rigs/differential/programs.ts';
 import { previousRelease } from '../stacks/release.ts';
 import { clusterOptions } from './cluster/options.ts';
 import { buildLoadProgram, type Load, longestStall, type Phase, type Run, runLoad } from './cluster/run-load.ts';

@@ -37,8 +37,8 @@ const unit = (path: string): string => `daemon/${path}.test.ts`;
 const controller = (path: string): string => unit(`controllers/${path}`);
 const integration = (name: string): string => `test/integration/${name}.test.ts`;
 /** Pods that test/integration/kubelet/recorded-node.test.ts runs, and what a real kubelet made of them. */
-const pods = (name: string): string => `test/differential/node/pods/${name}.yaml`;
-const podStatuses = 'test/differential/recorded/node-containerd-1.6-cgroup1.jsonl';
+const pods = (name: string): string => `test/rigs/differential/node/pods/${name}.yaml`;
+const podStatuses = 'test/rigs/differential/recorded/node-containerd-1.6-cgroup1.jsonl';
 
 const fieldEffects = unit('api/resources/field-effects');
 const runtimeFeatures = unit('kubelet/runtime-features');

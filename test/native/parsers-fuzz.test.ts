@@ -1,6 +1,6 @@
 import t from 'tap';
-import { runFuzzer, targets } from '../fuzz/fuzzer.ts';
 import { sampleInCi } from '../harness/short-form.ts';
+import { runFuzzer, targets } from '../rigs/fuzz/fuzzer.ts';
 
 /** A few seconds for each parser; `npm run fuzz` goes on for longer. */
 // It runs at low priority, with what the other tests leave of the cores.

@@ -2,10 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { eventuallyWithin } from '../../daemon/lib/testing/eventually.ts';
-import { type Cluster, startCluster } from '../alerts/cluster.ts';
-import { faults } from '../alerts/faults.ts';
-import type { Labels } from '../alerts/prometheus.ts';
 import { requireRoot } from '../harness/test-node.ts';
+import { type Cluster, startCluster } from '../rigs/alerts/cluster.ts';
+import { faults } from '../rigs/alerts/faults.ts';
+import type { Labels } from '../rigs/alerts/prometheus.ts';
 
 requireRoot();
 const timeout = 2_400_000;

@@ -3,11 +3,11 @@
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { leaderOf } from '../chaos/chaos.ts';
 import { FailingDisk } from '../harness/failing-disk.ts';
 import { cutPower } from '../harness/reboot.ts';
 import { createTestNodes, eventually, requireRoot } from '../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume } from '../harness/volumes.ts';
+import { leaderOf } from '../rigs/chaos/chaos.ts';
 
 requireRoot();
 t.setTimeout(3_600_000);

@@ -28,7 +28,7 @@ const ofSpec = (spec: object): string[] =>
   );
 
 t.test('definitions as operators bring them are fine', async (t) => {
-  const directory = join(import.meta.dirname, '../../../test/operators');
+  const directory = join(import.meta.dirname, '../../../test/rigs/operators');
   for (const file of readdirSync(directory)) {
     t.same(problemsOf(parse(readFileSync(join(directory, file), 'utf8')) as CustomResourceDefinition), [], file);
   }

@@ -60,7 +60,7 @@ function passes({ expr, bindings = {}, value, evalError }: Case): boolean {
 const files =
   'basic bindings_ext comparisons conversions fields fp_math integer_math lists logic macros macros2 optionals parse string string_ext timestamps';
 
-/** Where the CEL of Kubernetes is not the specification's: `test/differential/scripts/expressions.txt` has what kube-apiserver does. */
+/** Where the CEL of Kubernetes is not the specification's: `test/rigs/differential/scripts/expressions.txt` has what kube-apiserver does. */
 const otherwise = new RegExp(
   [
     // It has neither names in backticks nor variables with dots.

@@ -3,8 +3,8 @@ import t from 'tap';
 import { parseSchedule, ScheduleError } from './parse-schedule.ts';
 import { formatTimeIn } from './time-zone.ts';
 
-/** Written by test/differential/cron/record.go. */
-const recording = process.argv[2] ?? new URL('../../../test/differential/cron/answers.jsonl', import.meta.url);
+/** Written by test/rigs/differential/cron/record.go. */
+const recording = process.argv[2] ?? new URL('../../../test/rigs/differential/cron/answers.jsonl', import.meta.url);
 
 /** The error, or the seconds from `start` to the first run and between the next ones. */
 type Answer = string | number[];

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Random } from '../../../test/simulation/random.ts';
+import { Random } from '../../../test/rigs/simulation/random.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { holdMs, moveMsPerNode, ServerChoice } from './server-choice.ts';

@@ -3,7 +3,7 @@ import { pods } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 
-// What test/differential/node/ends cannot show.
+// What test/rigs/differential/node/ends cannot show.
 const key = { namespace: 'default', name: 'app' };
 const sidecar = { name: 'sidecar', image: 'app:v1', restartPolicy: 'Always' };
 

@@ -1,6 +1,6 @@
 // Nodes and pods from a seed. Their values come from small sets, so that the rules of different pods meet.
 
-import type { Random } from '../../../test/simulation/random.ts';
+import type { Random } from '../../../test/rigs/simulation/random.ts';
 import { type NodeFields, type PodFields, pod } from '../../apimachinery/testing/objects.ts';
 import type {
   NodeSelectorTerm,

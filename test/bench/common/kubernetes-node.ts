@@ -3,8 +3,8 @@ import { basename, join } from 'node:path';
 import { cached } from '../../../scripts/lib/cache.ts';
 import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
-import { originalVersion } from '../../differential/programs.ts';
 import type { TestNode } from '../../harness/test-node.ts';
+import { originalVersion } from '../../rigs/differential/programs.ts';
 import { type ServerProcess, startServer, versionOf } from './processes.ts';
 import type { Server } from './testbed.ts';
 

@@ -1,10 +1,10 @@
 import t from 'tap';
 import { TestingHttp } from '../../../daemon/api/testing/http.ts';
 import { startTestingServer } from '../../../daemon/api/testing/server.ts';
-import { comparable, differencesOf } from '../../differential/differences.ts';
-import { samples } from '../../differential/samples.ts';
-import { titleOf, Variants, withVariant } from '../../differential/variants.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
+import { comparable, differencesOf } from '../../rigs/differential/differences.ts';
+import { samples } from '../../rigs/differential/samples.ts';
+import { titleOf, Variants, withVariant } from '../../rigs/differential/variants.ts';
 
 // In every field of every kind, as a text and as a key, a name that JavaScript's objects inherit counts as one that means nothing.
 

@@ -1,14 +1,14 @@
 import t from 'tap';
 import { TestingHttp } from '../../../daemon/api/testing/http.ts';
 import { startTestingServer } from '../../../daemon/api/testing/server.ts';
-import { type Comparable, comparable, differencesOf } from '../../differential/differences.ts';
-import { startEchoWebhook } from '../../differential/echo-webhook.ts';
-import { reasonFor } from '../../differential/known-differences.ts';
-import { readRecording } from '../../differential/recordings.ts';
-import { Script, scriptNames } from '../../differential/scripts.ts';
 import { eventually } from '../../harness/test-node.ts';
+import { type Comparable, comparable, differencesOf } from '../../rigs/differential/differences.ts';
+import { startEchoWebhook } from '../../rigs/differential/echo-webhook.ts';
+import { reasonFor } from '../../rigs/differential/known-differences.ts';
+import { readRecording } from '../../rigs/differential/recordings.ts';
+import { Script, scriptNames } from '../../rigs/differential/scripts.ts';
 
-// The scripts of test/differential, against what Kubernetes' own API server answered when they last ran beside it.
+// The scripts of test/rigs/differential, against what Kubernetes' own API server answered when they last ran beside it.
 
 t.setTimeout(300_000);
 const server = await startTestingServer();

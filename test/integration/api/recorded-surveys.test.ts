@@ -1,12 +1,12 @@
 import t from 'tap';
 import { startTestingServer } from '../../../daemon/api/testing/server.ts';
-import { valueDifferences } from '../../differential/differences.ts';
-import { reasonFor } from '../../differential/known-differences.ts';
-import { readRecording } from '../../differential/recordings.ts';
-import { observe } from '../../differential/surveys/survey.ts';
-import { surveys } from '../../differential/surveys.ts';
+import { valueDifferences } from '../../rigs/differential/differences.ts';
+import { reasonFor } from '../../rigs/differential/known-differences.ts';
+import { readRecording } from '../../rigs/differential/recordings.ts';
+import { observe } from '../../rigs/differential/surveys/survey.ts';
+import { surveys } from '../../rigs/differential/surveys.ts';
 
-// The surveys of test/differential, against what Kubernetes' own API server showed when they were last taken of it.
+// The surveys of test/rigs/differential, against what Kubernetes' own API server showed when they were last taken of it.
 
 t.setTimeout(300_000);
 for (const [name, survey] of Object.entries(surveys)) {

@@ -2,11 +2,11 @@
 import t from 'tap';
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { builtPrograms, createTestNode, requireRoot } from '../../harness/test-node.ts';
-import { factsOf, lostFacts } from '../../released-commands/facts.ts';
-import { flagsOf, lostFlags } from '../../released-commands/flags.ts';
-import { promisedFacts, recordings } from '../../released-commands/promises.ts';
-import { script } from '../../released-commands/script.ts';
-import { shellOn } from '../../released-commands/shell.ts';
+import { factsOf, lostFacts } from '../../rigs/released-commands/facts.ts';
+import { flagsOf, lostFlags } from '../../rigs/released-commands/flags.ts';
+import { promisedFacts, recordings } from '../../rigs/released-commands/promises.ts';
+import { script } from '../../rigs/released-commands/script.ts';
+import { shellOn } from '../../rigs/released-commands/shell.ts';
 
 requireRoot();
 t.setTimeout(1_800_000);

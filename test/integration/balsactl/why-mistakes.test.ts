@@ -4,10 +4,10 @@ import t from 'tap';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
-import { prepare, startCluster } from '../../mistakes/cluster.ts';
-import { mistakeOf, numbersOf } from '../../mistakes/mistakes.ts';
-import { tryManifests } from '../../mistakes/phases.ts';
-import { findingsOf, tableOf } from '../../mistakes/report.ts';
+import { prepare, startCluster } from '../../rigs/mistakes/cluster.ts';
+import { mistakeOf, numbersOf } from '../../rigs/mistakes/mistakes.ts';
+import { tryManifests } from '../../rigs/mistakes/phases.ts';
+import { findingsOf, tableOf } from '../../rigs/mistakes/report.ts';
 
 requireRoot();
 await prepare();

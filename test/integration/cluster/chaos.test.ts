@@ -1,8 +1,8 @@
 import t from 'tap';
-import { leaderOf, runChaos, startServers } from '../../chaos/chaos.ts';
-import { faults } from '../../chaos/faults.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { createTestCluster, eventually, kubectls, requireRoot } from '../../harness/test-node.ts';
+import { leaderOf, runChaos, startServers } from '../../rigs/chaos/chaos.ts';
+import { faults } from '../../rigs/chaos/faults.ts';
 
 /** The quick form of `npm run test:chaos`: each fault once, to whoever leads. How long things take is for the report alone. */
 requireRoot();

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { runSequence } from '../../chaos/operations/sequence.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
+import { runSequence } from '../../rigs/chaos/operations/sequence.ts';
 
 /** The short form of `npm run test:operations`. */
 requireRoot();

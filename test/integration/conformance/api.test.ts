@@ -7,7 +7,7 @@ import { oneOfEach } from '../../../daemon/api/testing/objects.ts';
 import { startTestingServer } from '../../../daemon/api/testing/server.ts';
 import { apiVersionOf } from '../../../daemon/apimachinery/resource.ts';
 import { eventually, lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
-import { startEchoWebhook } from '../../differential/echo-webhook.ts';
+import { startEchoWebhook } from '../../rigs/differential/echo-webhook.ts';
 import { type Json, namesOf, Rest, versionPath } from './rest.ts';
 
 const server = await startTestingServer();

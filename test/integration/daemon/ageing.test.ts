@@ -1,11 +1,11 @@
 import t from 'tap';
-import { Baseline } from '../../ageing/baseline.ts';
-import { startCluster } from '../../ageing/cluster.ts';
-import { activities, runRound } from '../../ageing/round.ts';
-import { minutesUntilProbed } from '../../ageing/vanished-client.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
-import { Random } from '../../simulation/random.ts';
+import { Baseline } from '../../rigs/ageing/baseline.ts';
+import { startCluster } from '../../rigs/ageing/cluster.ts';
+import { activities, runRound } from '../../rigs/ageing/round.ts';
+import { minutesUntilProbed } from '../../rigs/ageing/vanished-client.ts';
+import { Random } from '../../rigs/simulation/random.ts';
 
 /** The short form of `npm run test:ageing`. */
 requireRoot();

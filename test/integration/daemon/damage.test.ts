@@ -19,7 +19,7 @@ const args = [
 ];
 const { code, stdout, stderr } = await runCommand(process.execPath, [
   ...process.execArgv,
-  'test/damage/main.ts',
+  'test/rigs/damage/main.ts',
   ...args,
 ]);
 t.equal(code, 0, 'every trial passes', { stdout, stderr });

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
-import { faults } from '../../alerts/faults.ts';
-import { startPrometheus } from '../../alerts/prometheus.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { faults } from '../../rigs/alerts/faults.ts';
+import { startPrometheus } from '../../rigs/alerts/prometheus.ts';
 
 requireRoot();
 const timeout = 600_000;
@@ -62,7 +62,7 @@ await t.test('the rules load, their metrics are scraped, and promtool accepts ev
   t.strictSame(
     rules.map(({ name }) => name).sort(),
     Object.keys(faults).sort(),
-    'each alert has a fault in test/alerts/faults.ts',
+    'each alert has a fault in test/rigs/alerts/faults.ts',
   );
 
   for (const query of [

@@ -1,14 +1,14 @@
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { expectedOn, reasonFor } from '../../differential/node/ends/known-differences.ts';
-import { runEnds } from '../../differential/node/ends/run.ts';
-import { nodePlans } from '../../differential/node/ends/ways.ts';
-import { differences } from '../../differential/node/recording.ts';
 import { spawnTest } from '../../harness/child-test.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { requireRoot } from '../../harness/test-node.ts';
+import { expectedOn, reasonFor } from '../../rigs/differential/node/ends/known-differences.ts';
+import { runEnds } from '../../rigs/differential/node/ends/run.ts';
+import { nodePlans } from '../../rigs/differential/node/ends/ways.ts';
+import { differences } from '../../rigs/differential/node/recording.ts';
 
-// The ways to end a pod of test/differential/node/ends, against what a real kubelet did when they were last recorded.
+// The ways to end a pod of test/rigs/differential/node/ends, against what a real kubelet did when they were last recorded.
 requireRoot();
 process.env['BALSA_LAB_SLOWNESS'] ??= '3';
 const timeout = 850_000;

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { differences, readObservations } from '../../differential/node/recording.ts';
-import { expected, reasonFor } from '../../differential/node/volumes/known-differences.ts';
-import { recording, runSteps } from '../../differential/node/volumes/run.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { requireRoot } from '../../harness/test-node.ts';
+import { differences, readObservations } from '../../rigs/differential/node/recording.ts';
+import { expected, reasonFor } from '../../rigs/differential/node/volumes/known-differences.ts';
+import { recording, runSteps } from '../../rigs/differential/node/volumes/run.ts';
 
-// The steps of test/differential/node/volumes, against what a real kubelet did when they were last recorded.
+// The steps of test/rigs/differential/node/volumes, against what a real kubelet did when they were last recorded.
 requireRoot();
 process.env['BALSA_LAB_SLOWNESS'] ??= '3';
 

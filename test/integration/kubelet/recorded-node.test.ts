@@ -1,12 +1,12 @@
 import t from 'tap';
-import { readCases } from '../../differential/node/cases.ts';
-import { reasonFor } from '../../differential/node/known-differences.ts';
-import { differences, ownStack, readObservations } from '../../differential/node/recording.ts';
-import { runCases } from '../../differential/node/run.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { requireRoot } from '../../harness/test-node.ts';
+import { readCases } from '../../rigs/differential/node/cases.ts';
+import { reasonFor } from '../../rigs/differential/node/known-differences.ts';
+import { differences, ownStack, readObservations } from '../../rigs/differential/node/recording.ts';
+import { runCases } from '../../rigs/differential/node/run.ts';
 
-// The pods of test/differential/node, against what a real kubelet did with them when they were last recorded.
+// The pods of test/rigs/differential/node, against what a real kubelet did with them when they were last recorded.
 requireRoot();
 process.env['BALSA_LAB_SLOWNESS'] ??= '3';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { startBanks } from '../../backups/judge.ts';
 import { builtPrograms, requireRoot } from '../../harness/test-node.ts';
+import { startBanks } from '../../rigs/backups/judge.ts';
 
 /** The short form of `npm run test:backups`. */
 requireRoot();

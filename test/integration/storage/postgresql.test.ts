@@ -2,9 +2,9 @@ import t from 'tap';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
-import { Random } from '../../simulation/random.ts';
-import { Site } from '../../volumes/site.ts';
-import { parseTrial, runTrial } from '../../volumes/trial.ts';
+import { Random } from '../../rigs/simulation/random.ts';
+import { Site } from '../../rigs/volumes/site.ts';
+import { parseTrial, runTrial } from '../../rigs/volumes/trial.ts';
 
 /** A real PostgreSQL on a claim of the default StorageClass, and a few trials of `npm run test:volumes`. None of them can miss its step. */
 requireRoot();

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { type Namespace, Switch } from '../../harness/namespace.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
-import { findNonLinearizable } from '../../simulation/linearizability.ts';
+import { findNonLinearizable } from '../../rigs/simulation/linearizability.ts';
 import type { Progress, Report } from './store-clients.ts';
 import { flipBit, inFirstBlock, largest, recover, tables } from './store-files.ts';
 import type { Joining } from './store-member.ts';

@@ -2,7 +2,7 @@
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import type { Compare, StoreStatus } from '../../../daemon/store/store.ts';
-import type { Operation } from '../../simulation/linearizability.ts';
+import type { Operation } from '../../rigs/simulation/linearizability.ts';
 
 /** To whoever started this, a few times a second. */
 export interface Progress {

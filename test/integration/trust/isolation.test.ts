@@ -2,13 +2,13 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { requireRoot } from '../../harness/test-node.ts';
-import { activities } from '../../isolation/activities.ts';
-import { resourceOf } from '../../isolation/discovery.ts';
-import { Findings } from '../../isolation/findings.ts';
-import { markerName, victim, victimPods } from '../../isolation/markers.ts';
-import { startRig } from '../../isolation/rig.ts';
-import { plainObject, tryOut } from '../../isolation/tenant-objects.ts';
-import type { Tenant } from '../../isolation/tenants.ts';
+import { activities } from '../../rigs/isolation/activities.ts';
+import { resourceOf } from '../../rigs/isolation/discovery.ts';
+import { Findings } from '../../rigs/isolation/findings.ts';
+import { markerName, victim, victimPods } from '../../rigs/isolation/markers.ts';
+import { startRig } from '../../rigs/isolation/rig.ts';
+import { plainObject, tryOut } from '../../rigs/isolation/tenant-objects.ts';
+import type { Tenant } from '../../rigs/isolation/tenants.ts';
 
 /** The short form of `npm run test:isolation`. */
 requireRoot();

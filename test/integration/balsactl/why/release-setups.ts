@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { deployment, job, object, service } from './manifests.ts';
 import type { Setup } from './setups.ts';
 
-/** The Secret in which helm keeps a revision. `test/mistakes` asks about releases of the real helm. */
+/** The Secret in which helm keeps a revision. `test/rigs/mistakes` asks about releases of the real helm. */
 function record(manifests: object[], status = 'deployed', description = '', hook?: object): object {
   const manifest = manifests.map((one) => `---\n${JSON.stringify(one)}\n`).join('');
   const release = gzipSync(

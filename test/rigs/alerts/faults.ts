@@ -1,0 +1,134 @@
+// The fault for each alert of the monitoring guide. They overlap on one cluster, and last until it is removed.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { renameSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
+import { volumeOf } from '../../harness/volumes.ts';
+import { type Cluster, joinNode, maxStoredBytes, writeKeys } from './cluster.ts';
+import type { Labels } from './prometheus.ts';
+
+interface Fault {
+  /** The alerts that must be pending or firing first. `all`: every other alert must have fired. */
+  readonly after?: readonly string[] | 'all';
+  /** Returns the labels of the alerts that must fire. They tell this fault from the side effects of the others. */
+  cause(cluster: Cluster, t: Teardown): Promise<Labels[]>;
+}
+
+const targetOf = (server: TestNode): Labels => ({ instance: `${server.namespace.address}:6443` });
+
+export const faults: Readonly<Record<string, Fault>> = {
+  BalsaComponentFailing: {
+    // Another program has a port of the DNS responder.
+    async cause({ first, spare }, t) {
+      const hold = 'require("net").createServer().listen(10235, console.log)';
+      const holder = spawn(...spare.namespace.enter([process.execPath, '-e', hold]));
+      t.teardown(async () => void holder.kill());
+      await once(holder.stdout, 'data');
+      await joinNode(spare, first, 'agent');
+      return [{ instance: spare.name, component: 'dns' }];
+    },
+  },
+  BalsaNodeProblem: {
+    async cause({ agent }) {
+      await agent.kill();
+      return [{ node: agent.name, problem: 'NotReady' }];
+    },
+  },
+  BalsaNoQuorum: {
+    after: 'all',
+    async cause({ first, second, third }) {
+      await Promise.all([second.kill(), third.kill()]);
+      return [first, second, third].map(targetOf);
+    },
+  },
+  BalsaSlowDisk: {
+    after: ['BalsaStoreNearlyFull'],
+    async cause({ third }, t) {
+      // The loop ends with its input, so the disk thaws even if this process is killed.
+      const script =
+        'trap "" INT TERM; while read -t 0.2; (($? > 128)); do fsfreeze -f $0; sleep 0.4; fsfreeze -u $0; done';
+      const loop = spawn('bash', ['-c', script, third.dataDir], { stdio: ['pipe', 'ignore', 'inherit'] });
+      const ended = once(loop, 'exit');
+      t.teardown(async () => {
+        loop.stdin.end();
+        await ended;
+      });
+      return [targetOf(third)];
+    },
+  },
+  BalsaServerOverloaded: {
+    async cause({ second }) {
+      process.kill(second.pid, 'SIGUSR2');
+      return [targetOf(second)];
+    },
+  },
+  BalsaStoreNearlyFull: {
+    async cause({ first }) {
+      const storedBytes = Number(
+        /^balsa_stored_bytes (\d+)/m.exec(await first.kubectl(['get', '--raw', '/metrics']))![1],
+      );
+      const data = { text: 'x'.repeat(14_000) };
+      const filler = JSON.stringify({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { generateName: 'filler-' },
+        data,
+      });
+      const count = Math.ceil((0.83 * maxStoredBytes - storedBytes) / (filler.length + 1024));
+      await first.kubectl(['create', '--validate=false', '-f', '-'], { input: filler.repeat(count) });
+      return [targetOf(first)];
+    },
+  },
+  BalsaUnreadableObjects: {
+    // A rotation of the key leaves one server out.
+    async cause({ first, second, third }) {
+      for (const server of [first, second]) writeKeys(server, 'new', 'old');
+      const isUnreadable = async () => {
+        const name = `secret-${Date.now()}`;
+        await first.kubectl(['create', 'secret', 'generic', name]);
+        return (await third.tryKubectl(['get', 'secret', name])).stderr.includes('"new"');
+      };
+      await eventually('a Secret has the new key', isUnreadable, 180_000, 15_000);
+      return [targetOf(third)];
+    },
+  },
+  BalsaPodTrafficLost: {
+    // A firewall drops what comes from the first node's pods.
+    async cause({ first, spare }) {
+      const range = await first.kubectl(['get', 'node', first.name, '-o', 'jsonpath={.spec.podCIDR}']);
+      const input = `table ip firewall { chain pods { type filter hook prerouting priority raw; ip saddr ${range} drop; }; }\n`;
+      await spare.namespace.exec(['nft', input]);
+      return [{ instance: first.name, peer: spare.name }];
+    },
+  },
+  BalsaCertificateNotRenewed: {
+    async cause({ pebble }) {
+      await pebble.dns('set-servfail', { host: 'shop.example' });
+      return [{ namespace: 'default', secret: 'shop' }];
+    },
+  },
+  BalsaVolumeBackupFailed: {
+    // The volume's node is down.
+    async cause({ agent }) {
+      await agent.kill();
+      return [{ namespace: 'default', persistentvolumeclaim: 'files' }];
+    },
+  },
+  BalsaVolumeBackupInconsistent: {
+    // The disk has no space for a second copy.
+    async cause({ first }) {
+      const { path } = await volumeOf(first, 'db');
+      const { bavail, bsize } = statfsSync(path);
+      execFileSync('fallocate', ['-l', String(Math.round(bavail * bsize * 0.6)), join(path, 'large')]);
+      return [{ namespace: 'default', persistentvolumeclaim: 'db' }];
+    },
+  },
+  BalsaBackupTaskFailed: {
+    after: ['BalsaVolumeBackupFailed', 'BalsaVolumeBackupInconsistent'],
+    async cause({ repository }) {
+      renameSync(repository, `${repository}.away`);
+      return [{ task: 'open' }];
+    },
+  },
+};

@@ -1,0 +1,14 @@
+// Runs the checks of the official Go client (main.go) against an API server of its own.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { startTestingServer } from '../../../daemon/api/testing/server.ts';
+
+const server = await startTestingServer({ logLevel: 'warn' });
+const go = spawn('go', ['run', '.', server.kubeconfig, ...process.argv.slice(2)], {
+  cwd: fileURLToPath(new URL('.', import.meta.url)),
+  stdio: 'inherit',
+});
+const [code] = (await once(go, 'exit')) as [number | null];
+await server.stop();
+process.exitCode = code ?? 1;

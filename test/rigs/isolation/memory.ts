@@ -1,0 +1,64 @@
+// The memory of each balsad and its children.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import type { TestNode } from '../../harness/test-node.ts';
+import type { Findings } from './findings.ts';
+
+/** The size of sparse files and endless bodies. A process that holds one whole grows by more than `maxGrowthMiB`. */
+export const hugeMiB = 400;
+/** For one process in one step. A heap that fills up between two collections stays below this. */
+const maxGrowthMiB = 300;
+/** For one process at any time, which catches slow growth. */
+const maxSizeMiB = 1024;
+
+function unlessEnded<T>(read: () => T, otherwise: T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return otherwise;
+    throw error;
+  }
+}
+
+const childrenOf = (pid: number): number[] =>
+  unlessEnded(() => readdirSync(`/proc/${pid}/task`), [])
+    .flatMap((task) => unlessEnded(() => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8'), '').split(' '))
+    .filter(Boolean)
+    .map(Number);
+
+export function peakMiB(pid: number): number {
+  const status = unlessEnded(() => readFileSync(`/proc/${pid}/status`, 'utf8'), '');
+  return Math.round(Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1] ?? 0) / 1024);
+}
+
+/** Follows the peaks from now on. The returned function ends that, and reports the processes that have grown too much. */
+export function followMemory(nodes: readonly TestNode[], findings: Findings): (evidence: unknown) => void {
+  const processes = new Map<number, { name: string; from: number; peak: number }>();
+  const sample = (isFirst: boolean): void => {
+    for (const node of nodes)
+      for (const pid of [node.pid, ...childrenOf(node.pid)]) {
+        // This sets the peak to the present size.
+        if (isFirst) unlessEnded(() => writeFileSync(`/proc/${pid}/clear_refs`, '5'), undefined);
+        const peak = peakMiB(pid);
+        const name = pid === node.pid ? 'balsad' : basename(commandLineOf(pid)[0] ?? '');
+        const known = processes.get(pid) ?? { name, from: isFirst ? peak : 0, peak };
+        // Between fork and exec, a child has its parent's size.
+        const isFork = pid !== node.pid && commandLineOf(pid).join() === commandLineOf(node.pid).join();
+        if (!isFork && name !== '') processes.set(pid, { ...known, peak: Math.max(known.peak, peak) });
+      }
+  };
+  sample(true);
+  const timer = setInterval(() => sample(false), 500);
+  return (evidence) => {
+    clearInterval(timer);
+    sample(false);
+    for (const { name, from, peak } of processes.values())
+      if (peak - from > maxGrowthMiB || (peak > maxSizeMiB && from <= maxSizeMiB))
+        findings.add('memory grew', `${name}, during ${findings.step.activity}`, {
+          fromMiB: from,
+          toMiB: peak,
+          evidence,
+        });
+  };
+}

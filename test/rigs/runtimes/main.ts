@@ -1,0 +1,98 @@
+// npm run test:runtimes -- <crio|docker> [--record] [--systemd] [<pattern of parts> [<pattern of pods or nodes>]]: runs the kubelet's integration tests
+// and the comparisons with the real kubelet on that runtime, whose programs come from the PATH. --systemd: in an emulated machine
+// with systemd and cgroup v2.
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
+import { projectRoot } from '../../../scripts/lib/project-files.ts';
+import { runTestProcess } from '../../../scripts/test/test-process.ts';
+import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
+import { versionOf } from '../../bench/common/processes.ts';
+import { otherRuntimes } from '../../harness/other-runtime.ts';
+import { leftOutOn } from './left-out.ts';
+import { onOwnHost } from './own-host.ts';
+
+const { values, positionals } = parseArgs({
+  options: { record: { type: 'boolean' }, systemd: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const [runtime = '', parts = '', ...only] = positionals;
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
+}
+
+if (!Object.hasOwn(otherRuntimes, runtime)) refuse(`name a runtime: ${Object.keys(otherRuntimes).join(' or ')}`);
+const { programs } = otherRuntimes[runtime]!;
+const missing = [...programs, 'kubectl'].filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
+if (missing.length > 0) refuse(`not on the PATH: ${missing.join(', ')}`);
+if (!existsSync(join(projectRoot, 'dist/balsad.js'))) refuse('run npm run build first');
+
+const cgroups = values.systemd ? 'cgroup2-systemd' : `cgroup${hasCgroup2() ? 2 : 1}`;
+const stack = `${runtime}-${versionOf(programs[0]!)}-runc-${versionOf('runc')}-${cgroups}`;
+const recordings = join(projectRoot, 'build/runtimes', stack);
+const env = { BALSA_LAB_SLOWNESS: '3', ...process.env, BALSA_TEST_CRI: runtime, BALSA_TEST_RECORDINGS: recordings };
+const node = [process.execPath, '--import=tsx'];
+
+async function succeeds([program, ...args]: readonly string[], more = {}): Promise<boolean> {
+  const [code] = await once(
+    spawn(program!, args, { cwd: projectRoot, env: { ...env, ...more }, stdio: 'inherit' }),
+    'exit',
+  );
+  return code === 0;
+}
+
+const inMachine = [process.execPath, 'scripts/test-in-qemu.mjs', '--precompile', '--systemd'];
+
+async function runTestFile(file: string): Promise<boolean> {
+  const leftOut = leftOutOn(runtime, file);
+  for (const { tests, why } of leftOut) console.log(`left out${tests === undefined ? '' : ` ${tests}`}: ${why}`);
+  if (leftOut.some(({ tests }) => tests === undefined)) return true;
+  const filter = leftOut.length > 0 && {
+    TAP_GREP: `/${leftOut.map(({ tests }) => tests!.source).join('|')}/`,
+    TAP_INVERT: '1',
+  };
+  const path = `test/integration/kubelet/${file}.test.ts`;
+  if (values.systemd) return succeeds([...inMachine, path], filter);
+  const options = { cwd: projectRoot, env: { ...env, ...filter }, timeoutMs: 900_000 };
+  const { passed, failed, details } = await onOwnHost([...node, path], ([program, ...args]) =>
+    runTestProcess({ ...options, node: program!, args }),
+  );
+  console.log([...details, `${passed} passed, ${failed} failed`].join('\n'));
+  return failed === 0;
+}
+
+/** What the real kubelet does on this runtime is recorded at the first run. The emulated machine keeps nothing. */
+async function runComparison(main: string, recording: string): Promise<boolean> {
+  const isRecorded = !values.record && existsSync(join(recordings, `${recording}.jsonl`));
+  // The host of its own has no way out.
+  if (!isRecorded) nodeProgram('kubelet');
+  mkdirSync(recordings, { recursive: true });
+  const command = [`test/rigs/differential/node/${main}`, ...(isRecorded ? ['--only=balsa'] : []), ...only];
+  return values.systemd ? succeeds([...inMachine, ...command]) : onOwnHost([...node, ...command], succeeds);
+}
+
+// The comparisons take the place of the tests that replay containerd's recordings.
+const testFiles = readdirSync(join(projectRoot, 'test/integration/kubelet')).flatMap(
+  (name) => /^(?!recorded-)(.*)\.test\.ts$/.exec(name)?.[1] ?? [],
+);
+const all: Record<string, () => Promise<boolean>> = {
+  ...Object.fromEntries(testFiles.map((file) => [file, () => runTestFile(file)])),
+  node: () => runComparison('main.ts', 'node'),
+  'node-volumes': () => runComparison('volumes/main.ts', 'node-volumes'),
+  'node-ends': () => runComparison('ends/main.ts', `node-ends-${only[0] ?? 'hard'}`),
+};
+const chosen = Object.keys(all).filter((name) => new RegExp(`^(${parts || '.*'})$`).test(name));
+if (chosen.length === 0) refuse(`the parts are ${Object.keys(all).join(', ')}`);
+
+const failures: string[] = [];
+for (const name of chosen) {
+  console.log(`== ${name} on ${stack}`);
+  if (!(await all[name]!())) failures.push(name);
+}
+console.log(failures.length === 0 ? 'nothing failed' : `FAILED ${failures.join(', ')}`);
+process.exitCode = failures.length === 0 ? 0 : 1;

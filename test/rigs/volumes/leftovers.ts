@@ -1,0 +1,66 @@
+// What must be gone once no operation is in flight. Each row returns what it finds.
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { enforcesSize } from '../../../daemon/local-path/rules/size.ts';
+import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { eventually } from '../../harness/test-node.ts';
+import { loopDevicesBelow, type Machine } from './machine.ts';
+import { commandLineOf, processesNamed } from './processes.ts';
+import type { Site } from './site.ts';
+
+/** Nodes look for what a kill has left every 15 s. */
+const timeoutMs = 90_000;
+
+const pathsIn = (directory: string): string[] =>
+  existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
+
+/** These have one entry for each volume. All of Balsa's other directories on the disk must be empty. */
+const perVolume = ['.balsa-identities', '.balsa-images'];
+
+/** The paths beyond one for each of the volumes. */
+function beyond(volumes: readonly PersistentVolume[], paths: readonly string[]): string[] {
+  const own = volumes.map(({ metadata }) => paths.find((path) => path.includes(metadata.name)));
+  return paths.filter((path) => !own.includes(path));
+}
+
+function onMachine({ node, volumesDirectory }: Machine, volumes: readonly PersistentVolume[]): string[] {
+  const paths = pathsIn(volumesDirectory);
+  const hidden = paths.filter((path) => basename(path).startsWith('.'));
+  const directories = paths.filter((path) => !hidden.includes(path));
+  const images = loopDevicesBelow(node.directory).map(({ name, file }) => `${name} on ${file}`);
+  return [
+    ...beyond(volumes, directories),
+    ...hidden.flatMap((path) => beyond(perVolume.includes(basename(path)) ? volumes : [], pathsIn(path))),
+    ...beyond(volumes.filter(enforcesSize), images),
+    ...pathsIn(join(node.dataDir, 'kubelet')).filter((path) => basename(path).startsWith('fence-')),
+  ];
+}
+
+export const resticLocks = ({ repository }: Site): string[] =>
+  pathsIn(join(repository, 'locks')).filter((path) => /\/[0-9a-f]{64}$/.test(path));
+
+const leftovers: Readonly<Record<string, (site: Site, volumes: readonly PersistentVolume[]) => string[]>> = {
+  files: ({ machines }, volumes) =>
+    machines.flatMap((machine) =>
+      onMachine(
+        machine,
+        volumes.filter((volume) => localPathOf(volume).node === machine.name),
+      ),
+    ),
+  'restic locks': resticLocks,
+  processes: () => processesNamed('restic', 'rsync', 'cp').map(commandLineOf),
+};
+
+export async function checkLeftovers(site: Site): Promise<void> {
+  const isClean = async (): Promise<boolean> => {
+    const { items } = await site.client.list(persistentvolumes);
+    const found = Object.entries(leftovers).flatMap(([kind, find]) =>
+      find(site, items).map((one) => `${kind}: ${one}`),
+    );
+    if (found.length > 0) throw new Error(found.join('\n'));
+    return true;
+  };
+  await eventually('nothing is left', isClean, timeoutMs, 500);
+}

@@ -1,0 +1,142 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
+import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { folderOf, nodePasswordOf } from '../../../daemon/restic/volume-repositories.ts';
+import { runCommand } from '../../harness/commands.ts';
+import { createRepository } from '../../harness/restic-repository.ts';
+import {
+  builtPrograms,
+  type CommandResult,
+  createTestCluster,
+  eventually,
+  type Programs,
+  type TestNode,
+} from '../../harness/test-node.ts';
+import { type FileSystemType, localPathClass } from '../../harness/volumes.ts';
+import { leaderOf } from '../chaos/chaos.ts';
+import { Disk } from '../power-cuts/disk.ts';
+import { Database } from './database.ts';
+import { Gate } from './gate.ts';
+import { Machine, timeoutMs } from './machine.ts';
+
+export interface SiteOptions {
+  /** How many of the three nodes are servers. */
+  readonly servers: number;
+  /** Of the volumes. */
+  readonly fileSystem: FileSystemType;
+  readonly programs?: Programs;
+  readonly log: (line: string) => void;
+}
+
+const enforcedClass = 'enforced';
+
+const ip = (...args: string[]): void => void execFileSync('ip', args);
+
+/** Three machines, a repository on a share that all of them have, and this process as the administrator's host beside them. */
+export class Site {
+  readonly scratch = mkdtempSync(join(tmpdir(), 'balsa-volumes-'));
+  readonly share = join(this.scratch, 'share');
+  readonly shareDisk = new Disk(this.scratch, [this.share]);
+  readonly repository = join(this.share, 'repository');
+  readonly gate = new Gate();
+  readonly machines: readonly Machine[];
+  readonly server: TestNode;
+  /** One on a directory of the default class, and one whose size is enforced. */
+  readonly databases = { plain: new Database(this, 'plain'), sized: new Database(this, 'sized') };
+  readonly log: SiteOptions['log'];
+  client: HttpsClient;
+  readonly #servers: readonly TestNode[];
+  readonly #kubeconfig = join(this.scratch, 'kubeconfig');
+  readonly #address: string;
+  #unplug: () => Promise<void>;
+  #destroyed: Promise<void> | undefined;
+
+  /** The process must have network, mount and PID namespaces of its own. */
+  constructor({ servers, fileSystem, programs = builtPrograms, log }: SiteOptions) {
+    const cluster = createTestCluster({ teardown: (handler) => (this.#unplug = handler) }, 3);
+    for (const node of cluster.nodes) node.programs = programs;
+    this.machines = cluster.nodes.map((node) => new Machine(node, this.scratch, fileSystem));
+    this.server = cluster.nodes[0];
+    this.#servers = cluster.nodes.slice(0, servers);
+    this.log = log;
+    const { name, address } = cluster.outside();
+    this.#address = address;
+    ip('-n', name, 'link', 'set', 'eth0', 'netns', String(process.pid));
+    ip('addr', 'add', `${address}/24`, 'dev', 'eth0');
+    ip('link', 'set', 'eth0', 'up');
+  }
+
+  async start(): Promise<void> {
+    const [first, ...others] = this.machines;
+    this.shareDisk.mount();
+    createRepository(this.repository, 'secret');
+    for (const machine of this.machines) machine.mountEmptyDisks();
+    const backupConfig = join(this.scratch, 'backup.yaml');
+    writeFileSync(backupConfig, `repository: ${this.repository}\npassword: secret\nschedule: 0 0 29 2 *\nkeep: all\n`);
+    this.server.configure(`--backup-config=${backupConfig}`);
+    await first.boot();
+    const role = this.#servers.length > 1 ? 'server' : 'agent';
+    const joinFlags = [`--join=${this.server.namespace.address}`, `--token=${await this.server.createToken(role)}`];
+    for (const { node } of others) node.configure(`--role=${role === 'server' ? 'server,agent' : role}`);
+    await Promise.all(others.map((machine) => machine.boot(...joinFlags)));
+
+    const servers = this.#servers.map(({ namespace }) => `https://${namespace.address}:6443`);
+    const context = { ...readKubeconfig(this.server.kubeconfig), server: servers[0], servers };
+    writeFileSync(this.#kubeconfig, writeKubeconfig('site', 'admin', context));
+    this.client = createHttpsClient({ servers, tls: context });
+    const enforced = localPathClass(enforcedClass, { enforceSize: 'true' }, { allowVolumeExpansion: true });
+    await this.server.apply(enforced, await this.gate.listen(this.#address));
+    await Promise.all([this.databases.plain.start(), this.databases.sized.start(enforcedClass)]);
+    const main = { location: this.repository, password: 'secret', env: {} };
+    for (const database of Object.values(this.databases)) {
+      const folder = folderOf(main, (await database.volume()).metadata.name);
+      createRepository(join(this.repository, folder), main.password, await nodePasswordOf(main, folder, {}));
+    }
+    for (const machine of this.machines) machine.sync();
+  }
+
+  get leader(): Machine {
+    return this.machineNamed(leaderOf(this.#servers).name);
+  }
+
+  machineNamed(name: string): Machine {
+    return this.machines.find((machine) => machine.name === name);
+  }
+
+  /** Runs balsactl on this host, until `signal` kills it. */
+  balsactl(args: readonly string[], signal?: AbortSignal): Promise<CommandResult> {
+    const [program, ...flags] = this.server.programs.balsactl;
+    const options = { timeout: 2 * timeoutMs, signal, killSignal: 'SIGKILL' } as const;
+    return runCommand(program, [...flags, `--kubeconfig=${this.#kubeconfig}`, ...args], options);
+  }
+
+  /** Returns the output of a command of balsactl that must succeed. */
+  async succeed(...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.balsactl(args);
+    if (code !== 0) throw new Error(`balsactl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  retry<T>(what: string, attempt: () => Promise<T | undefined | false> | T | false): Promise<T> {
+    return eventually(what, attempt, timeoutMs, 250);
+  }
+
+  destroy(): Promise<void> {
+    this.#destroyed ??= this.#destroy();
+    return this.#destroyed;
+  }
+
+  async #destroy(): Promise<void> {
+    for (const database of Object.values(this.databases)) database.stopWriting();
+    this.gate.close();
+    this.client?.close();
+    ip('link', 'del', 'eth0');
+    for (const machine of this.machines) await machine.switchOff();
+    await this.#unplug();
+    this.shareDisk.unmount();
+    rmSync(this.scratch, { recursive: true });
+  }
+}
