@@ -31,7 +31,7 @@ import { lowerOomScore, raiseLimits, resetEnvironment } from './node/process-set
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { recordRun } from './node/support/last-run.ts';
-import { enableDuplicates } from './transport/descriptors.ts';
+import { enableAcceptors } from './transport/acceptors.ts';
 
 allowSlowLinks();
 
@@ -132,7 +132,7 @@ async function run(): Promise<void> {
     release();
     return;
   }
-  enableDuplicates(loadNetlink().duplicateDescriptor);
+  enableAcceptors(loadNetlink().duplicateDescriptor);
   if (finishReplacement(config.dataDir)) {
     logger.warn('finished a restore or reset that was interrupted');
     config = resolveConfig(given);

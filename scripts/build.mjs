@@ -58,7 +58,6 @@ async function bundles() {
   const inputs = await bundle(
     {
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
-      'tls-worker': 'daemon/transport/tls-thread/tls-worker.ts',
       'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
       sdk: 'sdk/index.ts',
       'plugin-process': 'sdk/plugin-process/main.ts',
@@ -127,14 +126,7 @@ async function buildJavaScript() {
       'package.json',
       'package-lock.json',
     ],
-    [
-      'dist/balsad.js',
-      'dist/raft-worker.js',
-      'dist/tls-worker.js',
-      'dist/yaml-worker.js',
-      'dist/balsactl.js',
-      'dist/licences',
-    ],
+    ['dist/balsad.js', 'dist/raft-worker.js', 'dist/yaml-worker.js', 'dist/balsactl.js', 'dist/licences'],
     bundles,
   );
   const declaredSources = filesBelow('dist/types').map((file) => file.replace(/^dist\/types\/(.*)\.d\.ts$/, '$1.ts'));

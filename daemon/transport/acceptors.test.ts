@@ -3,11 +3,10 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import t from 'tap';
 import { nextTurn } from '../lib/time-slices.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
-import { acceptsPerTurn, addAcceptors } from './acceptors.ts';
-import { enableDuplicates } from './descriptors.ts';
+import { acceptsPerTurn, addAcceptors, enableAcceptors } from './acceptors.ts';
 
 t.test('connections that wait are accepted several in a turn', async (t) => {
-  enableDuplicates(loadNetlink().duplicateDescriptor);
+  enableAcceptors(loadNetlink().duplicateDescriptor);
   let accepted = 0;
   const server = createServer((socket) => {
     accepted++;
@@ -24,7 +23,7 @@ t.test('connections that wait are accepted several in a turn', async (t) => {
 });
 
 t.test('a server whose descriptor is unknown accepts alone', async (t) => {
-  enableDuplicates(() => t.fail('no descriptor is duplicated'));
+  enableAcceptors(() => t.fail('no descriptor is duplicated'));
   for (const server of [createServer(), { _handle: {} }, { _handle: { fd: -1 } }])
     t.same(addAcceptors(server, {}, 511), []);
 });

@@ -20,7 +20,7 @@ t.test('the table of versions has the releases that the upgrade test starts from
 
 t.test('each release has a section in the changelog, and each step its upgrade notes', async (t) => {
   t.strictSame(
-    captures(read('CHANGELOG.md'), /^## (.*)/gm)
+    captures(read('CHANGELOG.md'), /^## (?!Unreleased$)(.*)/gm)
       .flat()
       .reverse(),
     versions,

@@ -1,7 +1,7 @@
+import type { TLSSocket } from 'node:tls';
 import type { ApiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
 import { type AdmissionStep, type Timing, timingOf } from './metrics.ts';
@@ -19,7 +19,7 @@ export interface ObjectKind {
 /** The details of a request that admission shares with the audit log and other records. */
 export interface RequestNotes {
   /** The connection on which the request came. */
-  readonly socket?: ClientSocket;
+  readonly socket?: TLSSocket;
   /** Goes into the audit log's record; what `showsContent` of an object, only where that is recorded too. */
   annotate(key: string, value: string, showsContent?: boolean): void;
   /** Webhooks took so many milliseconds. */

@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { publicKeyAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { internalIpsOf, nodeIpsAnnotation, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { canonicalIp, cidrsContain, unmappedIp } from '../../lib/ip.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AddressProof, type ClusterAddresses, ownersOf } from './address-owners.ts';
@@ -17,7 +17,7 @@ const maxAddresses = 32;
 
 interface Writer {
   readonly name: string;
-  readonly socket: ClientSocket;
+  readonly socket: TLSSocket;
   readonly cluster: ClusterAddresses;
   readonly registry: Registry;
 }
@@ -92,7 +92,7 @@ function nodeProblem(node: Node, old: Node, writer: Writer): string | undefined 
   return keyProblem(node, old, writer);
 }
 
-function proofsOf(address: string, socket: ClientSocket): Record<AddressProof, boolean> {
+function proofsOf(address: string, socket: TLSSocket): Record<AddressProof, boolean> {
   return {
     // `authorized` must be checked, because a client can present an unverified certificate and authenticate with a token instead.
     certificate: socket.authorized && socket.getPeerX509Certificate()?.checkIP(address) !== undefined,

@@ -1,9 +1,9 @@
+import type { TLSSocket } from 'node:tls';
 import type { Identity } from '../../apimachinery/identity.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 
 /** The parts of a request that authentication reads. */
 export interface Credentials {
-  readonly socket: ClientSocket | undefined;
+  readonly socket: TLSSocket | undefined;
   readonly header: (name: string) => string | undefined;
   /** Every value of a header that may occur more than once. */
   readonly headers: (name: string) => readonly string[];

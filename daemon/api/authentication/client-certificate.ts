@@ -1,10 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
 import { userOfCertificate } from '../../apimachinery/balsa/agent-identity.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { Buckets } from '../../lib/metrics/buckets.ts';
 import { publishHistogram } from '../../lib/metrics/read-histogram.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 import type { ClientTrust, HeldCertificate } from '../../transport/tls/client-trust.ts';
 import { peerChainOf } from '../../transport/tls/peer-chain.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
@@ -46,9 +46,9 @@ export class ClientCertificateAuthenticator implements Authenticator {
   readonly name = 'x509';
   readonly #trust: ClientTrust;
   #cas: { readonly pem: string; readonly certificates: readonly X509Certificate[] };
-  readonly #shown = new WeakMap<ClientSocket, ShownCertificate>();
+  readonly #shown = new WeakMap<TLSSocket, ShownCertificate>();
   /** The open connections with a node's certificate, once `disconnectRevoked` has been called. */
-  #ofNodes: Set<ClientSocket> | undefined;
+  #ofNodes: Set<TLSSocket> | undefined;
 
   constructor(trust: ClientTrust) {
     this.#trust = trust;
@@ -72,14 +72,14 @@ export class ClientCertificateAuthenticator implements Authenticator {
 
   /** Ends a removed node's connections at each of `changes`: its watches would go on for weeks. Returns the function that stops this. */
   disconnectRevoked(changes: Renewals): () => void {
-    const sockets = new Set<ClientSocket>();
+    const sockets = new Set<TLSSocket>();
     this.#ofNodes = sockets;
     return changes(() => {
       for (const socket of sockets) if (this.#trust.isRevoked?.(this.#shown.get(socket)!)) socket.destroy();
     });
   }
 
-  #read(socket: ClientSocket): ShownCertificate {
+  #read(socket: TLSSocket): ShownCertificate {
     const none = { node: undefined, validFrom: 0, validTo: 0, chain: { from: 0, to: 0 } };
     const certificate = peerChainOf(socket);
     if (certificate === undefined) return { ...none, identity: undefined };

@@ -1,5 +1,5 @@
+import type { TLSSocket } from 'node:tls';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 import { peerChainOf } from '../../transport/tls/peer-chain.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
 import { type Authenticated, type Authenticator, authenticated, type Credentials } from './authenticator.ts';
@@ -18,7 +18,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
   readonly name = 'request-header';
   readonly #trust: ProxyTrust;
   readonly #names: readonly string[];
-  readonly #trusted = new WeakMap<ClientSocket, Validity | undefined>();
+  readonly #trusted = new WeakMap<TLSSocket, Validity | undefined>();
 
   /** `names`: common names that may act as a front proxy; empty allows any. */
   constructor(trust: ProxyTrust, names: readonly string[]) {
@@ -46,7 +46,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
     });
   }
 
-  #validityAsProxy(socket: ClientSocket): Validity | undefined {
+  #validityAsProxy(socket: TLSSocket): Validity | undefined {
     const certificate = peerChainOf(socket);
     if (certificate === undefined) return undefined;
     if (this.#names.length > 0 && !this.#names.includes(commonNameOf(certificate.subject) ?? '')) return undefined;

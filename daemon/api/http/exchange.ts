@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
+import type { TLSSocket } from 'node:tls';
 
 export type ResponseHeaders = Record<string, string | number | readonly string[]>;
 
@@ -29,7 +29,7 @@ export interface Exchange {
   readonly headers: IncomingHttpHeaders;
   /** Returns each value of a header that may be repeated. */
   valuesOf(name: string): readonly string[];
-  readonly socket: ClientSocket;
+  readonly socket: TLSSocket;
   /** Reads the whole body. Fails with 413 beyond `limit` bytes. */
   readBody(limit: number): Promise<Buffer>;
   /** `encoding`: of a string; `latin1` of one that is a `ByteText`. */

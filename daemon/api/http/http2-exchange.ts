@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Readable } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
 import { errorCode } from '../../transport/http2/frames.ts';
 import { type Headers, valuesOf } from '../../transport/http2/headers.ts';
 import { encodeHeaders } from '../../transport/http2/hpack.ts';
 import { ReceivedBytes } from '../../transport/http2/received-bytes.ts';
 import type { Http2Stream, StreamHandler } from '../../transport/http2/stream.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
 import { entityTooLarge } from '../status-errors.ts';
 import { ClientGoneError, type Exchange, type ResponseHeaders, type ResponseStream } from './exchange.ts';
 
@@ -96,7 +96,7 @@ export class Http2Exchange implements Exchange {
   readonly method: string;
   readonly url: string;
   readonly headers: Headers & IncomingHttpHeaders;
-  readonly socket: ClientSocket;
+  readonly socket: TLSSocket;
   readonly #stream: Http2Stream;
   readonly #inbox = new Inbox();
   headersSent = false;
@@ -105,7 +105,7 @@ export class Http2Exchange implements Exchange {
   waitedMs = 0;
   flow?: Exchange['flow'];
 
-  constructor(stream: Http2Stream, headers: Headers, socket: ClientSocket) {
+  constructor(stream: Http2Stream, headers: Headers, socket: TLSSocket) {
     this.#stream = stream;
     this.method = headers[':method']!;
     this.url = headers[':path']!;

@@ -5,8 +5,12 @@ import {
   ServerResponse,
 } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { availableParallelism } from 'node:os';
-import type { TLSSocket, Server as TlsServer } from 'node:tls';
+import {
+  createServer as createTlsServer,
+  type SecureContextOptions,
+  type TLSSocket,
+  type Server as TlsServer,
+} from 'node:tls';
 import { Counter } from 'prom-client';
 import { afterMicrotasks } from '../../lib/after-microtasks.ts';
 import { backgroundWork } from '../../lib/background-work.ts';
@@ -14,19 +18,15 @@ import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { every } from '../../lib/periodic.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
-import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
+import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { addAcceptors } from '../../transport/acceptors.ts';
-import { canDuplicate } from '../../transport/descriptors.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
-import { offersOnlyHttp2, peekServerName } from '../../transport/shared-port/client-hello.ts';
-import { createApiTlsServer, type ServerCredentials } from '../../transport/tls/api-tls-server.ts';
-import type { ClientSocket } from '../../transport/tls/client-socket.ts';
-import type { Renewals } from '../../transport/tls/renewals.ts';
+import { peekServerName } from '../../transport/shared-port/client-hello.ts';
+import { keepPeerChains } from '../../transport/tls/peer-chain.ts';
+import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
-import type { ThreadSocket } from '../../transport/tls-thread/thread-socket.ts';
-import { TlsThread } from '../../transport/tls-thread/tls-thread.ts';
 import { tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
 import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { Exchange } from './exchange.ts';
@@ -58,8 +58,6 @@ export interface ListenerOptions {
   readonly onTunnel?: (socket: TLSSocket) => void;
   /** Is offered each connection before its handshake. One that it takes outlives this listener. */
   readonly divert?: ((serverName: string, socket: Socket) => boolean) | undefined;
-  /** For tests: the number of connections beyond which agents' go to the TLS thread. */
-  readonly tlsThreadFrom?: number;
   readonly logger: Logger;
 }
 
@@ -77,10 +75,6 @@ const idleCheckMs = 20;
 /** The listen backlog, which the kernel caps at its own limit. It is large because all clients reconnect at once after a restart. */
 const backlog = 0xffff;
 const socketOptions = { noDelay: true, ...tcpKeepalive };
-/** About 170 agents. Fewer do not pay for the thread's memory. */
-const manyConnections = 1024;
-/** On two cores, the TLS thread takes its time from the API, the store and the garbage collector. */
-const minCores = 3;
 
 /**
  * Node's HTTP parser reads past a socket's stream until the socket has had a listener for data. Node pauses that parser while a long
@@ -136,12 +130,8 @@ function createHttp1(options: ListenerOptions): HttpServer {
 }
 
 /** Serves HTTP/2 on `socket`. The connection is in `open` until it closes. */
-function serveHttp2(
-  socket: ClientSocket,
-  open: Set<Http2Connection<ClientSocket>>,
-  options: ListenerOptions,
-): Http2Connection<ClientSocket> {
-  const connection = new Http2Connection<ClientSocket>(socket, {
+function serveHttp2(socket: TLSSocket, open: Set<Http2Connection>, options: ListenerOptions): Http2Connection {
+  const connection = new Http2Connection(socket, {
     side: 'server',
     ...http2Limits,
     // The answers of one request batch do not wait for the next to be served.
@@ -161,15 +151,28 @@ function serveHttp2(
   return connection;
 }
 
-const credentialsOf = ({ tls, tlsMinVersion }: ListenerOptions): ServerCredentials => ({
-  context: () => ({ cert: tls.cert, key: tls.key, ca: tls.clientCa, ...publicTlsOptions(tlsMinVersion) }),
-  renewals: tls.renewals,
-});
-
+/** Requests client certificates but rejects none: the API's authentication checks them later. */
 function createTls(options: ListenerOptions): TlsServer {
   const { logger } = options;
+  const context = (): SecureContextOptions => ({
+    cert: options.tls.cert,
+    key: options.tls.key,
+    ca: options.tls.clientCa,
+    ...publicTlsOptions(options.tlsMinVersion),
+  });
   const protocols = [...(options.onTunnel ? tunnelAlpns : []), 'h2', 'http/1.1'];
-  const tls = guardListeners(logger, createApiTlsServer(credentialsOf(options), protocols));
+  const tls = guardListeners(
+    logger,
+    createTlsServer({
+      ...context(),
+      requestCert: true,
+      rejectUnauthorized: false,
+      // Node copies `ALPNProtocols` for each connection into its buffer pool, and each copy can keep 64 KiB of the pool alive.
+      ALPNCallback: ({ protocols: offered }) => protocols.find((protocol) => offered.includes(protocol)),
+    }),
+  );
+  keepPeerChains(tls);
+  followRenewals(tls, options.tls.renewals, context);
   tls.on('tlsClientError', (error) => {
     handshakeErrors.inc();
     logger.debug({ err: error }, 'TLS handshake failed');
@@ -179,58 +182,37 @@ function createTls(options: ListenerOptions): TlsServer {
 
 /** One TLS port for HTTP/1.1, HTTP/2 and the agents' tunnels, which ALPN tells apart. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
-  const { logger, tlsThreadFrom = availableParallelism() >= minCores ? manyConnections : Infinity } = options;
+  const { logger } = options;
   const http1 = createHttp1(options);
   const countHeaders = boundHeaders(http1);
-  const http2 = new Set<Http2Connection<ClientSocket>>();
+  const http2 = new Set<Http2Connection>();
   const tls = createTls(options);
   /** All connections, including those still in the TLS handshake, whose host may have vanished. */
-  const connections = new Set<Socket | ThreadSocket>();
-  const diverted = new Set<Socket | ThreadSocket>();
+  const connections = new Set<Socket>();
+  const diverted = new Set<Socket>();
   const port = guardListeners(logger, createServer(socketOptions));
-  let thread: TlsThread | undefined;
-  const track = (socket: Socket | ThreadSocket): void => {
-    connections.add(socket);
-    socket.on('error', (error: Error) => logger.debug({ err: error }, 'connection'));
-    socket.on('close', () => {
-      if (!connections.delete(socket)) diverted.delete(socket);
-      if (thread?.connections !== 0 || connections.size >= tlsThreadFrom / 2) return;
-      inBackground(logger, thread.stop());
-      thread = undefined;
-    });
-  };
-  const onHttp2 = (socket: ClientSocket): void => {
-    const connection = serveHttp2(socket, http2, options);
-    if (!port.listening) connection.drain();
-  };
-  const moveToThread = (socket: Socket, hello: Buffer): boolean => {
-    if (connections.size <= tlsThreadFrom || !port.listening || !canDuplicate() || !offersOnlyHttp2(hello))
-      return false;
-    thread ??= new TlsThread(credentialsOf(options), logger);
-    const adopted = thread.adopt(socket, hello);
-    if (adopted === undefined) return false;
-    track(guardListeners(logger, adopted));
-    adopted.once('secure', () => onHttp2(adopted)).once('handshakeError', () => handshakeErrors.inc());
-    return true;
-  };
   port.on('connection', (socket) => {
     // Only a few connections are accepted in each turn of the event loop, and thousands may be waiting.
     backgroundWork.skipSlice();
-    track(socket);
-    peekServerName(socket, (name, hello) => {
+    connections.add(socket);
+    socket.on('close', () => connections.delete(socket) || diverted.delete(socket));
+    socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
+    peekServerName(socket, (name) => {
       if (name === undefined) handshakeErrors.inc();
       else if (port.listening && options.divert?.(name, socket)) {
         connections.delete(socket);
         diverted.add(socket);
-      } else if (!moveToThread(socket, hello)) tls.emit('connection', socket);
+      } else tls.emit('connection', socket);
     });
   });
   const tunnels = new Set<Socket>();
   tls.on('secureConnection', (socket) => {
     guardListeners(logger, socket);
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));
-    if (socket.alpnProtocol === 'h2') onHttp2(socket);
-    else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
+    if (socket.alpnProtocol === 'h2') {
+      const connection = serveHttp2(socket, http2, options);
+      if (!port.listening) connection.drain();
+    } else if (tunnelAlpns.includes(socket.alpnProtocol || '')) {
       tunnels.add(socket.once('close', () => tunnels.delete(socket)));
       options.onTunnel?.(socket);
     } else {
@@ -274,7 +256,6 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       void idle.stop();
       http1.close();
       tls.close();
-      await thread?.stop();
     },
   };
 }

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
 import { errorMessage } from '../../lib/errors.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -43,8 +42,8 @@ const lingerMs = 1000;
  * every call, which costs more than all else a small request takes, and leaves handles behind that V8 stops everybody to collect.
  * Under the same load, the API server answered twice the gets and a quarter more writes with this one.
  */
-export class Http2Connection<S extends Duplex = Socket> {
-  readonly #socket: S;
+export class Http2Connection {
+  readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly writer: FrameWriter;
   readonly #reader: FrameReader;
@@ -67,7 +66,7 @@ export class Http2Connection<S extends Duplex = Socket> {
   /** Undefined until the other side's first settings. */
   #peerMaxStreams: number | undefined;
 
-  constructor(socket: S, options: ConnectionOptions) {
+  constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
     this.writer = new FrameWriter(socket, options.defer ?? setImmediate, () => this.#sendWaiting());
@@ -95,7 +94,7 @@ export class Http2Connection<S extends Duplex = Socket> {
     return this.#closed;
   }
 
-  get socket(): S {
+  get socket(): Socket {
     return this.#socket;
   }
 

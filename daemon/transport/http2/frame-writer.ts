@@ -1,4 +1,4 @@
-import type { Duplex } from 'node:stream';
+import type { Socket } from 'node:net';
 import { cacheBytes } from '../../lib/bounded-cache.ts';
 import { frameFlag, frameHeaderBytes, frameType, maxFrameBytes } from './frames.ts';
 
@@ -32,7 +32,7 @@ function giveBack(buffer: Buffer): void {
  * piece: one system call for the answers to many calls. Payloads are copied at once.
  */
 export class FrameWriter {
-  readonly #socket: Duplex;
+  readonly #socket: Socket;
   readonly #defer: (flush: () => void) => void;
   readonly #onWritten: () => void;
   #buffer: Buffer = nothing;
@@ -42,7 +42,7 @@ export class FrameWriter {
   owesTableSize = false;
 
   /** `onWritten`: the system has taken a chunk, so more may be written. */
-  constructor(socket: Duplex, defer: (flush: () => void) => void, onWritten: () => void) {
+  constructor(socket: Socket, defer: (flush: () => void) => void, onWritten: () => void) {
     this.#defer = defer;
     this.#socket = socket;
     this.#onWritten = onWritten;

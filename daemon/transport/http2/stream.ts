@@ -1,4 +1,3 @@
-import type { Duplex } from 'node:stream';
 import type { Http2Connection } from './connection.ts';
 import { frameFlag, maxFrameBytes } from './frames.ts';
 import type { Headers } from './headers.ts';
@@ -29,7 +28,7 @@ const usuallyEnough = 256 * 1024;
 /** One call. Whatever does not fit the other side's window waits here, in order. */
 export class Http2Stream {
   readonly id: number;
-  readonly #connection: Http2Connection<Duplex>;
+  readonly #connection: Http2Connection;
   handler: StreamHandler = ignoring;
   /** Bytes the other side still takes, and still may send. */
   sendWindow: number;
@@ -47,7 +46,7 @@ export class Http2Stream {
   #ending: Uint8Array | undefined;
   #askedToWait = false;
 
-  constructor(connection: Http2Connection<Duplex>, id: number, sendWindow: number, receiveWindow: number) {
+  constructor(connection: Http2Connection, id: number, sendWindow: number, receiveWindow: number) {
     this.#connection = connection;
     this.id = id;
     this.sendWindow = sendWindow;

@@ -1,10 +1,9 @@
-import type { DetailedPeerCertificate, Server } from 'node:tls';
-import type { ClientSocket } from './client-socket.ts';
+import type { DetailedPeerCertificate, Server, TLSSocket } from 'node:tls';
 
-const chains = new WeakMap<ClientSocket, DetailedPeerCertificate | undefined>();
+const chains = new WeakMap<TLSSocket, DetailedPeerCertificate | undefined>();
 
 /** Returns the client's certificate with its issuers, if it sent one. Intermediate CAs need `keepPeerChains`. */
-export function peerChainOf(socket: ClientSocket): DetailedPeerCertificate | undefined {
+export function peerChainOf(socket: TLSSocket): DetailedPeerCertificate | undefined {
   const peer: DetailedPeerCertificate | null = chains.get(socket) ?? socket.getPeerCertificate(true);
   return peer?.raw === undefined ? undefined : peer;
 }

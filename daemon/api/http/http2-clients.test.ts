@@ -3,20 +3,15 @@ import { EventEmitter, once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import type { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { loadNetlink } from '../../netlink/netlink.ts';
-import { enableDuplicates } from '../../transport/descriptors.ts';
-import { ThreadSocket } from '../../transport/tls-thread/thread-socket.ts';
 import { ClientCertificateAuthenticator } from '../authentication/client-certificate.ts';
 import { certificate, clientCertificate, newCa, servingCertificate } from '../testing/certificates.ts';
 import type { Exchange } from './exchange.ts';
 import { listen } from './tls-listener.ts';
 
-enableDuplicates(loadNetlink().duplicateDescriptor);
 const host = '127.0.0.1';
 const [ca, otherCa] = [newCa('first'), newCa('other')];
 const node = certificate('/O=system:nodes/CN=system:node:a', ['subjectAltName=IP:10.0.0.1'], ca);
@@ -26,13 +21,10 @@ const renewals = (listener: () => void) => {
   return () => void events.off('renewal', listener);
 };
 const tls = { ...servingCertificate(ca, `IP:${host}`), clientCa: ca.cert, renewals };
-const workers: Worker[] = [];
-process.on('worker', (worker) => workers.push(worker));
 const listener = await listen({
   host,
   port: 0,
   tls,
-  tlsThreadFrom: 1,
   onExchange: (exchange) => events.emit('exchange', exchange),
   logger: createLogger('test', 'silent'),
 });
@@ -40,13 +32,11 @@ t.teardown(() => listener.close(0));
 const { port } = listener.address;
 
 const closeOf = (emitter: EventEmitter) => new Promise((resolve) => emitter.on('error', () => {}).on('close', resolve));
-/** A client that offers a further protocol stays on the API's thread. */
-const direct = { ALPNProtocols: ['h2', 'http/1.1'] };
 
 async function ask(session: ClientHttp2Session) {
   const request = session.request({ ':method': 'POST' }).on('error', () => {});
   const [exchange] = (await once(events, 'exchange')) as [Exchange];
-  return { request, exchange, isInThread: exchange.socket instanceof ThreadSocket };
+  return { request, exchange };
 }
 
 async function open(options: object = {}) {
@@ -55,37 +45,17 @@ async function open(options: object = {}) {
   return { socket, session, closed: closeOf(session), ...(await ask(session)) };
 }
 
-const threadIsReady = () =>
-  eventually('the thread takes connections', async () => (await open()).isInThread, 120_000, 200);
-
-t.test('the thread starts only with many connections', async (t) => {
-  await open();
-  await open(direct);
-  t.equal(workers.length, 0);
-  await threadIsReady();
-  t.equal(workers.length, 1);
-});
-
-t.test('a client is the same user on either thread', async (t) => {
+t.test('a client is the user that its certificate names', async (t) => {
   const intermediate = certificate('/CN=intermediate', ['basicConstraints=critical,CA:TRUE'], ca);
   const below = clientCertificate(intermediate, 'below', ['a', 'b']);
   const authenticator = new ClientCertificateAuthenticator(tls);
-  const seen = ({ socket }: Exchange) => ({
-    user: authenticator.authenticate({ socket }),
-    authorized: socket.authorized,
-    address: socket.remoteAddress,
-    certified: socket.getPeerX509Certificate()?.checkIP('10.0.0.1'),
-  });
   for (const [pair, expected] of [
     [node, 'system:node:a'],
     [{ ...below, cert: below.cert + intermediate.cert }, 'below'],
     [clientCertificate(otherCa, 'unknown'), 'invalid'],
     [{}, undefined],
   ] as const) {
-    const [moved, stayed] = [await open(pair), await open({ ...pair, ...direct })];
-    t.strictSame([moved.isInThread, stayed.isInThread], [true, false]);
-    t.strictSame(seen(moved.exchange), seen(stayed.exchange));
-    const { user } = seen(moved.exchange);
+    const user = authenticator.authenticate((await open(pair)).exchange);
     t.equal(typeof user === 'object' ? user.name : user, expected);
   }
 });
@@ -132,7 +102,6 @@ t.test('a client that does not read holds the writer back', async (t) => {
   stream.write(Buffer.alloc(32 * 2 ** 20));
   const { session } = await open();
   for (let i = 0; i < 100; i++) await new Promise((answered) => session.ping(answered));
-  t.type(exchange.socket, ThreadSocket);
   t.ok(stream.backlog > 16 * 2 ** 20);
   socket.resume();
   await stream.drained();
@@ -150,10 +119,10 @@ t.test('a failed handshake is counted', async () => {
 });
 
 t.test("a removed node's connection ends", async (t) => {
-  const { exchange, closed, isInThread } = await open(node);
+  const { exchange, closed } = await open(node);
   const authenticator = new ClientCertificateAuthenticator({ clientCa: ca.cert, isRevoked: () => true });
   t.teardown(authenticator.disconnectRevoked(renewals));
-  t.strictSame([isInThread, authenticator.authenticate(exchange)], [true, 'invalid']);
+  t.equal(authenticator.authenticate(exchange), 'invalid');
   events.emit('renewal');
   await closed;
 });
@@ -163,28 +132,12 @@ t.test('a rotation changes the certificate, and ends the connections of a droppe
   Object.assign(tls, servingCertificate(otherCa, `IP:${host}`), { clientCa: otherCa.cert });
   events.emit('renewal');
   await dropped.closed;
-  t.ok((await ask(anonymous.session)).isInThread);
+  await ask(anonymous.session);
   const renewed = await open({ ca: otherCa.cert, ...clientCertificate(otherCa, 'new') });
-  t.ok(renewed.isInThread && renewed.exchange.socket.authorized);
-});
-
-t.test('the thread ends with the connections', async () => {
-  listener.disconnect(host);
-  await once(workers[0]!, 'exit');
-});
-
-t.test("the clients of a thread that dies are served by the API's thread", async (t) => {
-  await threadIsReady();
-  const { closed, exchange } = await open();
-  await workers[1]!.terminate();
-  await closed;
-  t.notOk((await open()).isInThread);
-  t.ok(exchange.isClosed);
-  listener.disconnect(host);
+  t.ok(renewed.exchange.socket.authorized);
 });
 
 t.test('a listener that closes lets a response finish', async (t) => {
-  await threadIsReady();
   const { request, exchange, closed, session } = await open();
   const closing = listener.close(2 ** 30);
   await once(session, 'goaway');
