@@ -15,11 +15,12 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { version } from '../../daemon/lib/version.ts';
-import { installOnHost, unpackPackages } from '../lib/debian.ts';
+import { installOnHost } from '../lib/debian.ts';
 import { buildAddons, buildDnsResponder } from './addons.ts';
 import { addApplication } from './application.ts';
-import { type Architecture, architectureNamed, architectures, packages, suite } from './contents.ts';
+import { type Architecture, architectureNamed, architectures } from './contents.ts';
 import { DebianFiles } from './debian-files.ts';
+import { reportUntestedVersions, shippedPackages } from './debian-versions.ts';
 import { addHelm } from './helm.ts';
 import { addLicences } from './licences.ts';
 import { addPrograms } from './programs.ts';
@@ -64,9 +65,8 @@ async function pack(parent: string, archive: string): Promise<void> {
 async function buildArchive(architecture: Architecture, out: string): Promise<string> {
   const cross = [`g++-${architecture.triplet.replace('_', '-')}`, 'qemu-user-static'];
   installOnHost(['ccache', 'patchelf', 'pigz', ...(isForeign(architecture) ? cross : ['g++'])]);
-  const debian = new DebianFiles(
-    unpackPackages({ suite, architecture: architecture.name, packages, withDependencies: true }),
-  );
+  const debian = new DebianFiles(shippedPackages(architecture.name));
+  reportUntestedVersions(debian.root);
   const scratch = mkdtempSync(join(tmpdir(), 'balsa-archive-'));
   try {
     const stage = join(scratch, 'balsa');

@@ -45,6 +45,8 @@ export interface DebianPackages {
   readonly packages: readonly string[];
   /** Also all that they depend on, down to libc. */
   readonly withDependencies?: boolean;
+  /** The packages are fetched again when this changes. */
+  readonly cacheKey?: object | number;
 }
 
 const aptDirectory = (suite: string, architecture: string): string =>
@@ -76,9 +78,10 @@ function privateApt(suite: string, architecture: string): (args: readonly string
 }
 
 /** Returns a cached directory with the files of Debian packages. Nothing is installed; `.debs/` in it has the packages. */
-export function unpackPackages({ suite, architecture, packages, withDependencies = false }: DebianPackages): string {
+export function unpackPackages(wanted: DebianPackages): string {
+  const { suite, architecture, packages, withDependencies = false, cacheKey } = wanted;
   const target = architecture ?? output('dpkg', '--print-architecture');
-  return cached(`${suite}-${target}`, [packages, withDependencies], (draft) => {
+  return cached(`${suite}-${target}`, [packages, withDependencies, ...(cacheKey ? [cacheKey] : [])], (draft) => {
     process.stderr.write(`balsa: fetching ${packages.join(', ')} from Debian ${suite} (${target})\n`);
     const apt = privateApt(suite, target);
     const debs = join(draft, '.debs');

@@ -11,14 +11,14 @@ import {
 } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { buildAddons } from '../archive/addons.ts';
-import { architectures, packages, suite } from '../archive/contents.ts';
+import { architectures } from '../archive/contents.ts';
 import { DebianFiles } from '../archive/debian-files.ts';
+import { reportUntestedVersions, shippedPackages } from '../archive/debian-versions.ts';
 import { addPrograms } from '../archive/programs.ts';
-import { installOnHost, unpackPackages } from '../lib/debian.ts';
+import { installOnHost } from '../lib/debian.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 
-/** The unpacked Debian packages that the archive is made of. */
-export const shippedPackages = (): string => unpackPackages({ suite, packages, withDependencies: true });
+export { shippedPackages };
 
 function hashOf(sources: RegExp, more = ''): string {
   const hash = createHash('sha256').update(more);
@@ -55,6 +55,7 @@ async function install(debian: DebianFiles, directory: string, native: string): 
  */
 export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
   const debian = new DebianFiles(shippedPackages());
+  reportUntestedVersions(debian.root);
   const versions = readdirSync(join(debian.root, '.debs')).join();
   // Not in the user's cache: other users run these programs too.
   const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|node|programs)\.ts$/, versions)}`;
