@@ -7,15 +7,15 @@ type Part =
   | { readonly kind: 'range'; readonly path: string; readonly body: readonly Part[] };
 
 /** Text and `{...}` in turn; a brace within quotes is text. */
-const chunks = /\{((?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^{}"'])*)\}|([^{}]+)/gy;
+const token = /\{((?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^{}"'])*)\}|([^{}]+)/gy;
 
 function parse(template: string): readonly Part[] {
   const open: { readonly path: string; readonly body: Part[] }[] = [{ path: '', body: [] }];
   const add = (part: Part): void => void open.at(-1)?.body.push(part);
-  chunks.lastIndex = 0;
-  while (chunks.lastIndex < template.length) {
-    const at = chunks.lastIndex;
-    const found = chunks.exec(template);
+  token.lastIndex = 0;
+  while (token.lastIndex < template.length) {
+    const at = token.lastIndex;
+    const found = token.exec(template);
     if (found === null) throw new UsageError(`-o jsonpath: unclosed action at ${JSON.stringify(template.slice(at))}`);
     const [, action, text] = found;
     if (text !== undefined) {

@@ -1,6 +1,6 @@
 // `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
 import { basename, dirname, join } from 'node:path';
-import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
+import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf } from '../../daemon/apimachinery/volume-match.ts';
@@ -65,7 +65,7 @@ export async function followRestores(client: VolumesClient, ordered: readonly Vo
 async function checkNodes(client: ControlClient, { fromNode, to }: RestoreNodeFlags): Promise<Node> {
   const nodes = await list<Node>(client, { resource: 'nodes' });
   const [source, target] = [fromNode, to].map((name) => nodes.find(({ metadata }) => metadata.name === name));
-  if (fromNode !== to && isConditionTrue(source?.status?.conditions, 'Ready'))
+  if (fromNode !== to && isNodeReady(source))
     throw new Error(
       `node ${fromNode} is Ready, so its volumes are newer than their backups. Move them: balsactl node drain ${fromNode} --move-volumes. A node that has just died is NotReady within a minute`,
     );

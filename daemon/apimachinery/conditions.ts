@@ -48,8 +48,8 @@ export function withCondition<C extends AnyCondition>(
   return old === undefined ? [...list, next] : list.map((entry) => (entry === old ? next : entry));
 }
 
-export function isNodeReady(node: Node): boolean {
-  return isConditionTrue(node.status?.conditions, 'Ready');
+export function isNodeReady(node: Node | undefined): boolean {
+  return isConditionTrue(node?.status?.conditions, 'Ready');
 }
 
 export function isPodReady(pod: Pod): boolean {

@@ -1,3 +1,4 @@
+import { isSidecar } from './host-ports.ts';
 import { parseQuantity } from './quantity.ts';
 import type { Container, ContainerStatus, Pod, ResourceRequirements } from './types/core-v1.ts';
 
@@ -65,7 +66,7 @@ export function heldResources({ spec, status }: Pod): Pod['spec'] {
     containers: spec.containers.map(holding),
     ...(spec.initContainers && {
       // Only a sidecar's status counts. The other init containers end before the pod runs.
-      initContainers: spec.initContainers.map((one) => (one.restartPolicy === 'Always' ? holding(one) : one)),
+      initContainers: spec.initContainers.map((one) => (isSidecar(one) ? holding(one) : one)),
     }),
     ...(spec.resources && status?.resources && { resources: heldAsWhole(spec.resources, status, isRefused) }),
   };

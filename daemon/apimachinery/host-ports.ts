@@ -8,6 +8,7 @@ export interface HostPort {
   readonly port: number;
 }
 
+/** Whether an init container keeps running beside the others. */
 export const isSidecar = ({ restartPolicy }: Container): boolean => restartPolicy === 'Always';
 
 export function hostPortsOf(pod: Pod): HostPort[] {

@@ -1,5 +1,6 @@
 import { isPodTerminal } from './conditions.ts';
 import { heldResources } from './held-resources.ts';
+import { isSidecar } from './host-ports.ts';
 import { parseQuantity, Quantity } from './quantity.ts';
 import type { KubernetesObject, Resource } from './resource.ts';
 import { parseTime } from './time.ts';
@@ -98,7 +99,7 @@ export function containerAmounts(spec: Pod['spec'], kind: 'requests' | 'limits')
   const sidecars: Usage = new Map();
   const peak: Usage = new Map();
   for (const container of spec.initContainers ?? []) {
-    if (container.restartPolicy === 'Always') {
+    if (isSidecar(container)) {
       addUsage(total, of(container));
       addUsage(sidecars, of(container));
       raise(peak, sidecars);

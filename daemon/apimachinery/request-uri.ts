@@ -15,7 +15,7 @@ const badEscape = (text: string): string | undefined => {
   return found === null ? undefined : `invalid URL escape ${goQuoted(found[0])}`;
 };
 
-function caProblem(user: string, host: string): string | undefined {
+function authorityProblem(user: string, host: string): string | undefined {
   if (host.startsWith('[') && !host.includes(']')) return "missing ']' in host";
   const port = host.startsWith('[')
     ? host.slice(host.lastIndexOf(']') + 1)
@@ -40,7 +40,7 @@ function read(text: string): RequestUri | string {
   const [, authority = '', path = rest] = (scheme === '' ? null : /^\/\/([^/]*)(.*)$/s.exec(rest)) ?? [];
   const at = authority.lastIndexOf('@');
   const host = authority.slice(at + 1);
-  return caProblem(authority.slice(0, at + 1), host) ?? badEscape(path) ?? { scheme, host, path, query };
+  return authorityProblem(authority.slice(0, at + 1), host) ?? badEscape(path) ?? { scheme, host, path, query };
 }
 
 /** An absolute URL or an absolute path, as `url.ParseRequestURI` takes them; else why it is none, in Go's words. */

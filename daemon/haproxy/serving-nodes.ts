@@ -1,4 +1,4 @@
-import { isConditionTrue } from '../apimachinery/conditions.ts';
+import { isNodeReady } from '../apimachinery/conditions.ts';
 import { validPort } from '../apimachinery/name-syntax.ts';
 import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
@@ -103,7 +103,7 @@ function servingNodeOf(node: Node): ServingNode {
 /** The Ready ones of `nodes`, by name. */
 export function servingNodes(nodes: readonly Node[]): ServingNode[] {
   return nodes
-    .filter(({ status }) => isConditionTrue(status?.conditions, 'Ready'))
+    .filter(isNodeReady)
     .map(servingNodeOf)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isNodeReady } from '../apimachinery/conditions.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 
@@ -11,7 +12,7 @@ export function eligibleNodes(all: readonly Node[]): string[] {
       (node) =>
         node.metadata.deletionTimestamp === undefined &&
         node.metadata.labels?.[excludeLabel] === undefined &&
-        node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true,
+        isNodeReady(node),
     )
     .flatMap((node) => node.metadata.name ?? []);
 }

@@ -7,7 +7,7 @@ import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import { withNetworkView } from '../client/network-view-reader.ts';
 import { type Recorder, recordingClient } from '../cluster/checkpoint/recording-client.ts';
 import { openAgentPki } from '../cluster/join/agent-pki.ts';
-import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
+import { learnDualStackRanges } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-address.ts';
 import { startLocalApi } from '../cluster/join/local-api.ts';
 import { type MembershipCheck, startMembershipCheck } from '../cluster/join/membership-check.ts';
@@ -146,7 +146,7 @@ export function checkAgentMembership(
     },
     onRemoved: () => endRemoved(dataDir),
     onSettings: (values) => context.settings.follow(values),
-    onRanges: (ranges) => learnDualStackAddress(dataDir, ranges, logger),
+    onRanges: (ranges) => learnDualStackRanges(dataDir, ranges, logger),
     logger,
   });
 }

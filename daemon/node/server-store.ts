@@ -4,7 +4,7 @@ import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
 import { leaveDiskFailureNote, removeDiskFailureNote } from '../cluster/disk-failure-note.ts';
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
 import { hasServed } from '../cluster/has-served.ts';
-import { learnDualStackAddress } from '../cluster/join/dual-stack.ts';
+import { learnDualStackRanges } from '../cluster/join/dual-stack.ts';
 import { parseJoinAddress } from '../cluster/join/join-address.ts';
 import { ownClusterError } from '../cluster/join/join-client.ts';
 import { startMembershipCheck } from '../cluster/join/membership-check.ts';
@@ -182,7 +182,7 @@ export function checkServerMembership(
     joinPort: config.joinPort,
     clusterId: running.clusterId,
     onRemoved: (why) => endRemoved(config.dataDir, why),
-    onRanges: (ranges) => learnDualStackAddress(config.dataDir, ranges, logger),
+    onRanges: (ranges) => learnDualStackRanges(config.dataDir, ranges, logger),
     logger,
   });
 }

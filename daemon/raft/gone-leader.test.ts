@@ -18,8 +18,8 @@ function follower(): RaftNode {
   return node;
 }
 
-/** Ticks until it stands for election. */
-function timeoutMs(node: RaftNode): number {
+/** Advances the node until it stands for election, and returns the number of ticks. */
+function tickUntilElection(node: RaftNode): number {
   for (let ticks = 1; ; ticks++) {
     node.tick();
     if (node.raft.role !== 'follower') return ticks;
@@ -38,15 +38,16 @@ t.test('who sees its leader end stands for election soon, and votes', async (t) 
   t.equal(node.raft.leader, 0);
   node.step(question);
   t.match(answers(), [{ to: 3, reject: false }]);
-  t.ok(timeoutMs(node) <= 5);
+  t.ok(tickUntilElection(node) <= 5);
 });
 
-t.test('a leader that was taken for dead leads on with its next word', async (t) => {
+t.test('a heartbeat from a leader reported as gone restores the election timeout', async (t) => {
   const node = follower();
   node.reportGone(2);
   node.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
   t.equal(node.raft.leader, 2);
-  t.ok(timeoutMs(node) >= electionTicks);
+  const ticks = tickUntilElection(node);
+  t.ok(ticks >= electionTicks, `the election began after ${ticks} ticks`);
 });
 
 function answer(node: RaftNode, type: 'preVoteResponse' | 'voteResponse', term: number, reject: boolean): void {
@@ -69,7 +70,7 @@ function ticksAfterVote(node: RaftNode, isRefused: boolean): number {
 t.test('a vote that splits after the end of the leader is repeated soon, a few times', async (t) => {
   const node = follower();
   node.reportGone(2);
-  timeoutMs(node);
+  tickUntilElection(node);
   t.equal(ticksAfterVote(node, false), 19, 'an answer that is only slow is waited for');
   t.same(
     [1, 2, 3, 4].map(() => ticksAfterVote(node, true)),
@@ -79,7 +80,7 @@ t.test('a vote that splits after the end of the leader is repeated soon, a few t
   const another = follower();
   another.reportGone(2);
   another.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
-  timeoutMs(another);
+  tickUntilElection(another);
   t.equal(ticksAfterVote(another, true), 19, 'a leader that is only silent may still vote');
 });
 
@@ -90,7 +91,7 @@ t.test(
     const entries = [{ term: 1, index: 1, type: 'normal', data: new Uint8Array() }] as const;
     node.step(message({ type: 'append', from: 2, to: 1, term: 1, entries }));
     node.reportGone(2);
-    timeoutMs(node);
+    tickUntilElection(node);
     node.step(message({ type: 'preVote', from: 3, to: 1, term: 2 }));
     for (let tick = 0; tick < 5; tick++) node.tick();
     t.equal(node.raft.outboxAfterSync.filter(({ type, to }) => type === 'preVote' && to === 3).length, 2);
@@ -105,12 +106,12 @@ t.test(
     for (let tick = 0; tick < electionTicks; tick++) node.tick();
     node.step(message({ type: 'preVote', from: 3, to: 1, term: 2 }));
     t.match(node.raft.outboxAfterSync.at(-1), { type: 'preVoteResponse', to: 3, reject: false });
-    t.ok(timeoutMs(node) >= 2 * electionTicks);
+    t.ok(tickUntilElection(node) >= 2 * electionTicks);
 
     const another = follower();
     another.raft.electionStretch = 3;
     another.reportGone(2);
-    t.ok(timeoutMs(another) <= 5);
+    t.ok(tickUntilElection(another) <= 5);
   },
 );
 

@@ -1,4 +1,6 @@
 /** The changes that a failing pod runs with, and that its workload has not been seen to work with. */
+
+import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { referencesOf } from '../../../daemon/apimachinery/pod-references.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
@@ -16,10 +18,7 @@ function isWorking(workload: KubernetesObject | undefined): boolean {
     const { lastSuccessfulTime, lastScheduleTime = '' } = (workload as CronJob).status ?? {};
     return lastSuccessfulTime !== undefined && lastSuccessfulTime >= lastScheduleTime;
   }
-  if (workload?.kind === 'Pod')
-    return (
-      (workload as Pod).status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false
-    );
+  if (workload?.kind === 'Pod') return isPodReady(workload as Pod);
   const rollsOut = /^(Deployment|StatefulSet|DaemonSet)$/.test(workload?.kind ?? '');
   return rollsOut && (workload as Deployment).spec.replicas !== 0 && rolloutProgress(workload as Deployment).done;
 }

@@ -1,6 +1,6 @@
 // The failing components of nodes, and the objects that they matter to.
 import { componentReportOf, failuresIn, isFailing } from '../../../daemon/apimachinery/balsa/component-report.ts';
-import { findCondition, isConditionTrue, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { findCondition, isNodeReady, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import {
   entriesOf,
   type Gateway,
@@ -60,7 +60,7 @@ function failuresOf(node: Node | undefined, answered: readonly Component[] | und
 export const checkNodeComponents: Check<Node> = (node, { facts, start }) => {
   const name = node.metadata.name ?? '';
   const answered = node === start ? facts.serverComponents()?.get(name) : undefined;
-  const hasKubelet = node.status?.nodeInfo?.kubeletVersion && isConditionTrue(node.status.conditions, 'Ready');
+  const hasKubelet = node.status?.nodeInfo?.kubeletVersion && isNodeReady(node);
   if (node === start && hasKubelet && !answered?.length && componentReportOf(node) === undefined)
     facts.skip({ what: `the components of node/${name}`, reason: 'it does not report them', forbidden: false }, false);
   return failuresOf(node, answered).map((component) => findingOf(name, component));

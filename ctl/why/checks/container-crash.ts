@@ -1,3 +1,4 @@
+import { stableMs } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Finding, warning } from '../explanation.ts';
@@ -5,7 +6,7 @@ import { explainOutput, explainRunning, lastingRules } from '../output/index.ts'
 import { maxLineLength, repeatedLines, searchedLines } from '../settings/log-errors.ts';
 import type { Check } from '../walk.ts';
 import { age, since } from '../words.ts';
-import { eventOf, failedRun, logsCommand, restarts, type Subject, stableMs } from './container-subject.ts';
+import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { changeTemplate } from './pod-owner.ts';
 
 const shownLines = 5;

@@ -1,4 +1,10 @@
-import { type Diagnosis, type DiagnosisReason, diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
+import {
+  type Diagnosis,
+  type DiagnosisReason,
+  diagnosisOf,
+  stableMs,
+  startedAfterMs,
+} from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
@@ -6,7 +12,7 @@ import { type CauseId, type Finding, type Step, warning } from '../explanation.t
 import { explainRunning } from '../output/index.ts';
 import type { Check, Walk } from '../walk.ts';
 import { age, since, some } from '../words.ts';
-import { eventOf, failedRun, logsCommand, provingMs, restarts, type Subject, stableMs } from './container-subject.ts';
+import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { diagnosisText, fieldText } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
 import {
@@ -131,7 +137,7 @@ function killedRun(subject: Subject, walk: Walk): ContainerStateTerminated | und
   const { state, lastState, started, ready, restartCount } = subject.status;
   const run = lastState?.terminated;
   const lasted = Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '');
-  const isUnproven = since(state?.running?.startedAt, walk.facts) < Math.max(provingMs, 1.5 * lasted);
+  const isUnproven = since(state?.running?.startedAt, walk.facts) < Math.max(startedAfterMs, 1.5 * lasted);
   const isSuspect = started === false || (isUnproven && (!ready || (restartCount >= 2 && lasted < 6 * stableMs)));
   return failedRun(subject, walk) ?? (state?.running && isSuspect ? run : undefined);
 }
@@ -169,7 +175,7 @@ function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Finding 
   const ageMs = since(status.state?.running?.startedAt, walk.facts);
   // The first try may be in flight, and after the delay the probe speaks for itself.
   const firstTryMs = (spec[field]?.initialDelaySeconds ?? 0) * 1000;
-  if (key === undefined || (key === 'periodSeconds' ? ageMs < firstTryMs + provingMs : ageMs > firstTryMs))
+  if (key === undefined || (key === 'periodSeconds' ? ageMs < firstTryMs + startedAfterMs : ageMs > firstTryMs))
     return undefined;
   return {
     id: probes[field].id,
@@ -195,7 +201,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const { evidence, isDecisive } = doubts(subject, walk, field, diagnosis);
   const hasOtherPort = diagnosis?.reason === 'ConnectionRefused' && meantPort(subject, walk, field) !== undefined;
   const delayMs = (spec[field]?.initialDelaySeconds ?? 0) * 1000;
-  const waitMs = Math.max(provingMs, Math.min(allowanceMs(spec[field] ?? {}), delayMs + stableMs));
+  const waitMs = Math.max(startedAfterMs, Math.min(allowanceMs(spec[field] ?? {}), delayMs + stableMs));
   if (!isDecisive && !hasOtherPort && since(running.startedAt, walk.facts) < waitMs) {
     const summary = `${title} ${field === 'readinessProbe' ? 'has just started and ' : ''}has not passed its ${kind} probe yet${probe}`;
     return { id, severity: 'waiting', summary, evidence: [...output, ...evidence] };

@@ -1,3 +1,4 @@
+import { stableMs, startedAfterMs } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type {
   Container,
   ContainerStateTerminated,
@@ -7,11 +8,6 @@ import type {
 } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, count, since } from '../words.ts';
-
-/** A run that lasted this long was no part of a crash loop: the kubelet's back-off starts again. */
-export const stableMs = 600_000;
-/** A run that is younger than this has not shown that a crash loop is over. */
-export const provingMs = 10_000;
 
 export interface Subject {
   readonly pod: Pod;
@@ -34,7 +30,7 @@ export function failedRun({ status, runsForever }: Subject, { facts }: Walk): Co
   if (running === undefined) return run;
   const lasted = durationOf(run);
   const isLooping = status.restartCount >= 2 && lasted < stableMs;
-  return isLooping && since(running.startedAt, facts) < Math.max(provingMs, 1.5 * lasted) ? run : undefined;
+  return isLooping && since(running.startedAt, facts) < Math.max(startedAfterMs, 1.5 * lasted) ? run : undefined;
 }
 
 export const eventOf = ({ pod, spec }: Subject, { facts }: Walk, reason: string, text: RegExp): Event | undefined =>

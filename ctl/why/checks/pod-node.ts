@@ -1,5 +1,5 @@
 import { nodeProblems } from '../../../daemon/apimachinery/balsa/node-problems.ts';
-import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { findCondition, isNodeReady, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { isTrouble, warning } from '../explanation.ts';
@@ -45,7 +45,7 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
         : 'correct spec.nodeName, or leave it to the scheduler',
       command: 'balsactl get nodes',
     };
-  if (node === undefined || isConditionTrue(node.status?.conditions, 'Ready')) return undefined;
+  if (node === undefined || isNodeReady(node)) return undefined;
   return follow(node).filter(({ id }) => id === 'NodeNotReady');
 };
 

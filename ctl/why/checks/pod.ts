@@ -1,7 +1,7 @@
 import { podGraceMs } from '../../../daemon/apimachinery/balsa/workload-health.ts';
-import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
+import { findCondition, isConditionTrue, isNodeReady, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
-import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
@@ -139,9 +139,8 @@ function likenessOf(pod: Pod, isNodeUp: (pod: Pod) => boolean, facts: Facts): st
 /** The causes of many pods. Of those that are alike, only the oldest is checked. */
 export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause[] {
   let down: ReadonlySet<string | undefined> | undefined;
-  const isDown = ({ status }: Node): boolean => !isConditionTrue(status?.conditions, 'Ready');
   const isNodeUp = ({ spec }: Pod): boolean => {
-    down ??= new Set((facts.list(nodes, { quiet: true }) ?? []).filter(isDown).map(({ metadata }) => metadata.name));
+    down ??= new Set(facts.list(nodes, { quiet: true })?.flatMap((one) => (isNodeReady(one) ? [] : one.metadata.name)));
     return !down.has(spec.nodeName);
   };
   const troubled = pods.length > 0 ? troubledNodes(facts) : undefined;

@@ -1,3 +1,4 @@
+import { podGraceMs } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { awaitsClaim } from '../../../daemon/apimachinery/resource-claims.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -12,8 +13,6 @@ import { type Refusal, refusalsOf, volumeSpaceAdvice } from './node-refusals.ts'
 import { changeTemplate } from './pod-owner.ts';
 import { checkSurge } from './predecessor.ts';
 
-/** How long a scheduler may take to look at a new pod. */
-const schedulingMs = 30_000;
 const maxRefusalLines = 10;
 
 const gated: Check<Pod> = (pod) => {
@@ -101,7 +100,7 @@ const unschedulable: Check<Pod> = (pod, walk) => {
 const unseen: Check<Pod> = (pod, { facts }) => {
   const { metadata, spec } = pod;
   const template = spec.resourceClaims?.find((entry) => awaitsClaim(pod, entry))?.resourceClaimTemplateName;
-  const isLate = since(metadata.creationTimestamp, facts) > schedulingMs;
+  const isLate = since(metadata.creationTimestamp, facts) > podGraceMs;
   return {
     id: 'NoScheduler',
     severity: isLate ? 'fault' : 'waiting',

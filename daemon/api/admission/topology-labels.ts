@@ -4,7 +4,10 @@ import type { AdmissionPlugin } from './admission.ts';
 
 const copied = ['topology.kubernetes.io/region', 'topology.kubernetes.io/zone'];
 
-/** A pod that gets a node takes over where that stands, for its containers to read (KEP-4742). */
+/**
+ * Copies the node's region and zone labels to a pod when the pod is bound,
+ * so that its containers can read them through the downward API (KEP-4742).
+ */
 export function topologyLabels(registry: () => Registry): AdmissionPlugin {
   return {
     name: 'PodTopologyLabels',

@@ -1,6 +1,6 @@
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import { goFields } from '../../apimachinery/codec/go-fields.ts';
-import { type FieldType, schemaNameOf } from '../../apimachinery/codec/schema.ts';
+import { type FieldType, schemaNamed } from '../../apimachinery/codec/schema.ts';
 import { isObject } from '../../apimachinery/json-value.ts';
 
 /**
@@ -33,7 +33,7 @@ function ordered(type: FieldType | undefined, value: unknown): unknown {
         .map((name) => [name, ordered(element, value[name])]),
     );
   }
-  const fields = typeof type === 'string' && type.startsWith('@') ? schemaNameOf(type.slice(1)).fields : undefined;
+  const fields = typeof type === 'string' && type.startsWith('@') ? schemaNamed(type.slice(1)).fields : undefined;
   if (fields === undefined) return value;
   const order = [...goFields((type as string).slice(1)).keys()];
   const place = (name: string) => (Object.hasOwn(fields, name) ? order.indexOf(name) : order.length);

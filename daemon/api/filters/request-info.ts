@@ -110,8 +110,8 @@ function parseResource(path: string): ResourceRequest | undefined | null {
   let rest = '';
   if (subresource === 'proxy') {
     // The path is kept unchanged, because the proxied server may distinguish an escaped slash from a plain one.
-    const chunks = path.split(new RegExp(`(${separator.source})`, 'i')).slice(2 * restAt);
-    rest = chunks.length > 0 ? `/${chunks.join('')}` : '';
+    const pathParts = path.split(new RegExp(`(${separator.source})`, 'i')).slice(2 * restAt);
+    rest = pathParts.length > 0 ? `/${pathParts.join('')}` : '';
   } else if (raw.length > restAt) {
     subresource = parts.slice(restAt - 1).join('/');
   }

@@ -1,5 +1,5 @@
 import { type GoField, goFields } from '../../apimachinery/codec/go-fields.ts';
-import { type Definition, type FieldType, schemaNameOf } from '../../apimachinery/codec/schema.ts';
+import { type Definition, type FieldType, schemaNamed } from '../../apimachinery/codec/schema.ts';
 
 /** One field of a message on the wire. */
 export interface WireField {
@@ -187,7 +187,7 @@ function shortName(definition: string): string {
 export function wireLayout(name: string): ReadonlyMap<number, WireField> {
   let layout = layouts.get(name);
   if (layout === undefined) {
-    layout = build(schemaNameOf(name), shortName(name), goFields(name));
+    layout = build(schemaNamed(name), shortName(name), goFields(name));
     layouts.set(name, layout);
   }
   return layout;

@@ -2,7 +2,7 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
 import t from 'tap';
 import { goFields } from '../../apimachinery/codec/go-fields.ts';
-import { apiFacts, type FieldType, schemaNameOf } from '../../apimachinery/codec/schema.ts';
+import { apiFacts, type FieldType, schemaNamed } from '../../apimachinery/codec/schema.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { decodeProtobuf } from './decode.ts';
 import { encodeMessage, fillMessage } from './encode.ts';
@@ -47,7 +47,7 @@ function fieldValue(definition: string, field: string, type: FieldType, depth: n
 }
 
 function definitionValue(name: string, depth: number): fc.Arbitrary<unknown> {
-  const definition = schemaNameOf(name);
+  const definition = schemaNamed(name);
   const date = fc.date({ min: new Date('1970-01-02'), max: new Date('2100-01-01'), noInvalidDate: true });
   if (name.endsWith('.Time')) return date.map((value) => `${value.toISOString().slice(0, 19)}Z`);
   if (name.endsWith('.MicroTime')) return date.map((value) => `${value.toISOString().slice(0, 23)}123Z`);

@@ -1,7 +1,7 @@
 // Decodes an object that another server has stored, part by part: each entry of `managedFields`, the spec and the
 // status. If a part's JSON is the same as in the object's previous version, the already decoded part is reused.
 import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
-import { schemaNameOf } from '../../apimachinery/codec/schema.ts';
+import { schemaNamed } from '../../apimachinery/codec/schema.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type Resource } from '../../apimachinery/resource.ts';
 import type { KeyValue } from '../../store/store.ts';
@@ -96,7 +96,7 @@ function readParts(handle: Resource, text: ByteText, previous?: PreviousVersion)
 
   const object: JsonObject = { kind: handle.kind, apiVersion, metadata };
   const old = previous?.object as JsonObject | undefined;
-  const { fields } = schemaNameOf(handle.definition);
+  const { fields } = schemaNamed(handle.definition);
   for (const name of text.startsWith(',"spec"', metadataEnd) ? ['spec', 'status'] : ['status', 'spec']) {
     const type = fields?.[name]?.t;
     if (typeof type !== 'string' || !reader.skip(`,"${name}":`)) return undefined;

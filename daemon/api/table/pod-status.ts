@@ -1,3 +1,4 @@
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
 
@@ -54,7 +55,7 @@ const hasCondition = (pod: Pod, type: string) =>
 export function summarizePod(pod: Pod): PodSummary {
   const status = pod.status ?? {};
   const initContainers = pod.spec.initContainers ?? [];
-  const sidecars = new Set(initContainers.filter((one) => one.restartPolicy === 'Always').map((one) => one.name));
+  const sidecars = new Set(initContainers.filter(isSidecar).map((one) => one.name));
   const counts = { ready: 0 };
   let reason = status.reason || status.phase || '';
   if (status.conditions?.some(({ type, reason: why }) => type === 'PodScheduled' && why === 'SchedulingGated')) {

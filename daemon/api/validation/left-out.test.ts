@@ -1,5 +1,5 @@
 import t from 'tap';
-import { type Definition, type FieldType, schemaNameOf } from '../../apimachinery/codec/schema.ts';
+import { type Definition, type FieldType, schemaNamed } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from '../resources/table.ts';
 import { oneOfEach } from '../testing/objects.ts';
 import { create, update, updateStatus } from './testing/rules.ts';
@@ -8,7 +8,7 @@ import { create, update, updateStatus } from './testing/rules.ts';
 function* hollow(type: FieldType, above: readonly string[]): Generator<(leaf: unknown) => unknown> {
   if (typeof type === 'string') {
     if (!type.startsWith('@') || above.includes(type) || above.length > 12) return;
-    const { fields, t: scalar }: Definition = schemaNameOf(type.slice(1));
+    const { fields, t: scalar }: Definition = schemaNamed(type.slice(1));
     if (scalar !== undefined || fields === undefined) return;
     yield () => ({});
     for (const [name, field] of Object.entries(fields)) {

@@ -2,6 +2,11 @@
 import { findCondition } from '../conditions.ts';
 import type { Container, Pod, PodCondition } from '../types/core-v1.ts';
 
+/** A container's run that lasts this long has started. */
+export const startedAfterMs = 10_000;
+/** A run that lasts this long is no part of a crash loop: the kubelet's back-off starts again. */
+export const stableMs = 600_000;
+
 /** Scripts may rely on these; docs/reference/kubelet.md lists them. A reader must expect others from a newer kubelet. */
 export type DiagnosisReason =
   // The program

@@ -5,7 +5,7 @@ import { numberText } from '../written-numbers.ts';
 import { customSchema } from './custom-schemas.ts';
 import { countKeys, mostStrictProblems } from './duplicate-keys.ts';
 import { goFields } from './go-fields.ts';
-import { type Definition, type FieldType, schemaNameOf } from './schema.ts';
+import { type Definition, type FieldType, schemaNamed } from './schema.ts';
 import { noteSentEmpty, toldFromNone } from './sent-empty.ts';
 import { emptyObject, zeroValue } from './zero-value.ts';
 
@@ -322,7 +322,7 @@ function isEmpty(value: unknown): boolean {
 function structDecoder(name: string): Decoder {
   let decoder = structDecoders.get(name);
   if (decoder === undefined) {
-    const definition = schemaNameOf(name);
+    const definition = schemaNamed(name);
     if (definition.t === 'date-time') decoder = decodeTime(name.endsWith('.MicroTime'));
     else if (name.endsWith('.resource.Quantity')) decoder = decodeQuantity;
     else if (name.endsWith('.RawExtension')) decoder = copyAny;

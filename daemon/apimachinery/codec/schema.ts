@@ -52,7 +52,7 @@ export const builtInGroups: ReadonlySet<string> = new Set(
   Object.keys(apiFacts.resources).map((name) => name.slice(0, name.indexOf('/'))),
 );
 
-export function schemaNameOf(name: string): Definition {
+export function schemaNamed(name: string): Definition {
   const definition = apiFacts.definitions[name];
   if (definition === undefined) throw new Error(`no definition ${name}`);
   return definition;

@@ -5,6 +5,7 @@ import { status } from '@grpc/grpc-js';
 import type { JoinAgentRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionLockout } from '../../apimachinery/balsa/network-encryption.ts';
 import { externalAddressesOn } from '../../apimachinery/balsa/server-addresses.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
@@ -81,7 +82,7 @@ export async function admitNode(
   const present = (await client.list(nodes)).items;
   const replaced = present.find(({ metadata }) => metadata.name === nodeName);
   // A reinstalled machine has nothing but a token to show, so the name of a NotReady agent is free.
-  if (replaced?.status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True')) {
+  if (replaced && isNodeReady(replaced)) {
     if (rejoin === undefined)
       throw takenBy(nodeName, `a node ${nodeName} is in the cluster and Ready: choose another --node-name`);
     // A clone has the keys too, but another address.

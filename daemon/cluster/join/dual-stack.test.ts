@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { learnDualStackAddress } from './dual-stack.ts';
+import { learnDualStackRanges } from './dual-stack.ts';
 import { joinedCluster } from './join-client.ts';
 import { writeMembership } from './membership-file.ts';
 
@@ -42,11 +42,11 @@ t.test('a joined node takes a second IP family from its flags, or from other ser
   t.same(await rangesOf(t, []), single);
   t.same(await rangesOf(t, [`--pod-cidr=${dual.podCidr}`, `--service-cidr=${dual.serviceCidr}`]), dual);
   t.same(await rangesOf(t, ['--pod-cidr=10.7.0.0/16,fd00:1::/56', `--service-cidr=${dual.serviceCidr}`]), single);
-  t.same(await rangesOf(t, [], (dataDir) => learnDualStackAddress(dataDir, dual, logger)), dual);
+  t.same(await rangesOf(t, [], (dataDir) => learnDualStackRanges(dataDir, dual, logger)), dual);
   t.same(
     await rangesOf(t, [], (dataDir) => {
-      learnDualStackAddress(dataDir, dual, logger);
-      learnDualStackAddress(dataDir, single, logger);
+      learnDualStackRanges(dataDir, dual, logger);
+      learnDualStackRanges(dataDir, single, logger);
     }),
     dual,
     'a server that has not heard of it yet takes nothing away',

@@ -29,7 +29,7 @@ import type { Startup } from '../startup.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { requestCertificates, writeCertificates } from './agent-certificates.ts';
 import { caOf } from './ca-check.ts';
-import { withDualStackAddress } from './dual-stack.ts';
+import { withDualStackRanges } from './dual-stack.ts';
 import { apiUrlOf, isOwnJoinAddress, parseJoinAddress } from './join-address.ts';
 import { type Caller, callJoinServer, JoinError } from './join-call.ts';
 import { explainJoinFailure, sourcesNote } from './join-failure.ts';
@@ -239,7 +239,7 @@ export async function joinedCluster(
       logger.warn(
         `--role is ignored: this node joined as an agent. To make it a server, run balsad rejoin <server> --role server,agent --token <token>`,
       );
-    const current = { ...atCurrentAddress(known, config), settings: withDualStackAddress(known.settings, config) };
+    const current = { ...atCurrentAddress(known, config), settings: withDualStackRanges(known.settings, config) };
     if (known.nodeIp !== config.nodeIp)
       logger.info({ from: known.nodeIp, to: config.nodeIp }, 'this node has a new address');
     if (!isDeepStrictEqual(current, known)) writeMembership(config.dataDir, current);

@@ -1,4 +1,5 @@
 import { findCondition, isPodReady } from '../../apimachinery/conditions.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -157,7 +158,7 @@ function requestsOf({ pods, resource, container }: CalculatorInput): Map<string,
       requests.set(pod.metadata.name ?? '', milliOf(podRequest));
       continue;
     }
-    const sidecars = (pod.spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
+    const sidecars = (pod.spec.initContainers ?? []).filter(isSidecar);
     const counted = [...pod.spec.containers, ...sidecars].filter(
       ({ name }) => container === undefined || name === container,
     );

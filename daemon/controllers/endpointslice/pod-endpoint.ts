@@ -1,5 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Node, Pod, Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointPort } from '../../apimachinery/types/discovery-v1.ts';
 import { isTerminating } from '../workload/pod-state.ts';
@@ -41,7 +42,7 @@ export function belongsInEndpoints(pod: Pod, includeTerminating: boolean): boole
 export function findTargetPort(pod: Pod, port: ServicePort): number | undefined {
   const { targetPort = port.port, protocol = 'TCP' } = port;
   if (typeof targetPort === 'number') return targetPort === 0 ? port.port : targetPort;
-  const sidecars = (pod.spec?.initContainers ?? []).filter((container) => container.restartPolicy === 'Always');
+  const sidecars = (pod.spec?.initContainers ?? []).filter(isSidecar);
   for (const container of [...(pod.spec?.containers ?? []), ...sidecars]) {
     for (const candidate of container.ports ?? []) {
       if (candidate.name === targetPort && (candidate.protocol ?? 'TCP') === protocol) return candidate.containerPort;

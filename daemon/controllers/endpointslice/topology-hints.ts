@@ -1,3 +1,4 @@
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
 import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint } from '../../apimachinery/types/discovery-v1.ts';
@@ -14,13 +15,11 @@ export function hasTopologyMode({ metadata: { annotations = {} } }: Service): bo
 }
 
 /** Traffic is taken to come from the zones in proportion to the CPU of their ready workers. Undefined for other nodes. */
-export function trafficSourceOf({
-  metadata: { labels = {} },
-  status,
-}: Node): { zone: string; cpu: number } | undefined {
+export function trafficSourceOf(node: Node): { zone: string; cpu: number } | undefined {
+  const { labels = {} } = node.metadata;
   if (excludingLabels.some((label) => labels[label] !== undefined)) return undefined;
-  if (!status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True')) return undefined;
-  return { zone: labels['topology.kubernetes.io/zone'] ?? '', cpu: milliOf(status.allocatable?.['cpu']) };
+  if (!isNodeReady(node)) return undefined;
+  return { zone: labels['topology.kubernetes.io/zone'] ?? '', cpu: milliOf(node.status?.allocatable?.['cpu']) };
 }
 
 /** How many of `count` endpoints each zone gets, or why the traffic cannot be kept in zones. */

@@ -1,5 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { isConditionTrue, isPodTerminal } from '../../apimachinery/conditions.ts';
+import { isNodeReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { fairSurplus } from '../../lib/fair-surplus.ts';
@@ -20,7 +20,7 @@ const key = 'collect';
 /** An administrator has said that the node is off for good. */
 function isOutOfService(node: Node | undefined): boolean {
   const isTainted = node?.spec?.taints?.some((taint) => taint.key === outOfServiceTaint) === true;
-  return isTainted && !isConditionTrue(node?.status?.conditions, 'Ready');
+  return isTainted && !isNodeReady(node);
 }
 
 const sizes = new WeakMap<Pod, number>();

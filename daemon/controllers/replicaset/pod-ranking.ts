@@ -1,4 +1,5 @@
 import { findCondition, isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
 import { own } from '../../lib/own-keys.ts';
@@ -80,6 +81,6 @@ function maxRestarts(statuses: readonly ContainerStatus[] = []): number {
 
 function sidecarStatuses({ spec, status }: Pod): ContainerStatus[] | undefined {
   return status?.initContainerStatuses?.filter(({ name }) =>
-    spec.initContainers?.some((container) => container.name === name && container.restartPolicy === 'Always'),
+    spec.initContainers?.some((container) => container.name === name && isSidecar(container)),
   );
 }

@@ -6,7 +6,7 @@ import {
   ownershipProblem,
   volumeAttachmentName,
 } from '../../apimachinery/attached-volume.ts';
-import { isConditionTrue, isPodTerminal } from '../../apimachinery/conditions.ts';
+import { isConditionTrue, isNodeReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type {
   Node,
   ObjectReference,
@@ -251,7 +251,7 @@ class AttachDetach {
   #isForced({ metadata }: VolumeAttachment, node: Node | undefined): boolean {
     if (node?.spec?.taints?.some(({ key }) => key === outOfServiceTaint) === true) return true;
     const since = this.#unwantedSince.get(metadata.name ?? '') ?? this.#context.clock.elapsed();
-    const isHealthy = isConditionTrue(node?.status?.conditions, 'Ready');
+    const isHealthy = isNodeReady(node);
     return !isHealthy && this.#context.clock.elapsed() - since >= maxUnmountMs;
   }
 

@@ -1,4 +1,5 @@
 import { LinuxContainerResources } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import { containerAmounts, specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
@@ -45,10 +46,8 @@ export function oomScoreAdjust(pod: Pod, container: Container, memoryBytes: numb
   if (qos === 'Guaranteed') return -997;
   if (qos === 'BestEffort') return 1000;
   const requestOf = ({ resources }: Container): number => unitsOf(resources?.requests?.['memory']);
-  const isSidecar = pod.spec.initContainers?.some(
-    ({ name, restartPolicy }) => name === container.name && restartPolicy === 'Always',
-  );
-  const floor = isSidecar ? Math.min(...pod.spec.containers.map(requestOf)) : 0;
+  const runsAsSidecar = pod.spec.initContainers?.some((one) => one.name === container.name && isSidecar(one));
+  const floor = runsAsSidecar ? Math.min(...pod.spec.containers.map(requestOf)) : 0;
   const requested = Math.max(requestOf(container), floor) + spareMemory(pod);
   const score = 1000 - Math.floor((1000 * requested) / memoryBytes);
   if (score < 3) return 3;

@@ -1,5 +1,6 @@
 import type { DNSConfig, UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { PodSandboxConfig, type PortMapping, Protocol } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { podCgroupParent } from './cgroups.ts';
 import { podHostname } from './hosts-file.ts';
@@ -10,7 +11,7 @@ import { sandboxSecurityContext } from './security-context.ts';
 const protocols: Record<string, Protocol> = { TCP: Protocol.TCP, UDP: Protocol.UDP, SCTP: Protocol.SCTP };
 
 function portMappings(pod: Pod): PortMapping[] {
-  const sidecars = (pod.spec?.initContainers ?? []).filter((one) => one.restartPolicy === 'Always');
+  const sidecars = (pod.spec?.initContainers ?? []).filter(isSidecar);
   return [...(pod.spec?.containers ?? []), ...sidecars].flatMap(({ ports = [] }) =>
     ports.map(({ containerPort, hostPort = 0, hostIP = '', protocol = 'TCP' }) => ({
       containerPort,

@@ -7,6 +7,7 @@ import {
   RegistrationService,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { ContainerDevices } from '../../../proto/generated/podresources/v1/api.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { backoffMs } from '../../lib/backoff.ts';
@@ -17,7 +18,6 @@ import { replaceFile } from '../../lib/replace-file.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PluginHandler } from '../csi/plugin-registry.ts';
-import { isSidecar } from '../pods/restart-policy.ts';
 import { DeviceAssignments, readList } from './device-assignments.ts';
 import { DevicePlugin, defaultGraceMs, optionsOf } from './device-plugin.ts';
 

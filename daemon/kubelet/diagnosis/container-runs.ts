@@ -1,5 +1,5 @@
 // When the kubelet looks into a container's failure, and when a diagnosis ends.
-import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { type Diagnosis, stableMs, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container } from '../../apimachinery/types/core-v1.ts';
 import { unlessAborted, withTimeout } from '../../lib/bounded-wait.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';
@@ -11,10 +11,6 @@ import type { ContainerConfig } from '../runtime.ts';
 import { OpenFiles } from './container-files.ts';
 import { diagnoseStart, type FailedStart } from './failed-start.ts';
 
-/** A run that lasts this long has started. */
-export const startedAfterMs = 10_000;
-/** A container that has run for this long does not count as being killed in a loop. */
-const stableMs = 600_000;
 /** The pod's next step waits for an inspection: this long for its turn, and as long again for the runtime and the files. */
 const inspectionTimeoutMs = 20_000;
 const inspections = new KeyedSemaphore(2);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { parseQuantity, unitsOf, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -10,7 +11,6 @@ import { newestContainer } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
-import { isSidecar } from '../pods/restart-policy.ts';
 import { usageOf } from './disk-usage.ts';
 import { mountedFiles, type PodStorage, scratchVolumes } from './pod-storage.ts';
 

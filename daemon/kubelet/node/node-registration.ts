@@ -5,6 +5,7 @@ import {
   lastComponentReportOf,
 } from '../../apimachinery/balsa/component-report.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -126,7 +127,7 @@ export class NodeRegistration {
 
   #isReady(): boolean {
     if (this.#options.podRanges.problem !== undefined) return false;
-    return this.#node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
+    return isNodeReady(this.#node);
   }
 
   #schedule(): void {

@@ -1,10 +1,11 @@
 import { ContainerState, NamespaceMode, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { restartsAll } from '../../apimachinery/container-restart.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { annotations, containerHash, fixedPodLimits, fixedResources } from '../container/labels.ts';
 import type { ProbeResults } from '../probes/results.ts';
 import { isExited, isRunning, newestContainer, type PodRuntime, type RuntimeContainer } from './pod-runtime.ts';
-import { isSidecar, restartsAfter, shouldStart } from './restart-policy.ts';
+import { restartsAfter, shouldStart } from './restart-policy.ts';
 
 export type KillReason =
   | 'ContainerDefinitionChanged'

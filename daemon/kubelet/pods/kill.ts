@@ -1,3 +1,4 @@
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { PodFreezes } from '../../local-path/node/reading/pod-freezes.ts';
@@ -7,7 +8,7 @@ import type { ContainerRuntime } from '../runtime.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from './pod-runtime.ts';
-import { findContainer, isSidecar } from './restart-policy.ts';
+import { findContainer } from './restart-policy.ts';
 
 /** However long its hook took, a container has this long to end by itself. */
 export const minimumGraceSeconds = 2;

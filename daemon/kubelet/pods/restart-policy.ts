@@ -1,10 +1,8 @@
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { mayRestart } from '../../apimachinery/container-restart.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { RuntimeContainer } from './pod-runtime.ts';
-
-/** An init container that keeps running beside the others. */
-export const isSidecar = (container: Container): boolean => container.restartPolicy === 'Always';
 
 export function findContainer(pod: Pod, name: string): Container | undefined {
   const { containers = [], initContainers = [], ephemeralContainers = [] } = pod.spec ?? {};

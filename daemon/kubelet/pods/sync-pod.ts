@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { k3sRuntimeClasses } from '../../apimachinery/balsa/k3s-runtimes.ts';
-import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { type Diagnosis, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
@@ -14,14 +14,7 @@ import { sandboxConfig } from '../container/sandbox-config.ts';
 import { unmappedIdAdvice } from '../container/unmapped-ids.ts';
 import { userNamespaceOf } from '../container/user-namespace.ts';
 import type { KubeletContext } from '../context.ts';
-import {
-  hasUnprovenStart,
-  noteFailedStart,
-  noteKill,
-  noteStart,
-  reviewRuns,
-  startedAfterMs,
-} from '../diagnosis/container-runs.ts';
+import { hasUnprovenStart, noteFailedStart, noteKill, noteStart, reviewRuns } from '../diagnosis/container-runs.ts';
 import { diagnosed, diagnosisIn } from '../diagnosis/diagnosed-error.ts';
 import { diagnoseSandbox } from '../diagnosis/sandbox.ts';
 import { diagnoseVolume } from '../diagnosis/volumes.ts';

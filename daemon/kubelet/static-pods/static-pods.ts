@@ -117,7 +117,7 @@ export class StaticPods {
     const { informer, status } = this.#options;
     const wanted = this.#directory.pods.get(key);
     const present = informer.lister.get(key);
-    if (wanted !== undefined && this.mirrorOf(wanted) !== undefined) return status.renew(uidOf(wanted));
+    if (wanted !== undefined && this.mirrorOf(wanted) !== undefined) return status.onMirrorPodChanged(uidOf(wanted));
     // Another's pod of that name is not ours to delete: creation says that it is there.
     if (present !== undefined && isMirror(present)) return deleteMirror(this.#options.client, present);
     if (wanted !== undefined) {

@@ -1,6 +1,6 @@
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, ContainerStatus, Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import { type PodRuntime, readySandbox, sandboxIps } from '../pods/pod-runtime.ts';
-import { isSidecar } from '../pods/restart-policy.ts';
 import type { PodPhase } from './phase.ts';
 
 type Finding = Pick<PodCondition, 'status' | 'reason' | 'message'>;

@@ -1,5 +1,6 @@
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
-import { isSidecar, restartsAfter } from '../pods/restart-policy.ts';
+import { restartsAfter } from '../pods/restart-policy.ts';
 
 export type PodPhase = 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown';
 

@@ -1,4 +1,5 @@
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { specAmounts, withOverhead } from '../../apimachinery/quota-usage.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
@@ -6,7 +7,6 @@ import { qosClass } from '../container/qos.ts';
 import { causeOfRestartAll } from '../pods/actions.ts';
 import { sandboxIps } from '../pods/pod-runtime.ts';
 import type { Verdict } from '../pods/pod-state.ts';
-import { isSidecar } from '../pods/restart-policy.ts';
 import { podConditions, type ResizeFindings, resizeCondition, resizeConditions } from './conditions.ts';
 import { containerStatus, type StatusInput } from './container-status.ts';
 import { type PodPhase, podPhase } from './phase.ts';

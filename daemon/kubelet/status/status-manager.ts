@@ -168,8 +168,11 @@ export class StatusManager {
     ).unref();
   }
 
-  /** The pod has an object now, or another than before. */
-  renew(uid: string): void {
+  /**
+   * A static pod's status is stored on its mirror pod. A new or recreated
+   * mirror pod lacks that status, so it is written again.
+   */
+  onMirrorPodChanged(uid: string): void {
     const entry = this.#entries.get(uid);
     const object = entry === undefined ? undefined : this.#objectOf(entry.pod);
     if (entry === undefined || object?.metadata.uid === entry.object) return;

@@ -1,6 +1,6 @@
 // Predicts whether a node can take a volume and its pods. The scheduler sees the replacement pods only after the old
 // ones were stopped, which is too late to refuse a move.
-import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { collide, hostPortsOf } from '../../apimachinery/host-ports.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
@@ -13,7 +13,7 @@ import { runsVolumeJobs } from './operation.ts';
 
 export function whyNodeTakesNoPart(node: Node): string | undefined {
   const { name } = node.metadata;
-  if (!isConditionTrue(node.status?.conditions, 'Ready')) return `node ${name} is not Ready`;
+  if (!isNodeReady(node)) return `node ${name} is not Ready`;
   return runsVolumeJobs(node) ? undefined : `the balsad of node ${name} is too old for this: upgrade it`;
 }
 

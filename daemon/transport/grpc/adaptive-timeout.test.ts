@@ -4,26 +4,26 @@ import t from 'tap';
 import { AdaptiveTimeout, unlessAnswered } from './adaptive-timeout.ts';
 
 t.test('a side that answers soon is given up soon', async (t) => {
-  const timeoutMs = new AdaptiveTimeout();
-  for (let i = 0; i < 100; i++) timeoutMs.answered(1);
-  t.equal(timeoutMs.ms, 4000);
+  const timeout = new AdaptiveTimeout();
+  for (let i = 0; i < 100; i++) timeout.answered(1);
+  t.equal(timeout.ms, 4000);
 });
 
 t.test('a slow side is waited for ever longer until it answers, and then as long as it takes', async (t) => {
-  const timeoutMs = new AdaptiveTimeout();
+  const timeout = new AdaptiveTimeout();
   const slowHandshake = 30_000;
   let tries = 0;
-  while (timeoutMs.ms < slowHandshake && tries < 100) {
-    timeoutMs.exhausted();
+  while (timeout.ms < slowHandshake && tries < 100) {
+    timeout.exhausted();
     tries++;
   }
   t.ok(tries < 5, 'a few tries are enough');
-  timeoutMs.answered(slowHandshake);
-  t.ok(timeoutMs.ms > slowHandshake);
-  for (let i = 0; i < 300; i++) timeoutMs.answered(1);
-  t.equal(timeoutMs.ms, 4000, 'it is forgotten in time');
-  for (let i = 0; i < 100; i++) timeoutMs.exhausted();
-  t.ok(timeoutMs.ms <= 120_000, 'there is a limit');
+  timeout.answered(slowHandshake);
+  t.ok(timeout.ms > slowHandshake);
+  for (let i = 0; i < 300; i++) timeout.answered(1);
+  t.equal(timeout.ms, 4000, 'it is forgotten in time');
+  for (let i = 0; i < 100; i++) timeout.exhausted();
+  t.ok(timeout.ms <= 120_000, 'there is a limit');
 });
 
 t.test('what has come while this process stood still is not late', async (t) => {

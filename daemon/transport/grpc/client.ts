@@ -64,7 +64,7 @@ export class GrpcSession {
   readonly #address: { readonly host: string; readonly port: number };
   /** The encoded headers of each method's last call. */
   readonly #blocks = new Map<string, { readonly timeoutMs: number; readonly block: Buffer }>();
-  readonly #timeoutMs = new AdaptiveTimeout();
+  readonly #pingTimeout = new AdaptiveTimeout();
   /** The current connection, and retired ones that still have calls. */
   readonly #open = new Set<Http2Connection>();
   #connection: Http2Connection | undefined;
@@ -206,14 +206,14 @@ export class GrpcSession {
   /** Breaks a connection whose other side has gone without a word. */
   #ping(connection: Http2Connection): void {
     const sent = performance.now();
-    const answered = unlessAnswered(this.#timeoutMs.ms, () => {
+    const answered = unlessAnswered(this.#pingTimeout.ms, () => {
       if (connection.closed) return;
-      this.#timeoutMs.exhausted();
+      this.#pingTimeout.exhausted();
       connection.socket.destroy(new Error('no answer to a ping'));
     });
     connection.ping(() => {
       answered();
-      this.#timeoutMs.answered(performance.now() - sent);
+      this.#pingTimeout.answered(performance.now() - sent);
     });
   }
 

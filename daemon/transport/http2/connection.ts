@@ -352,7 +352,10 @@ export class Http2Connection {
     else this.reopen(stream);
   }
 
-  /** Counts so many more bytes; resets the stream when they, or its end, may not come. */
+  /**
+   * Counts received bytes against the stream's content-length. Resets the stream and returns false
+   * if the peer has already ended it, or if the body is longer or shorter than announced.
+   */
   #accepts(stream: Http2Stream, bytes: number, ends: boolean): boolean {
     if (stream.remoteEnded) {
       this.reset(stream, errorCode.streamClosed, 'a stream goes on after its end');

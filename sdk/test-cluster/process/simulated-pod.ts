@@ -1,5 +1,5 @@
+import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import type { Container, Pod, Probe, Volume } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { isSidecar } from '../../../daemon/kubelet/pods/restart-policy.ts';
 import { checkPodSimulation, type PodSimulation, simulateAnnotation } from '../simulations.ts';
 import { readSimulation } from './annotation.ts';
 

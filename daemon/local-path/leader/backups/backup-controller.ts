@@ -1,7 +1,7 @@
 // The scheduled backups of --backup-config. A backup run opens the repository, backs up each volume, saves the
 // cluster's snapshot, and prunes.
 
-import { isConditionTrue } from '../../../apimachinery/conditions.ts';
+import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
@@ -35,8 +35,7 @@ export interface BackupControllerOptions {
   readonly logger: Logger;
 }
 
-const readinessOf = (node: Node): string =>
-  `${isConditionTrue(node.status?.conditions, 'Ready')} ${runsVolumeJobs(node)}`;
+const readinessOf = (node: Node): string => `${isNodeReady(node)} ${runsVolumeJobs(node)}`;
 
 /** Runs the scheduled backups, on the leader. */
 export class BackupController {

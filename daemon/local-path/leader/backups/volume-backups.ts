@@ -1,6 +1,6 @@
 // Requests each volume's backup in a backup run, and tracks the results.
 import { isApiError } from '../../../apimachinery/api-error.ts';
-import { isConditionTrue } from '../../../apimachinery/conditions.ts';
+import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
@@ -269,7 +269,7 @@ export class VolumeBackups {
   #obstacleTo({ volume, node: name }: Covered): string | undefined {
     const node = this.#options.nodes.get(name);
     if (node === undefined) return `node ${name} is gone: restore the volume on another, or delete the claim`;
-    if (!isConditionTrue(node.status?.conditions, 'Ready')) return `node ${name} is not Ready`;
+    if (!isNodeReady(node)) return `node ${name} is not Ready`;
     if (!runsVolumeJobs(node)) return `the balsad of node ${name} is too old for backups: upgrade it`;
     return isMissing(volume) ? `the volume is missing on node ${name}: see balsactl status` : undefined;
   }

@@ -1,6 +1,6 @@
 import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { podsUsing, whyPodStays } from '../../../apimachinery/claim-users.ts';
-import { isConditionTrue } from '../../../apimachinery/conditions.ts';
+import { isNodeReady, isPodReady } from '../../../apimachinery/conditions.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
@@ -41,7 +41,7 @@ async function evict(client: ApiClient, { metadata }: Pod, how: 'Evict' | 'Delet
 async function isSourceGivenUp({ client, operation: { type, source, target } }: StepContext): Promise<boolean> {
   if (!['Restore', 'Adopt'].includes(type) || source.node === target.node) return false;
   const node = await unlessNotFound(client.get(nodes, { name: source.node }));
-  return !isConditionTrue(node?.status?.conditions, 'Ready');
+  return !isNodeReady(node);
 }
 
 /** Stops the pods that use the volume. Their replacements stay Pending for as long as the operation blocks the volume. */
@@ -61,7 +61,7 @@ export async function stopPods(context: StepContext): Promise<undefined> {
     for (const pod of users) {
       // A restore deletes a pod that is not Ready instead of evicting it. A disruption budget would refuse to evict the
       // pods of a broken application, which is just when a restore is needed.
-      const isBroken = operation.type === 'Restore' && !isConditionTrue(pod.status?.conditions, 'Ready');
+      const isBroken = operation.type === 'Restore' && !isPodReady(pod);
       await evict(client, pod, isGivenUp ? 'DeleteAtOnce' : isBroken ? 'Delete' : 'Evict');
     }
     await report({ waitingFor: `pod ${users[0]?.metadata.name} to stop` });

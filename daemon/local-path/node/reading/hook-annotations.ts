@@ -1,7 +1,7 @@
 // Velero's annotations for backup hooks, as its internal/hook and pkg/podexec read them.
 import { parseDuration } from '../../../apimachinery/duration.ts';
+import { isSidecar } from '../../../apimachinery/host-ports.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
-import { isSidecar } from '../../../kubelet/pods/restart-policy.ts';
 
 export type HookPhase = 'pre' | 'post';
 

@@ -76,7 +76,7 @@ const schemas: Readonly<Record<string, object>> = {
   },
 };
 
-function schemaNameOf(kind: string, openAPIV3Schema: object): object {
+function schemaNamed(kind: string, openAPIV3Schema: object): object {
   const plural = `${kind.toLowerCase()}s`;
   const scale = { specReplicasPath: '.spec.count', statusReplicasPath: '.status.count' };
   const more = kind === 'Rich' && {
@@ -116,7 +116,7 @@ export const publication: Survey = async () => ({
     for (const [kind, schema] of Object.entries(schemas)) {
       const made = await admin.post(
         '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
-        schemaNameOf(kind, schema),
+        schemaNamed(kind, schema),
       );
       see(kind, made.body.message);
     }
