@@ -1,0 +1,256 @@
+import type { Option, Options } from './options.ts';
+import {
+  count,
+  dist,
+  flag,
+  hold,
+  keepGoing,
+  list,
+  minutes,
+  only,
+  out,
+  path,
+  positive,
+  seed,
+  seeds,
+  text,
+} from './options.ts';
+
+export interface Rig {
+  readonly name: string;
+  readonly summary: string;
+  /** Its program, by default `<name>/rig.ts`. `--help` prints the comment at the head of this file. */
+  readonly file: string;
+  /** Folders of test/integration/. */
+  readonly subjects: readonly string[];
+  /** The arguments of each of its jobs in the full run. None may rewrite a recording. */
+  readonly fullRun: readonly (readonly string[])[];
+  /** Programs that must be on the PATH, and that the project does not install. */
+  readonly needs?: readonly string[];
+  readonly options: Options;
+  /** The form of the arguments that are not options. */
+  readonly words?: string;
+  readonly isRootless?: boolean;
+}
+
+const activities = list('only these activities');
+const series = { seed, seeds, minutes: minutes(0) };
+const trace = flag('print every event');
+const simulation = { ...series, 'keep-going': keepGoing, trace, variant: text('a broken variant, which should fail') };
+const goClient = { subjects: ['api'], fullRun: [[]], needs: ['go'], isRootless: true };
+const recorder = { subjects: [], fullRun: [] };
+const otherRuntime = {
+  file: 'runtimes/rig.ts',
+  subjects: ['kubelet'],
+  fullRun: [[]],
+  words: '[<pattern of parts> [<pattern of pods or nodes>]]',
+  options: { record: flag('record the real kubelet again'), systemd: flag('in a machine with systemd and cgroup v2') },
+};
+
+const rows = {
+  ageing: {
+    summary: 'leaks, in rounds of all that users create and delete',
+    subjects: ['daemon'],
+    fullRun: [['--minutes=20']],
+    options: { seed, minutes: minutes(5), dist, out: out('ageing'), activities },
+  },
+  backups: {
+    summary: 'backups of a busy PostgreSQL and SQLite',
+    subjects: ['storage'],
+    fullRun: [[]],
+    options: { dist, backups: positive('on each file system', 20), 'file-systems': list('of ext4, xfs and btrfs') },
+  },
+  chaos: {
+    summary: 'servers that are restarted, killed, partitioned or frozen under load',
+    subjects: ['cluster', 'store'],
+    fullRun: [['--servers=3'], ['--servers=5']],
+    options: { seed, minutes: minutes(5), servers: text('3 or 5', '3'), faults: list('only these faults') },
+  },
+  'client-go': { ...goClient, summary: 'the official Go client', words: '[<check>...]', options: {} },
+  'client-go-objects': {
+    ...goClient,
+    summary: "the Go client's random objects, as JSON and protobuf",
+    file: 'client-go/random.ts',
+    options: { seed, objects: positive('of each kind', 5) },
+  },
+  'control-plane': {
+    summary: 'a simulation of the API server, scheduler and controllers',
+    file: 'simulation/control-plane/rig.ts',
+    subjects: ['api', 'conformance'],
+    fullRun: [['--seeds=100', '--keep-going']],
+    isRootless: true,
+    options: { ...simulation, workload: text('only this workload') },
+  },
+  crio: { ...otherRuntime, summary: 'the kubelet on CRI-O', needs: ['crio', 'pinns', 'conmon', 'skopeo'] },
+  damage: {
+    summary: "each entry of a node's data directory, damaged in each way",
+    subjects: ['daemon', 'store'],
+    fullRun: ['server', 'one-of-three', 'agent', 'single-node'].map((layout) => [`--layouts=${layout}`]),
+    options: {
+      ...{ seed, dist, only, out: out('damage') },
+      layouts: list('the damaged node: server, one-of-three, agent or single-node'),
+      timeout: positive('seconds for the node to recover', 60),
+      'without-rotation': flag('do not rotate the keys first, which gives their files older copies'),
+    },
+  },
+  debian: {
+    summary: 'the Debian package and the Vagrantfile on booted machines',
+    subjects: ['installation'],
+    fullRun: [[]],
+    needs: ['vagrant'],
+    options: { hold, nodes: positive('how many', 2), shell: flag('only start the cluster, and keep it') },
+  },
+  differential: {
+    summary: "Balsa and Kubernetes' own programs on the same input",
+    subjects: ['api', 'conformance', 'kubelet', 'network'],
+    fullRun: ['api', 'node', 'node-volumes', 'node-cgroup2', 'proxy'].map((part) => [part, '--no-recording']),
+    words: '[<part> [<pattern>]]',
+    options: { seed, 'no-recording': flag('leave the recordings that CI replays as they are') },
+  },
+  dns: {
+    summary: 'real DNS clients through the responder and from BIND',
+    file: 'differential/dns/rig.ts',
+    subjects: ['network'],
+    fullRun: [[]],
+    options: { only },
+  },
+  docker: { ...otherRuntime, summary: 'the kubelet on Docker', needs: ['dockerd', 'docker', 'cri-dockerd', 'skopeo'] },
+  e2e: {
+    summary: "Kubernetes' own e2e suite",
+    subjects: ['conformance'],
+    fullRun: [['conformance'], ['default']],
+    needs: ['e2e.test', 'ginkgo', 'kubectl'],
+    words: '<part>',
+    options: {
+      out: out('e2e'),
+      mirror: text("the URL of a mirror of Kubernetes' registry"),
+      focus: text('a pattern of the tests to run'),
+      skip: text('a pattern of the tests to leave out'),
+      procs: positive('tests at once', 8),
+      timeout: text('for the whole suite', '6h'),
+      build: path("a dist directory, an archive or a package, as the part's hosts need"),
+    },
+  },
+  fuzz: {
+    summary: 'the parsers that read the network, under libFuzzer',
+    subjects: ['api', 'ingress', 'trust'],
+    fullRun: [['--minutes=2']],
+    isRootless: true,
+    words: '[<target>...]',
+    options: { seed, minutes: minutes(10) },
+  },
+  heartbeats: {
+    summary: 'the size of a server after a month of heartbeats',
+    file: 'chaos/heartbeats.ts',
+    subjects: ['store'],
+    fullRun: [[]],
+    options: { days: positive("of one node's heartbeats", 30), nodes: positive('that share them', 8) },
+  },
+  isolation: {
+    summary: 'the trust model, against tenants and a stolen agent',
+    subjects: ['trust'],
+    fullRun: [['--minutes=20']],
+    options: { seed, minutes: minutes(5), dist, out: out('isolation'), activities, round: positive('the first', 1) },
+  },
+  migration: {
+    summary: 'the move of an application from k3s, with kills of the import',
+    subjects: ['balsactl'],
+    fullRun: [[]],
+    options: {
+      ...{ seed, dist, out: out('migration') },
+      to: list('the machine: same or another'),
+      kills: count('of the import', 3),
+      megabytes: count('of data', 20),
+      'data-dir': text("k3s's directory"),
+    },
+  },
+  'migration-edits': {
+    summary: 'the move of a control plane with edited defaults',
+    file: 'migration/edits/rig.ts',
+    subjects: ['balsactl'],
+    fullRun: [['--seeds=5']],
+    options: { ...series, dist, out: out('migration'), edits: count('for each seed', 40) },
+  },
+  'migration-hosts': {
+    summary: 'the move of five hosts from k3s, by the guide',
+    file: 'migration/hosts/rig.ts',
+    subjects: ['balsactl', 'installation'],
+    fullRun: [[]],
+    options: {
+      ...{ seed, hold, out: out('migration') },
+      archive: path('the result of npm run archive (default: a new one)'),
+      edits: count("of the source's defaults", 20),
+      'kube-vip': flag("a DaemonSet holds the API's address instead of HAProxy"),
+      nodes: path('move your own nodes, without the application, the edits and the way back'),
+    },
+  },
+  mistakes: {
+    summary: 'balsactl why, on generated mistakes',
+    subjects: ['balsactl'],
+    fullRun: [[]],
+    options: {
+      ...{ seed, dist, only, hold, out: out('mistakes') },
+      mistakes: positive('how many', 100),
+      replay: list('the numbers of the mistakes to make again'),
+      runtime: text('crun or runc'),
+      settle: positive('seconds until the cause must be named', 60),
+      jobs: positive('mistakes at once', 24),
+      balsactl: list('the files of the builds to score'),
+    },
+  },
+  operations: {
+    summary: 'joins, removals, restores and upgrades in any order',
+    file: 'chaos/operations/rig.ts',
+    subjects: ['cluster', 'installation'],
+    fullRun: [['--seeds=6']],
+    options: { ...series, dist, out: out('operations'), steps: text('how many, or their list', '8') },
+  },
+  'power-cuts': {
+    summary: 'power cuts during and after each operation of a node',
+    subjects: ['daemon', 'kubelet', 'store'],
+    fullRun: [['--cuts=100', '--keep-going']],
+    options: {
+      ...{ seed, 'keep-going': keepGoing, out: out('power-cuts') },
+      cuts: positive('in all, over consecutive seeds (default: those of one seed)'),
+      within: count('cuts during each operation', 2),
+      operations: list('only these operations'),
+    },
+  },
+  raft: {
+    summary: 'a simulation of Raft',
+    file: 'simulation/simulate.ts',
+    subjects: ['cluster', 'store'],
+    fullRun: [['--seeds=20000']],
+    isRootless: true,
+    options: simulation,
+  },
+  'released-commands': {
+    ...recorder,
+    summary: "records the flags and output of each release's balsactl",
+    file: 'released-commands/record.ts',
+    words: '[<version>...]',
+    options: { 'new-lines': flag('keep the recorded results, and stop after the last line that has none') },
+  },
+  'released-data': {
+    ...recorder,
+    summary: "records a release's data directories and snapshot",
+    file: 'released-data/record.ts',
+    words: '<version>',
+    options: {},
+  },
+  volumes: {
+    summary: 'faults in each step of a volume operation, under PostgreSQL',
+    subjects: ['storage'],
+    fullRun: [['--seeds=4']],
+    options: { ...series, dist, only, out: out('volumes'), trials: list('these trials, as the log names them') },
+  },
+} satisfies Record<string, Omit<Rig, 'name' | 'file'> & { file?: string }>;
+
+export const rigs: readonly Rig[] = Object.entries(rows).map(([name, row]) => ({
+  name,
+  file: `${name}/rig.ts`,
+  ...row,
+}));
+
+type Values<Declared> = { [Name in keyof Declared]: Declared[Name] extends Option<infer Value> ? Value : never };
+export type RigOptions = { [Name in keyof typeof rows]: Values<(typeof rows)[Name]['options']> & { words: string[] } };
