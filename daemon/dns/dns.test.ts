@@ -59,8 +59,8 @@ t.test('the responder goes on without balsad or without a server, and is adopted
   await cutOff.synced;
   t.equal(await addressOf(dns, 'web'), '10.96.0.20');
   await (await dns.start()).synced;
-  t.same([await addressOf(dns, 'web'), await addressOf(dns, 'new')], ['NXDOMAIN', '10.96.0.21']);
-  t.same(pidsOf(dns), pids);
+  t.strictSame([await addressOf(dns, 'web'), await addressOf(dns, 'new')], ['NXDOMAIN', '10.96.0.21']);
+  t.strictSame(pidsOf(dns), pids);
   await dns.client.delete(services, { namespace: 'default', name: 'new' });
   await soon('a change is served', async () => (await addressOf(dns, 'new')) === 'NXDOMAIN');
 });
@@ -83,7 +83,7 @@ t.test('another version takes the sockets over, and no query is lost', async (t)
   await soon('the old one has ended', () => !pidsOf(dns).includes(old));
   isDone = true;
   await Promise.all(clients);
-  t.same([...answers], ['10.96.0.20']);
+  t.strictSame([...answers], ['10.96.0.20']);
   const [now] = pidsOf(dns);
   await dns.dns.stop();
 
@@ -97,7 +97,7 @@ t.test('another version takes the sockets over, and no query is lost', async (t)
   });
   t.match(await soon('the failure is reported', () => broken.problem()), /did not start: it ended with exit code 1/);
   await broken.stop();
-  t.same(pidsOf(dns), [now], 'a version that cannot start leaves the last one serving');
+  t.strictSame(pidsOf(dns), [now], 'a version that cannot start leaves the last one serving');
   t.equal(await addressOf(dns, 'web'), '10.96.0.20');
 });
 
@@ -156,7 +156,7 @@ t.test('many scrapes at once do not fill the control socket', async (t) => {
   const scrapes = Promise.allSettled(Array.from({ length: 500 }, () => dns.dns.metrics()));
   await delay(0);
   process.kill(pid, 'SIGCONT');
-  t.same([...new Set((await scrapes).map(({ status }) => status))], ['fulfilled']);
+  t.strictSame([...new Set((await scrapes).map(({ status }) => status))], ['fulfilled']);
 });
 
 t.test('the responder is not root, and under root sees only the zone', async (t) => {
@@ -164,7 +164,7 @@ t.test('the responder is not root, and under root sees only the zone', async (t)
   const [pid] = pidsOf(dns);
   t.match(readFileSync(`/proc/${pid}/status`, 'utf8'), /^Uid:(\t[1-9]\d*){4}$.*^CapEff:\t0+$.*^NoNewPrivs:\t1$/ms);
   t.equal(readlinkSync(`/proc/${pid}/root`), process.getuid() === 0 ? join(dnsDirectory(dns.runDir), 'zone') : '/');
-  t.same(readdirSync(`/proc/${pid}/cwd`).sort(), ['@', '@ptr-20', '@upstreams', 'default', 'web.default']);
+  t.strictSame(readdirSync(`/proc/${pid}/cwd`).sort(), ['@', '@ptr-20', '@upstreams', 'default', 'web.default']);
 });
 
 t.test('after any changes, the files are those that a full write makes', async (t) => {

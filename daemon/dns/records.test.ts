@@ -73,66 +73,75 @@ function brief(answer: Answer): string {
 }
 
 t.test('services with a cluster IP', async (t) => {
-  t.same(await ask('web.default.svc.cluster.local', 'A'), ['A 10.96.0.20']);
-  t.same(await ask('web.default.svc.cluster.local', 'AAAA'), ['AAAA fd00::20']);
-  t.same(await ask('four.default.svc.cluster.local', 'AAAA'), 'NODATA');
-  t.same(await ask('four.default.svc.cluster.local', 'MX'), 'NODATA');
-  t.same(await ask('none.default.svc.cluster.local', 'A'), 'NXDOMAIN');
-  t.same(await ask('web.other.svc.cluster.local', 'A'), 'NXDOMAIN');
-  t.same(await ask('x.web.default.svc.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('web.default.svc.cluster.local', 'A'), ['A 10.96.0.20']);
+  t.strictSame(await ask('web.default.svc.cluster.local', 'AAAA'), ['AAAA fd00::20']);
+  t.strictSame(await ask('four.default.svc.cluster.local', 'AAAA'), 'NODATA');
+  t.strictSame(await ask('four.default.svc.cluster.local', 'MX'), 'NODATA');
+  t.strictSame(await ask('none.default.svc.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('web.other.svc.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('x.web.default.svc.cluster.local', 'A'), 'NXDOMAIN');
 });
 
 t.test('headless services: ready endpoints, by host name or address', async (t) => {
-  t.same(await ask('db.default.svc.cluster.local', 'A'), ['A 10.244.0.5', 'A 10.244.0.6']);
-  t.same(await ask('db-0.db.default.svc.cluster.local', 'A'), ['A 10.244.0.5']);
-  t.same(await ask('10-244-0-6.db.default.svc.cluster.local', 'A'), ['A 10.244.0.6']);
-  t.same(await ask('db-2.db.default.svc.cluster.local', 'A'), 'NXDOMAIN', 'not ready');
-  t.same(await ask('empty.default.svc.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('db.default.svc.cluster.local', 'A'), ['A 10.244.0.5', 'A 10.244.0.6']);
+  t.strictSame(await ask('db-0.db.default.svc.cluster.local', 'A'), ['A 10.244.0.5']);
+  t.strictSame(await ask('10-244-0-6.db.default.svc.cluster.local', 'A'), ['A 10.244.0.6']);
+  t.strictSame(await ask('db-2.db.default.svc.cluster.local', 'A'), 'NXDOMAIN', 'not ready');
+  t.strictSame(await ask('empty.default.svc.cluster.local', 'A'), 'NXDOMAIN');
 });
 
 t.test('SRV records of named ports', async (t) => {
-  t.same(await ask('_http._tcp.web.default.svc.cluster.local', 'SRV'), ['SRV 0 100 80 web.default.svc.cluster.local']);
-  t.same(await ask('_http._udp.web.default.svc.cluster.local', 'SRV'), 'NXDOMAIN');
-  t.same(await ask('_http._tcp.web.default.svc.cluster.local', 'A'), 'NODATA');
-  t.same(await ask('_sql._tcp.db.default.svc.cluster.local', 'SRV'), [
+  t.strictSame(await ask('_http._tcp.web.default.svc.cluster.local', 'SRV'), [
+    'SRV 0 100 80 web.default.svc.cluster.local',
+  ]);
+  t.strictSame(await ask('_http._udp.web.default.svc.cluster.local', 'SRV'), 'NXDOMAIN');
+  t.strictSame(await ask('_http._tcp.web.default.svc.cluster.local', 'A'), 'NODATA');
+  t.strictSame(await ask('_sql._tcp.db.default.svc.cluster.local', 'SRV'), [
     'SRV 0 50 5432 db-0.db.default.svc.cluster.local',
     'SRV 0 50 5432 10-244-0-6.db.default.svc.cluster.local',
   ]);
-  t.same((await dns.ask('_sql._tcp.db.default.svc.cluster.local', 'SRV')).additionals.map(brief), [
+  t.strictSame((await dns.ask('_sql._tcp.db.default.svc.cluster.local', 'SRV')).additionals.map(brief), [
     'A 10.244.0.5',
     'A 10.244.0.6',
   ]);
 });
 
 t.test('pods by address', async (t) => {
-  t.same(await ask('10-244-0-5.default.pod.cluster.local', 'A'), ['A 10.244.0.5']);
-  t.same(await ask('fd00--5.default.pod.cluster.local', 'AAAA'), ['AAAA fd00::5']);
-  t.same(await ask('10-244-0-5.default.pod.cluster.local', 'AAAA'), 'NODATA');
-  t.same(await ask('10-244-0-5.other.pod.cluster.local', 'A'), 'NXDOMAIN');
-  t.same(await ask('nonsense.default.pod.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('10-244-0-5.default.pod.cluster.local', 'A'), ['A 10.244.0.5']);
+  t.strictSame(await ask('fd00--5.default.pod.cluster.local', 'AAAA'), ['AAAA fd00::5']);
+  t.strictSame(await ask('10-244-0-5.default.pod.cluster.local', 'AAAA'), 'NODATA');
+  t.strictSame(await ask('10-244-0-5.other.pod.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('nonsense.default.pod.cluster.local', 'A'), 'NXDOMAIN');
 });
 
 t.test('external names', async (t) => {
   const unresolved = await dns.ask('alias.default.svc.cluster.local');
-  t.same([unresolved.rcode, ...inOrder(unresolved.answers)], ['SERVFAIL', 'CNAME www.example.com'], 'no upstream');
-  t.same(await ask('inner.default.svc.cluster.local', 'A'), ['CNAME web.default.svc.cluster.local', 'A 10.96.0.20']);
+  t.strictSame(
+    [unresolved.rcode, ...inOrder(unresolved.answers)],
+    ['SERVFAIL', 'CNAME www.example.com'],
+    'no upstream',
+  );
+  t.strictSame(await ask('inner.default.svc.cluster.local', 'A'), [
+    'CNAME web.default.svc.cluster.local',
+    'A 10.96.0.20',
+  ]);
   t.equal((await dns.ask('inner.default.svc.cluster.local')).answers[1].name, 'web.default.svc.cluster.local');
-  t.same(await ask('alias.default.svc.cluster.local', 'CNAME'), ['CNAME www.example.com']);
-  t.same(await ask('inner.default.svc.cluster.local', 'CNAME'), ['CNAME web.default.svc.cluster.local']);
+  t.strictSame(await ask('alias.default.svc.cluster.local', 'CNAME'), ['CNAME www.example.com']);
+  t.strictSame(await ask('inner.default.svc.cluster.local', 'CNAME'), ['CNAME web.default.svc.cluster.local']);
   t.ok((await ask('loop-a.default.svc.cluster.local', 'A')).length <= 3, 'a loop of aliases ends');
-  t.same(await ask('too-long.default.svc.cluster.local', 'A'), 'NXDOMAIN', 'and harms no other name');
+  t.strictSame(await ask('too-long.default.svc.cluster.local', 'A'), 'NXDOMAIN', 'and harms no other name');
 });
 
 t.test('a label never names another file', async (t) => {
   for (const name of ['@.svc.cluster.local', 'x./.svc.cluster.local', '@upstreams.pod.cluster.local'])
-    t.same(await ask(name, 'A'), 'NXDOMAIN', name);
+    t.strictSame(await ask(name, 'A'), 'NXDOMAIN', name);
 });
 
 t.test('reverse names', async (t) => {
-  t.same(await ask('20.0.96.10.in-addr.arpa', 'PTR'), ['PTR web.default.svc.cluster.local']);
-  t.same(await ask('5.0.244.10.in-addr.arpa', 'PTR'), ['PTR db-0.db.default.svc.cluster.local']);
+  t.strictSame(await ask('20.0.96.10.in-addr.arpa', 'PTR'), ['PTR web.default.svc.cluster.local']);
+  t.strictSame(await ask('5.0.244.10.in-addr.arpa', 'PTR'), ['PTR db-0.db.default.svc.cluster.local']);
   const six = '0.2.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f.ip6.arpa';
-  t.same(await ask(six, 'PTR'), ['PTR web.default.svc.cluster.local']);
+  t.strictSame(await ask(six, 'PTR'), ['PTR web.default.svc.cluster.local']);
   t.equal(reverseNameOf('1.2.3.4').name, '4.3.2.1.in-addr.arpa');
   t.equal(reverseNameOf('::1').name, `1${'.0'.repeat(31)}.ip6.arpa`);
   for (const name of ['276.0.96.10.in-addr.arpa', '20.0.96.in-addr.arpa'])
@@ -142,13 +151,13 @@ t.test('reverse names', async (t) => {
 
 t.test('the zone itself', async (t) => {
   t.match(await ask('cluster.local', 'SOA'), ['SOA [object Object]']);
-  t.same(await ask('cluster.local', 'NS'), ['NS ns.dns.cluster.local']);
-  t.same(await ask('ns.dns.cluster.local', 'A'), [`A ${dns.listen.host}`]);
-  t.same(await ask('dns-version.cluster.local', 'TXT'), ['TXT 1.1.0']);
+  t.strictSame(await ask('cluster.local', 'NS'), ['NS ns.dns.cluster.local']);
+  t.strictSame(await ask('ns.dns.cluster.local', 'A'), [`A ${dns.listen.host}`]);
+  t.strictSame(await ask('dns-version.cluster.local', 'TXT'), ['TXT 1.1.0']);
   for (const name of ['cluster.local', 'svc.cluster.local', 'pod.cluster.local', 'default.svc.cluster.local']) {
-    t.same(await ask(name, 'A'), 'NODATA', name);
+    t.strictSame(await ask(name, 'A'), 'NODATA', name);
   }
-  t.same(await ask('nonsense.cluster.local', 'A'), 'NXDOMAIN');
+  t.strictSame(await ask('nonsense.cluster.local', 'A'), 'NXDOMAIN');
   t.equal(await ask('example.com', 'A'), undefined);
   t.equal(await ask('notcluster.local', 'A'), undefined);
 });

@@ -189,12 +189,12 @@ t.test('a client gets nothing that was meant for another, nor the same first add
   const firsts = new Set();
   for (let count = 0; count < 20; count++) firsts.add((await ask(0)).answers[0].data);
   t.ok(firsts.size > 1);
-  t.same(
+  t.strictSame(
     received.map(({ additionals }) => additionals[0].options),
     [[], [], []],
   );
   for (const _ of [1, 2]) await ask(0, { type: 'TSIG', name: 'key', data: Buffer.alloc(20) });
-  t.same(
+  t.strictSame(
     received.slice(3).map(({ additionals }) => additionals[1].type),
     ['TSIG', 'TSIG'],
     'signed queries are relayed, each time',

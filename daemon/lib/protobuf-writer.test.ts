@@ -5,7 +5,7 @@ t.test('a message holds nothing of another', async (t) => {
   const hello = () => Buffer.from(writeMessage((writer) => writer.string('hello'))).toString('latin1');
   const first = writeMessage((writer) => writer.uint32(1).uint32(2));
   t.equal(hello(), '\x05hello');
-  t.same([...first], [1, 2], 'what was written before stays as it was');
+  t.strictSame([...first], [1, 2], 'what was written before stays as it was');
   t.throws(
     () =>
       writeMessage((writer) => {

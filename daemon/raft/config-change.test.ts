@@ -44,7 +44,7 @@ t.test('simple changes', async (t) => {
 
 t.test('a joint change keeps both majorities until it is left', async (t) => {
   const tracker = trackerOf([1, 2, 3]);
-  t.same(apply(tracker, 'joint', 'r1 l2 v4'), {
+  t.strictSame(apply(tracker, 'joint', 'r1 l2 v4'), {
     voters: [3, 4],
     votersOutgoing: [1, 2, 3],
     learners: [],
@@ -54,7 +54,7 @@ t.test('a joint change keeps both majorities until it is left', async (t) => {
   t.ok(tracker.progress.has(1), 'whom the outgoing majority needs is still followed');
   t.throws(() => apply(tracker, 'joint', 'v5'), ConfigChangeError);
   t.throws(() => apply(tracker, 'simple', 'v5'), ConfigChangeError);
-  t.same(apply(tracker, 'leave'), {
+  t.strictSame(apply(tracker, 'leave'), {
     voters: [3, 4],
     votersOutgoing: [],
     learners: [2],
@@ -109,7 +109,7 @@ t.test('an update of what is recorded changes nobody’s vote, and brings nobody
   for (const id of [1, 3]) {
     const { membership, progress } = update(id);
     tracker.adopt(membership, progress);
-    t.same(tracker.configState(), before);
+    t.strictSame(tracker.configState(), before);
   }
   t.throws(() => update(4), ConfigChangeError);
 });

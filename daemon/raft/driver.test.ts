@@ -98,13 +98,13 @@ t.test('a single member leads at once, and a busy one writes its proposals toget
   for (let count = 0; count < 100; count++) driver.propose([Buffer.from(`${count}`)]);
   while (disk.applied.length < 102) await once(events, 'applied');
   t.ok(disk.writes - before <= 3, `${disk.writes - before} writes for 100 proposals`);
-  t.same(
+  t.strictSame(
     disk.applied.slice(2).map((entry) => Buffer.from(entry.data).toString()),
     Array.from({ length: 100 }, (_, count) => `${count}`),
   );
   const readable = once(events, 'readable');
   driver.read([7, 8]);
-  t.same(await readable, [[7, 8]]);
+  t.strictSame(await readable, [[7, 8]]);
   await driver.stop();
 });
 
@@ -215,15 +215,15 @@ t.test('proposals wait while the leader is silent, and go to it when it is heard
   await settled();
   driver.propose([Buffer.from('at once')]);
   await settled();
-  t.same(forwarded, ['at once']);
+  t.strictSame(forwarded, ['at once']);
 
   passed += 200_000;
   driver.propose([Buffer.from('later')]);
   await settled();
-  t.same(forwarded, ['at once']);
+  t.strictSame(forwarded, ['at once']);
   hear();
   await settled();
-  t.same(forwarded, ['at once', 'later']);
+  t.strictSame(forwarded, ['at once', 'later']);
 });
 
 t.test('after an election, only the proposals that the new leader lacks are repeated', async (t) => {
@@ -239,10 +239,10 @@ t.test('after an election, only the proposals that the new leader lacks are repe
   ] as const;
   driver.receive([message({ type: 'append', from: 3, to: 1, term: 3, index: 3, logTerm: 1, entries, commit: 3 })]);
   await settled();
-  t.same(forwarded, [], 'not before the new leader has committed an entry');
+  t.strictSame(forwarded, [], 'not before the new leader has committed an entry');
   driver.receive([message({ type: 'commit', from: 3, to: 1, term: 3, commit: 5 })]);
   await settled();
-  t.same(forwarded, ['2']);
+  t.strictSame(forwarded, ['2']);
 });
 
 t.test('a proposal that a snapshot may hold is not repeated', async (t) => {
@@ -258,7 +258,7 @@ t.test('a proposal that a snapshot may hold is not repeated', async (t) => {
   driver.receive([message({ type: 'append', from: 3, to: 1, term: 3, index: 9, logTerm: 2, entries, commit: 10 })]);
   await settled();
   t.equal(driver.node.raft.log.applied, 10);
-  t.same(forwarded, ['1']);
+  t.strictSame(forwarded, ['1']);
 });
 
 t.test('a restarted member cannot take the answer to an earlier read for that to a new one', async (t) => {

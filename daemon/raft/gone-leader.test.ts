@@ -31,7 +31,7 @@ t.test('who sees its leader end stands for election soon, and votes', async (t) 
   const question = message({ type: 'preVote', from: 3, to: 1, term: 2 });
   const answers = () => node.raft.outboxAfterSync.filter(({ type }) => type === 'preVoteResponse');
   node.step(question);
-  t.same(answers(), [], 'while it hears its leader it does not listen');
+  t.strictSame(answers(), [], 'while it hears its leader it does not listen');
   node.reportGone(3);
   t.equal(node.raft.leader, 2, 'another one has ended');
   node.reportGone(2);
@@ -72,7 +72,7 @@ t.test('a vote that splits after the end of the leader is repeated soon, a few t
   node.reportGone(2);
   tickUntilElection(node);
   t.equal(ticksAfterVote(node, false), 19, 'an answer that is only slow is waited for');
-  t.same(
+  t.strictSame(
     [1, 2, 3, 4].map(() => ticksAfterVote(node, true)),
     [5, 5, 5, 19],
   );

@@ -5,7 +5,7 @@ import { askUntilAnswered, notLeading, TermEnd } from './leader-question.ts';
 t.test('a leader that died is no answer, nor is a member that does not lead', async (t) => {
   const answers = [() => Promise.reject(new Error('read ECONNRESET')), () => notLeading, () => Promise.resolve(-1)];
   t.equal(await askUntilAnswered(() => answers.shift()!(), 60_000), -1);
-  t.same(answers, []);
+  t.strictSame(answers, []);
 });
 
 t.test('a leader that hangs is not waited for after its term', async (t) => {

@@ -23,14 +23,14 @@ const answered = (messages: readonly Message[]) =>
 t.test('a late answer to an earlier round confirms no read, even one with the same context', async (t) => {
   const step = leader();
   const [first] = step({ type: 'readIndex', from: 2, context: 'read' });
-  t.same(answered(step({ type: 'heartbeatResponse', from: 2, context: first.context })), ['read']);
+  t.strictSame(answered(step({ type: 'heartbeatResponse', from: 2, context: first.context })), ['read']);
   const [second] = step({ type: 'readIndex', from: 2, context: 'read' });
-  t.same(answered(step({ type: 'heartbeatResponse', from: 3, context: first.context })), []);
-  t.same(answered(step({ type: 'heartbeatResponse', from: 3, context: second.context })), ['read']);
+  t.strictSame(answered(step({ type: 'heartbeatResponse', from: 3, context: first.context })), []);
+  t.strictSame(answered(step({ type: 'heartbeatResponse', from: 3, context: second.context })), ['read']);
 });
 
 t.test('the answer to a round confirms the reads up to it', async (t) => {
   const step = leader();
   const [, [second]] = ['a', 'b', 'c'].map((context) => step({ type: 'readIndex', from: 2, context }));
-  t.same(answered(step({ type: 'heartbeatResponse', from: 3, context: second.context })), ['a', 'b']);
+  t.strictSame(answered(step({ type: 'heartbeatResponse', from: 3, context: second.context })), ['a', 'b']);
 });

@@ -43,7 +43,7 @@ t.test('only entries of the current term are committed by counting', async (t) =
 t.test('only what is on disk is handed out to be applied', async (t) => {
   const log = logOf([entry(1, 1), entry(2, 1)], [entry(3, 1)]);
   log.commitTo(3);
-  t.same(
+  t.strictSame(
     log.nextCommitted(noLimit).map(({ index }) => index),
     [1, 2],
   );
@@ -68,7 +68,7 @@ t.test('a slice spans the disk and memory, and is cut to size', async (t) => {
 
 t.test('where two logs may agree is found a term at a time', async (t) => {
   const log = logOf([1, 1, 4, 4, 5, 5, 6].map((term, position) => entry(position + 1, term)));
-  t.same(log.findConflictByTerm(7, 5), { index: 6, term: 5 });
-  t.same(log.findConflictByTerm(7, 3), { index: 2, term: 1 });
-  t.same(log.findConflictByTerm(7, 0), { index: 0, term: 0 });
+  t.strictSame(log.findConflictByTerm(7, 5), { index: 6, term: 5 });
+  t.strictSame(log.findConflictByTerm(7, 3), { index: 2, term: 1 });
+  t.strictSame(log.findConflictByTerm(7, 0), { index: 0, term: 0 });
 });

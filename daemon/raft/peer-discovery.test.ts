@@ -31,19 +31,19 @@ async function discover(hosts: readonly string[], seeds: Readonly<Record<number,
 }
 
 t.test('members find each other', async (t) => {
-  t.same(await discover(['a', 'b', 'x']), ['-bx', 'a-x', 'ab-'], 'one has moved');
-  t.same(
+  t.strictSame(await discover(['a', 'b', 'x']), ['-bx', 'a-x', 'ab-'], 'one has moved');
+  t.strictSame(
     await discover(['a', 'y', 'x']),
     ['-yx', 'a-x', 'ay-'],
     'two have moved, and hear of each other from the third',
   );
-  t.same(await discover(['b', 'c', 'a']), ['-ca', 'b-a', 'bc-'], "each has another's address");
-  t.same(
+  t.strictSame(await discover(['b', 'c', 'a']), ['-ca', 'b-a', 'bc-'], "each has another's address");
+  t.strictSame(
     await discover(['x', 'y', 'z'], { 2: 'x', 3: 'x' }),
     ['-yz', 'x-z', 'xy-'],
     'all have moved, and are told of one',
   );
-  t.same(await discover(['x', 'y', 'z']), ['-bc', 'a-c', 'ab-'], 'without a hint the records stand');
+  t.strictSame(await discover(['x', 'y', 'z']), ['-bc', 'a-c', 'ab-'], 'without a hint the records stand');
 });
 
 t.test('a member that starts late is found at the address that another has left', async (t) => {

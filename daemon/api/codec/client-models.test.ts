@@ -43,7 +43,7 @@ t.test('every field that the client knows is in the tables', (t) => {
   for (const { definition, model } of known) {
     const fields = apiFacts.definitions[definition]!.fields!;
     const missing = model.getAttributeTypeMap().filter(({ baseName }) => !(baseName in fields));
-    t.same(
+    t.strictSame(
       missing.map(({ baseName }) => baseName),
       [],
       definition,
@@ -118,11 +118,11 @@ t.test('objects with every field set survive JSON and protobuf', (t) => {
     );
     const value = withQuantities(definition, full) as Record<string, unknown>;
     const decoded = decodeObject<Record<string, unknown>>(definition, value);
-    t.same(decoded.unknownFields, [], definition);
+    t.strictSame(decoded.unknownFields, [], definition);
     t.ok(equalJson(decoded.object, value), `${definition} in JSON`);
     const { apiVersion: _version, kind: _kind, ...message } = value;
     const back = decodeProtobuf(definition, encodeMessage(definition, message));
-    if (!equalJson(withoutTypes(back), withoutTypes(message))) t.same(back, message, `${definition} in protobuf`);
+    if (!equalJson(withoutTypes(back), withoutTypes(message))) t.strictSame(back, message, `${definition} in protobuf`);
   }
   t.end();
 });

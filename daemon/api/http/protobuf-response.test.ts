@@ -59,7 +59,7 @@ t.test('built-in kinds in protobuf', async (t) => {
 
   const as = ';as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
   const partial = openEnvelope(await read(await send(server, 'GET', `${collection}/a`, protobuf + as)));
-  t.same([partial.apiVersion, partial.kind], ['meta.k8s.io/v1', 'PartialObjectMetadata']);
+  t.strictSame([partial.apiVersion, partial.kind], ['meta.k8s.io/v1', 'PartialObjectMetadata']);
   const reader = new BinaryReader(partial.raw);
   reader.tag();
   t.match(decodeProtobuf('io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta', reader.bytes()), configMap.metadata);
@@ -78,7 +78,7 @@ t.test('built-in kinds in protobuf', async (t) => {
   });
 
   const missing = await send(server, 'GET', `${collection}/none`, `${protobuf},application/json`);
-  t.same([missing.statusCode, missing.headers['content-type']], [404, protobuf]);
+  t.strictSame([missing.statusCode, missing.headers['content-type']], [404, protobuf]);
   t.match(decodeObject(await read(missing)), { kind: 'Status', reason: 'NotFound', code: 404 });
 
   const table = await send(server, 'GET', collection, `${protobuf};as=Table;g=meta.k8s.io;v=v1`);
@@ -127,12 +127,12 @@ t.test('discovery in protobuf, and what is no API object in JSON all the same', 
   for (const [path, kind, holds] of documents) {
     const { type, body } = await get(path);
     const envelope = openEnvelope(body);
-    t.same([type, envelope.kind], [protobuf, kind], path);
+    t.strictSame([type, envelope.kind], [protobuf, kind], path);
     t.match(decodeProtobuf(`io.k8s.apimachinery.pkg.apis.meta.v1.${kind}`, envelope.raw), holds);
   }
   // As client-go asks; protobuf alone is refused.
   const version = await get('/version', `${protobuf}, */*`);
-  t.same([version.type, JSON.parse(version.body.toString()).major], ['application/json', '1']);
+  t.strictSame([version.type, JSON.parse(version.body.toString()).major], ['application/json', '1']);
   const watch = await send(server, 'GET', '/api/v1/pods?watch=1', 'application/yaml');
   t.match([watch.statusCode, (await read(watch)).toString()], [406, /application\/json;stream=watch/]);
 });

@@ -109,7 +109,7 @@ t.test('zero, false and the empty string survive where they say something', (t) 
   ];
   for (const [definition, value] of said) {
     const name = `io.k8s.api.${definition}`;
-    t.same(decodeProtobuf(name, encodeMessage(name, value)), value);
+    t.strictSame(decodeProtobuf(name, encodeMessage(name, value)), value);
   }
   t.end();
 });
@@ -118,14 +118,14 @@ t.test('messages with nothing in them, and null, survive', (t) => {
   const name = 'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.CustomResourceDefinition';
   const schema = { openAPIV3Schema: { enum: [0, null, ''] } };
   const definition = { spec: { versions: [{ name: 'v1', schema, subresources: { status: {} } }] } };
-  t.same(decodeProtobuf(name, encodeMessage(name, definition)), definition);
+  t.strictSame(decodeProtobuf(name, encodeMessage(name, definition)), definition);
   t.end();
 });
 
 t.test('zero is as good as none where nothing else can be meant', (t) => {
   const name = 'io.k8s.api.core.v1.Pod';
   const pod = { metadata: { generation: 0 }, spec: { hostNetwork: false, restartPolicy: '', priority: 0 } };
-  t.same(decodeProtobuf(name, encodeMessage(name, pod)), { metadata: {}, spec: { priority: 0 } });
+  t.strictSame(decodeProtobuf(name, encodeMessage(name, pod)), { metadata: {}, spec: { priority: 0 } });
   t.end();
 });
 
@@ -146,7 +146,7 @@ t.test('the verbs of a resource, byte by byte', (t) => {
   const resource = { name: 'a', verbs: ['get', 'b'] };
   const bytes = encodeMessage(name, resource);
   t.equal(Buffer.from(bytes).toString('hex'), `0a0161${'2208'}${'0a03676574'}${'0a0162'}`);
-  t.same(decodeProtobuf(name, bytes), resource);
+  t.strictSame(decodeProtobuf(name, bytes), resource);
   t.end();
 });
 
@@ -154,7 +154,7 @@ t.test('objects travel in an envelope', (t) => {
   const configMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, data: { b: 'c' } };
   const bytes = encodeObject(configMap);
   t.equal(bytes.subarray(0, 4).toString('latin1'), 'k8s\0');
-  t.same(decodeObject(bytes), configMap);
+  t.strictSame(decodeObject(bytes), configMap);
   t.throws(() => encodeObject({ apiVersion: 'example.com/v1', kind: 'Widget' }), /has no protobuf form/);
   t.throws(() => decodeObject(Buffer.from('{}')), /does not appear to be a protobuf message/);
   t.end();
@@ -177,9 +177,9 @@ t.test('watch frames', (t) => {
   const frame = encodeWatchFrame('ADDED', object);
   t.equal(frame.readUInt32BE(), frame.length - 4);
   const reader = new BinaryReader(frame.subarray(4));
-  t.same([reader.tag()[0], reader.string(), reader.tag()[0]], [1, 'ADDED', 2]);
+  t.strictSame([reader.tag()[0], reader.string(), reader.tag()[0]], [1, 'ADDED', 2]);
   const raw = new BinaryReader(reader.bytes());
   raw.tag();
-  t.same(decodeObject(Buffer.from(raw.bytes())).metadata, { name: 'a' });
+  t.strictSame(decodeObject(Buffer.from(raw.bytes())).metadata, { name: 'a' });
   t.end();
 });

@@ -84,12 +84,12 @@ t.test('unknown fields are dropped and named by their path', async (t) => {
     spec: { containers: [{ name: 'a' }, { name: 'b', nmae: 'c' }], foo: { bar: 1 } },
   });
   const schema = { properties: { a: { foo: 1 } } };
-  t.same(
+  t.strictSame(
     decodeObject('io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps', schema).unknownFields,
     ['properties.a.foo'],
   );
-  t.same(unknownFields, ['extra', 'spec.containers[1].nmae', 'spec.foo']);
-  t.same(object.spec, {
+  t.strictSame(unknownFields, ['extra', 'spec.containers[1].nmae', 'spec.foo']);
+  t.strictSame(object.spec, {
     containers: [
       { name: 'a', resources: {} },
       { name: 'b', resources: {} },
@@ -102,7 +102,7 @@ t.test('what Go would leave out is left out, and what it holds by value is there
     metadata: { labels: {}, annotations: null, finalizers: [], name: '' },
     spec: { containers: [], nodeSelector: {}, securityContext: {}, hostNetwork: false, hostUsers: false },
   });
-  t.same(object, { metadata: {}, spec: { containers: [], securityContext: {}, hostUsers: false }, status: {} });
+  t.strictSame(object, { metadata: {}, spec: { containers: [], securityContext: {}, hostUsers: false }, status: {} });
   t.strictSame(decodeObject('io.k8s.api.core.v1.PodCondition', { reason: '' }).object, {
     type: '',
     status: '',
@@ -111,7 +111,7 @@ t.test('what Go would leave out is left out, and what it holds by value is there
   });
   const applied = { spec: { hostNetwork: false, volumes: [], nodeName: null } };
   t.strictSame(decodeObject(pod, applied, true).object, applied, 'but for what is applied');
-  t.same(decodeObject(configMap, { data: { a: null } }).object, { data: { a: '' }, metadata: {} });
+  t.strictSame(decodeObject(configMap, { data: { a: null } }).object, { data: { a: '' }, metadata: {} });
 });
 
 t.test('times that Go holds by value are null when they are not known', async (t) => {
@@ -141,7 +141,7 @@ t.test('the result shares nothing with what it was made from', async (t) => {
   const { object } = decodeObject<typeof source>(pod, source);
   object.metadata.labels.a = 'c';
   (object.metadata.managedFields[0]!.fieldsV1 as Record<string, unknown>)['f:x'] = {};
-  t.same(source, { metadata: { labels: { a: 'b' }, managedFields: [{ fieldsV1: { 'f:spec': {} } }] } });
+  t.strictSame(source, { metadata: { labels: { a: 'b' }, managedFields: [{ fieldsV1: { 'f:spec': {} } }] } });
 });
 
 t.test('amounts of resources are rounded up to thousandths', (t) => {

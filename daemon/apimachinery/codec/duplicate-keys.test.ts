@@ -3,15 +3,15 @@ import t from 'tap';
 import { countKeysInText, duplicateKeys, strictProblems } from './duplicate-keys.ts';
 
 t.test('duplicates are found wherever they are', async (t) => {
-  t.same(duplicateKeys('{"a":1,"b":{"c":1,"c":2},"a":3}'), ['b.c', 'a']);
-  t.same(duplicateKeys('{"list":[{"x":1},{"x":1,"x":"{\\"x\\":1,"}]}'), ['list[1].x']);
-  t.same(duplicateKeys('{"\\u0061":1,"a":2}'), ['a']);
-  t.same(duplicateKeys('[1,"a:b",{"a":{}}]'), []);
+  t.strictSame(duplicateKeys('{"a":1,"b":{"c":1,"c":2},"a":3}'), ['b.c', 'a']);
+  t.strictSame(duplicateKeys('{"list":[{"x":1},{"x":1,"x":"{\\"x\\":1,"}]}'), ['list[1].x']);
+  t.strictSame(duplicateKeys('{"\\u0061":1,"a":2}'), ['a']);
+  t.strictSame(duplicateKeys('[1,"a:b",{"a":{}}]'), []);
 });
 
 t.test('unknown and repeated fields are told in the order of the text', async (t) => {
   const text = '{"spec":{"odd":{"x":1,"x":2},"replicas":2,"replicas":3,"other":1,"other":2}}';
-  t.same(strictProblems(text, ['spec.odd', 'spec.other']), [
+  t.strictSame(strictProblems(text, ['spec.odd', 'spec.other']), [
     'unknown field "spec.odd"',
     'duplicate field "spec.replicas"',
     'unknown field "spec.other"',

@@ -222,7 +222,7 @@ for (const verb of ['list', 'patch'])
     c.client.seed(configmaps, map('child', owner!));
     await c.start();
     const heal = c.client.react((action) => {
-      if (action.verb === verb && action.resource === 'configmaps' && action.name !== 'owner')
+      if (action.verb === verb && action.resource === 'configmaps' && action.key !== 'default/owner')
         throw apiError('InternalError', 'disk full');
     });
     await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });

@@ -33,7 +33,7 @@ t.test('calls to a server of another make', async (t) => {
   t.equal(await slow.finish('a'), 'a', 'a bad response fails only its own call');
 
   const beyondLimit = [await begin(), await begin(), await begin()];
-  t.same(await Promise.all(beyondLimit.map(({ finish }) => finish('b'))), ['b', 'b', 'b']);
+  t.strictSame(await Promise.all(beyondLimit.map(({ finish }) => finish('b'))), ['b', 'b', 'b']);
 
   const last = await begin();
   const connection = last.stream.session!;
@@ -60,8 +60,8 @@ t.test('a streamed response is whole, or the call fails', async (t) => {
     return session.collect('/test/List', Buffer.alloc(0), 60_000).then((messages) => messages.map(String));
   };
   const [a, bc] = ['a', 'bc'].map((text) => frame(Buffer.from(text)));
-  t.same(await collect([a, bc], '0'), ['a', 'bc']);
-  t.same(await collect([], '0'), []);
+  t.strictSame(await collect([a, bc], '0'), ['a', 'bc']);
+  t.strictSame(await collect([], '0'), []);
   await t.rejects(collect([a], '2'), { status: grpcStatus.unknown });
   await t.rejects(collect([a]), { status: grpcStatus.unavailable });
   await t.rejects(collect([a, bc.subarray(0, -1)], '0'), { status: grpcStatus.internal });

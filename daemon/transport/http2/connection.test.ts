@@ -111,14 +111,14 @@ t.test('a header block has an end', async (t) => {
 });
 
 t.test('a stream too many is refused', async (t) => {
-  t.same(numbers(reset, await new Served().send(...[1, 3, 5, 7].map(get))), [[7, errorCode.refusedStream]]);
+  t.strictSame(numbers(reset, await new Served().send(...[1, 3, 5, 7].map(get))), [[7, errorCode.refusedStream]]);
 });
 
 t.test('a stream that is paused takes one window', async (t) => {
   const served = new Served();
   await served.send(request(1));
   served.open.get(1)!.pause();
-  t.same(await served.send(...Array(4).fill(frame(data, 0, 1, Buffer.alloc(16_384)))), []);
+  t.strictSame(await served.send(...Array(4).fill(frame(data, 0, 1, Buffer.alloc(16_384)))), []);
   await served.send(frame(data, 0, 1, 'a'));
   t.match(served.error, { code: errorCode.flowControl });
 });
@@ -126,10 +126,10 @@ t.test('a stream that is paused takes one window', async (t) => {
 t.test('windows are kept to, also when settings take them below nothing', async (t) => {
   const served = new Served();
   served.onRequest = (stream) => stream.endWith(Buffer.alloc(20));
-  t.same(lengths(await served.send(settings({ initialWindowSize: 5 }), get(1))), [[1, 5]]);
-  t.same(lengths(await served.send(settings({ initialWindowSize: 1 }), numberFrame(windowUpdate, 1, 4))), []);
-  t.same(lengths(await served.send(numberFrame(windowUpdate, 1, 2))), [[1, 2]]);
-  t.same(lengths(await served.send(settings({ initialWindowSize: 99 }))), [
+  t.strictSame(lengths(await served.send(settings({ initialWindowSize: 5 }), get(1))), [[1, 5]]);
+  t.strictSame(lengths(await served.send(settings({ initialWindowSize: 1 }), numberFrame(windowUpdate, 1, 4))), []);
+  t.strictSame(lengths(await served.send(numberFrame(windowUpdate, 1, 2))), [[1, 2]]);
+  t.strictSame(lengths(await served.send(settings({ initialWindowSize: 99 }))), [
     [1, 13],
     [1, 0],
   ]);
@@ -140,7 +140,7 @@ t.test('streams take turns', async (t) => {
   served.onRequest = (stream) => stream.endWith(Buffer.alloc(1 << 20));
   await served.send(settings({ initialWindowSize: 1 << 20 }), get(1), get(3), get(5));
   const sent = await served.send(numberFrame(windowUpdate, 0, 1), numberFrame(windowUpdate, 0, 5 * 16_384));
-  t.same(
+  t.strictSame(
     sent.map(({ stream }) => stream),
     [1, 3, 5, 1, 3, 5],
   );
@@ -158,10 +158,10 @@ t.test('a connection that is drained answers what it has taken, and says which t
   await served.send(get(1));
   served.connection.drain();
   const said = await served.send(get(3));
-  t.same(numbers(goAway, said), [[0, 1]]);
-  t.same(numbers(reset, said), [[3, errorCode.refusedStream]]);
+  t.strictSame(numbers(goAway, said), [[0, 1]]);
+  t.strictSame(numbers(reset, said), [[3, errorCode.refusedStream]]);
   served.open.get(1)!.endWith(Buffer.alloc(7));
-  t.same(lengths(await served.send()), [[1, 7]]);
+  t.strictSame(lengths(await served.send()), [[1, 7]]);
   t.ok(served.connection.socket.writableEnded);
 });
 

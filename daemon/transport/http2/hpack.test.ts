@@ -9,14 +9,14 @@ const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
 t.test('the examples of RFC 7541: requests on one connection, in Huffman’s code (C.4)', async (t) => {
   const decoder = new HpackDecoder();
   const first = { ':method': 'GET', ':scheme': 'http', ':path': '/', ':authority': 'www.example.com' };
-  t.same({ ...decoder.decode(hex('8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff')) }, first);
-  t.same({ ...decoder.decode(hex('8286 84be 5886 a8eb 1064 9cbf')) }, { ...first, 'cache-control': 'no-cache' });
-  t.same(
+  t.strictSame({ ...decoder.decode(hex('8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff')) }, first);
+  t.strictSame({ ...decoder.decode(hex('8286 84be 5886 a8eb 1064 9cbf')) }, { ...first, 'cache-control': 'no-cache' });
+  t.strictSame(
     { ...decoder.decode(hex('8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf')) },
     { ...first, ':scheme': 'https', ':path': '/index.html', 'custom-key': 'custom-value' },
   );
   // The same block again means something else now that the table has moved.
-  t.same({ ...decoder.decode(hex('be')) }, { 'custom-key': 'custom-value' });
+  t.strictSame({ ...decoder.decode(hex('be')) }, { 'custom-key': 'custom-value' });
 });
 
 t.test('what is encoded is decoded, again and again', async () => {

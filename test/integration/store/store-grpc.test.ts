@@ -92,7 +92,7 @@ const short = (call: unknown) => JSON.stringify(call).slice(0, 200);
 async function same(t: Test, calls: readonly Call[], metadata?: readonly Metadata[]): Promise<void> {
   for (const call of calls) {
     const [ours, theirs] = await Promise.all(sides.map((side, index) => ask(side, call, metadata?.[index])));
-    t.same(ours, theirs, short(call));
+    t.strictSame(ours, theirs, short(call));
   }
 }
 
@@ -369,7 +369,7 @@ async function converse(side: Client, name: string, steps: readonly Step[]): Pro
 async function sameStream(t: Test, name: string, conversations: Readonly<Record<string, readonly Step[]>>) {
   for (const [what, steps] of Object.entries(conversations)) {
     const [ours, theirs] = await Promise.all(sides.map((side) => converse(side, name, steps)));
-    t.same(ours, theirs, what);
+    t.strictSame(ours, theirs, what);
   }
 }
 
@@ -626,7 +626,7 @@ t.test('what is no service of etcd’s own', async (t) => {
           }),
       ),
     );
-    t.same(ours, theirs, `${path} ${request}`);
+    t.strictSame(ours, theirs, `${path} ${request}`);
   }
 });
 
@@ -681,6 +681,6 @@ t.test('a member that is alone, asked by who wants a leader', async (t) => {
     return answers;
   });
   const [ours, theirs] = await Promise.all(outcomes);
-  t.same(ours, theirs);
+  t.strictSame(ours, theirs);
   t.match(ours, [{ details: 'etcdserver: no leader' }, { details: 'etcdserver: no leader' }, { count: '1' }]);
 });
