@@ -1,86 +1,69 @@
-// Finds tap assertions that accept any value. It reads text, so it follows a name only to a constant or a table's column.
+// Finds tap assertions that accept any value, and `t.spawn`.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { testSource } from './mechanisms.ts';
+import type { CallExpression } from '@swc/core';
+import { isTestSource, nameOf, nodesOf, placeOf, type SyntaxNode } from './syntax.ts';
 
-const token = new RegExp(
-  [
-    /\/\/.*|\/\*[\s\S]*?\*\//,
-    /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"/,
-    /`(?:\\[\s\S]|\$\{(?:`[^`]*`|[^`}])*\}|[^`\\])*`/,
-    // A regular expression. The formatter puts a space before and after a division.
-    /(?<![\w)\]] )\/(?:\\.|\[(?:\\.|[^\]\\])*\]|[^/\\[\n])+\/\w*/,
-    /\w+|\S/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-  'g',
-);
+const checkedMethod = /\bt\.(match|has|rejects|throws|spawn)(Strict)?\b/;
 
-/** Reduces a string to `'x'` and a regular expression to `/x/`, unless it is empty or matches any text. */
-function outlineOf(word: string): string {
-  if (/^['"`]../s.test(word)) return "'x'";
-  return /^\/(\.[*+]?|\^|\$)\/\w*$/.test(word) ? '/./' : word.replace(/^\/.+/, '/x/');
+function hasEmptyPattern(node: SyntaxNode | undefined): boolean {
+  if (node?.type === 'TsAsExpression' || node?.type === 'TsConstAssertion') return hasEmptyPattern(node.expression);
+  if (node?.type === 'ConditionalExpression') return [node.consequent, node.alternate].some(hasEmptyPattern);
+  if (node?.type === 'ArrayExpression')
+    return node.elements.length === 0 || node.elements.some((one) => hasEmptyPattern(one?.expression));
+  if (node?.type !== 'ObjectExpression') return false;
+  return (
+    node.properties.length === 0 ||
+    node.properties.some((one) => one.type === 'KeyValueProperty' && hasEmptyPattern(one.value))
+  );
 }
 
-/** Returns the list of values that begins at `start`, without spaces, comments, and the content of strings and parentheses. */
-function outlinesAt(text: string, start: number): string[] {
-  const outlines = [''];
-  const open: string[] = [];
-  for (const [word] of text.slice(start).matchAll(token)) {
-    if (/^\/[/*]/.test(word)) continue;
-    if (word === ';' && open.length === 0) break;
-    if (')]}'.includes(word) && open.pop() === undefined) break;
-    if (word === ',' && open.length === 0) outlines.push('');
-    else if (!open.includes('(')) outlines[outlines.length - 1] += outlineOf(word);
-    if ('([{'.includes(word)) open.push(word);
-  }
-  return outlines;
+function matchesAnyError(node: SyntaxNode | undefined): boolean {
+  if (node === undefined || node.type === 'StringLiteral' || node.type === 'TemplateLiteral') return true;
+  if (node.type === 'RegExpLiteral') return ['.', '.*', '.+', '^', '$'].includes(node.pattern);
+  if (node.type === 'ObjectExpression')
+    return node.properties.every((one) => one.type === 'KeyValueProperty' && nameOf(one.value) === "''");
+  return ['undefined', 'Error', 'Object'].includes(nameOf(node));
 }
 
-/** Returns the outline, and for a name, the outlines of the constants and the columns of that name. */
-function withValues(text: string, outline: string): string[] {
-  if (!/^[a-z]\w*$/.test(outline)) return [outline];
-  // A column of strings is not followed: `message` is also a field of many objects.
-  const definitions = [...text.matchAll(new RegExp(`\\bconst ${outline} =|\\b${outline}: (?=[[{])`, 'g'))];
-  return [outline, ...definitions.map(({ 0: name, index }) => outlinesAt(text, index + name.length)[0] ?? '')];
+/** Returns the values of the file's variables and table columns of this name, in any scope. */
+function valuesNamed(name: string, nodes: readonly SyntaxNode[]): SyntaxNode[] {
+  return nodes.flatMap((node) => {
+    if (node.type === 'VariableDeclarator' && node.id.type === 'Identifier' && node.id.value === name)
+      return node.init ?? [];
+    const isColumn = node.type === 'KeyValueProperty' && node.key.type === 'Identifier' && node.key.value === name;
+    // A column of strings is not followed: `message` is also a field of many objects.
+    return isColumn && hasEmptyPattern(node.value) ? node.value : [];
+  });
 }
 
-interface Rule {
-  readonly methods: readonly string[];
-  /** Matches the outline of a second argument that checks nothing. */
-  readonly pattern: RegExp;
-  readonly problem: string;
+function problemOf(call: CallExpression, nodes: readonly SyntaxNode[]): string | undefined {
+  const method = checkedMethod.exec(nameOf(call.callee))?.[1];
+  if (method === undefined) return undefined;
+  if (method === 'spawn')
+    return 'use spawnTest of test/harness/child-test.ts: tap would measure coverage in every process below';
+
+  const wanted = call.arguments[1]?.expression;
+  const values = [wanted, ...(wanted?.type === 'Identifier' ? valuesNamed(wanted.value, nodes) : [])];
+  if (values.some(hasEmptyPattern))
+    return '[] and {} match any content: use t.same, or { length: 0 }. If any content will do, write Array or Object';
+  if (['rejects', 'throws'].includes(method) && values.some(matchesAnyError))
+    return 'any error passes, and a string is only a title: give a pattern of the message, or the fields of the error';
+  return undefined;
 }
 
-const rules: readonly Rule[] = [
-  {
-    methods: ['match', 'matchStrict', 'has', 'hasStrict', 'rejects', 'throws'],
-    pattern: /(^|[:,[]|(?<!\?)\?)(\[\]|\{\})/,
-    problem: '[] and {} match any content: use t.same, or { length: 0 }. If any content will do, write Array or Object',
-  },
-  {
-    methods: ['rejects', 'throws'],
-    pattern: /^(|'x?'|undefined|Error|Object|\/\.\/|\{message:'',?\})$/,
-    problem:
-      'any error passes, and a string is only a title: give a pattern of the message, or the fields of the error',
-  },
-];
-
-/** Returns the assertions in `files` that accept any value. `files` are relative to `root`. */
+/** `files` are relative to `root`. */
 export function assertionProblems(root: string, files: readonly string[]): string[] {
   return files
-    .filter((file) => testSource.test(file))
+    .filter((file) => isTestSource(file) && file !== 'test/harness/child-test.ts')
     .flatMap((file) => {
       const text = readFileSync(join(root, file), 'utf8');
-      return [...text.matchAll(/\bt\.(\w+)\(/g)].flatMap(({ 0: call, 1: method = '', index }) => {
-        const applicable = rules.filter(({ methods }) => methods.includes(method));
-        if (applicable.length === 0) return [];
-        const [, wanted = ''] = outlinesAt(text, index + call.length);
-        const outlines = withValues(text, wanted);
-        return applicable
-          .filter(({ pattern }) => outlines.some((outline) => pattern.test(outline)))
-          .map(({ problem }) => `${file}:${text.slice(0, index).split('\n').length}: ${problem}`);
-      });
+      const nodes = checkedMethod.test(text) ? nodesOf(text) : [];
+      return nodes
+        .filter((node) => node.type === 'CallExpression')
+        .flatMap((call) => {
+          const problem = problemOf(call, nodes);
+          return problem ? `${placeOf(root, file, call.span)}: ${problem}` : [];
+        });
     });
 }

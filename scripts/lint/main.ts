@@ -9,7 +9,9 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 for (const name of names) {
+  const began = performance.now();
   const problems = checks[name]!(projectRoot);
-  console.log([`${problems.length === 0 ? '  ok  ' : 'FAILED'} ${name}`, ...problems].join('\n'));
+  const seconds = ((performance.now() - began) / 1000).toFixed(1);
+  console.log([`${problems.length === 0 ? '  ok  ' : 'FAILED'} ${name} (${seconds} s)`, ...problems].join('\n'));
   if (problems.length > 0) process.exitCode = 1;
 }

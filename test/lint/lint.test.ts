@@ -82,37 +82,46 @@ t.test("the kubelet reads a pod's files and builds command lines in one way", as
   t.equal(found("import { mkdir } from 'node:fs/promises';\nrunProgram('sync', argv`-f /`);"), '');
 });
 
-t.test('a timeout or a polling loop of its own is refused', async (t) => {
-  const found = (text: string): string => problems('mechanisms', { 'ctl/new.ts': text });
-  t.match(found('await Promise.race([work, delay(5)]);'), /new\.ts:1: use within/);
-  t.match(found('await new Promise((resolve) => setTimeout(resolve, 5));'), /use within/);
-  t.match(found('while (!isDone()) await sleep(5);'), /use retry or pollUntil/);
-  t.match(found('while (\n  a\n) {\n  if (b) {\n\n    await delay(5);\n  }\n}'), /new\.ts:6: use retry/);
-  t.equal(found('for (const a of b) {\n  a();\n}\nawait delay(5);'), '');
+t.test('the global fetch and setInterval are refused, but not their names', async (t) => {
+  const found = (text: string): string => problems('biome', { 'daemon/lib/new.ts': `${text}\n` });
+  for (const call of ['fetch(x);', 'setInterval(x, 5);']) t.match(found(call), /noRestrictedGlobals/, call);
+  t.equal(found('// setInterval(x)\nexport const a = (fetch: () => void) => fetch();'), '');
 });
 
-t.test('each call that deletes is listed, and each entry has its calls', async (t) => {
-  const found = (entries: string, files: Record<string, string>): string =>
-    problems('deletions', { 'docs/internals/deletions.md': `| a volume | \`--clean\` | ${entries} |\n`, ...files });
-  for (const [file, call] of [
-    ['daemon/a.ts', 'await rm(path);'],
-    ['daemon/a.ts', 'await removeDirectory(path);'],
-    ['daemon/a.ts', "runProgram('rm', args);"],
-    ['daemon/a.ts', "runRestic(repository, ['forget', id]);"],
-    ['daemon/a.ts', 'writeSecretFile(path, key);'],
-    ['ctl/a.ts', 'await api.delete(\n  pods,\n  key,\n);'],
-    ['sdk/a.ts', 'store.deleteRange({ key });'],
-    ['native/a.cc', 'std::filesystem::remove_all(path);'],
-    ['deploy/a', 'rm -rf "$home"'],
-  ] as const) {
-    t.match(found('', { [file]: call }), /1 in the file, 0 in .*list the new call/, call);
-    t.equal(found(`\`${file}\``, { [file]: call }), '');
+t.test('an import is found in any form, but not in a comment or as a type', async (t) => {
+  const found = (text: string): string => problems('mechanisms', { 'ctl/new.ts': `// ${'é'.repeat(50)}\n${text}\n` });
+  for (const text of [
+    "import { request as send } from 'node:https';",
+    "import http from 'node:http';",
+    "export { renameSync } from 'node:fs';",
+    "await import('node:child_process');",
+  ])
+    t.match(found(text), /^ctl\/new\.ts:2: use /, text);
+  t.equal(found("// import { get } from 'node:http';\nimport { type ChildProcess } from 'node:child_process';"), '');
+});
+
+t.test('each file that deletes is listed', async (t) => {
+  const found = (entries: string, text: string): string =>
+    problems('deletions', {
+      'docs/internals/deletions.md': `| a volume | \`--clean\` | ${entries} |\n`,
+      'daemon/a.ts': text,
+      'daemon/a.test.ts': text,
+    });
+  for (const text of [
+    "import { rmSync as drop } from 'node:fs';",
+    "import * as files from 'node:fs/promises';",
+    "import { removeDirectory } from './b.ts';",
+    "import { writeSecretFile } from './b.ts';",
+    "runProgram('rm', args);",
+    "runRestic(repository, ['forget', id]);",
+    'await api?.delete(\n  pods,\n  key,\n);',
+    'store.deleteRange({ key });',
+  ]) {
+    t.match(found('', text), /^daemon\/a\.ts:1: list this deletion/, text);
+    t.equal(found('`daemon/a.ts`', text), '');
   }
-  const twice = { 'daemon/a.ts': 'rm(a); rm(b);' };
-  t.match(found('`daemon/a.ts`', twice), /2 in the file, 1 in/);
-  t.equal(found('`daemon/a.ts`×2', twice), '');
-  t.match(found('`daemon/gone.ts`', {}), /gone\.ts.*remove the entry/);
-  t.equal(found('', { 'daemon/a.ts': '// rm(a)\nmap.delete(key);', 'daemon/a.test.ts': 'rm(a);' }), '');
+  t.match(found('`daemon/gone.ts`', ''), /gone\.ts does not exist/);
+  t.equal(found('', 'map.delete(key); // files.rm(a)'), '');
 });
 
 t.test('an assertion must be able to fail', async (t) => {
@@ -137,7 +146,7 @@ t.test('an assertion must be able to fail', async (t) => {
   ])
     t.match(found(call), /^daemon\/a\.test\.ts:2: any error passes/, call);
   for (const call of [
-    'same(a, [])',
+    'same(a, []) // t.match(a, [])',
     'match([[], {}], { length: 0 })',
     "match(a, { b: ':[]', c: /:{}/, d: f(1, []), e: '' })",
     "rejects(a, /b/, 'a title')",

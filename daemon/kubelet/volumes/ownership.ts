@@ -1,4 +1,4 @@
-import fs from 'node:fs/promises';
+import { chmod, chown, lchown, lstat, opendir, stat } from 'node:fs/promises';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import {
   type FileStatus,
@@ -23,7 +23,12 @@ type WalkFiles = Pick<IsolatedFiles, 'open' | 'opendir' | 'stat' | 'lstat' | 'lc
 
 /** For a tree that only the kubelet has written. Nothing replaces its files, so a path serves as a descriptor, in this process. */
 export const ownFiles: WalkFiles = {
-  ...fs,
+  chmod,
+  chown,
+  lchown,
+  lstat,
+  opendir,
+  stat,
   open: async (path) => ({ path: path.toString(), close: async () => {} }) as OpenFile,
 };
 

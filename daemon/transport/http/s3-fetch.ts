@@ -35,7 +35,7 @@ function toResponse(message: IncomingMessage, isDownload: boolean): Response {
 
 /** A `fetch` for the S3 client. Unlike Node's, it takes a CA, times out only without progress, and follows no redirect. */
 export const httpFetch =
-  ({ ca, idleTimeoutMs, timeoutOption, signal }: HttpFetchOptions): typeof fetch =>
+  ({ ca, idleTimeoutMs, timeoutOption, signal }: HttpFetchOptions): typeof globalThis.fetch =>
   (url, { method = 'GET', headers, body } = {}) =>
     sendRequest({
       ...targetOf(new URL(String(url))),
