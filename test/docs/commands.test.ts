@@ -8,6 +8,7 @@ import { isK3sRole } from '../../daemon/config/k3s/settings.ts';
 import { kebab, type OptionRow, optionRows } from '../../daemon/config/options.ts';
 import { parseOption } from '../../daemon/config/parse.ts';
 import { balsadCommand } from '../../daemon/node/command-line.ts';
+import { rigs } from '../rigs/table.ts';
 import { commandLinesOf } from './command-lines.ts';
 import { hintChecker } from './hints.ts';
 import { type Page, pages, parsePage, projectFiles, root } from './pages.ts';
@@ -77,6 +78,15 @@ function flagProblem(command: Command, word: string, rest: readonly string[]): s
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
+function rigProblem([name, ...words]: readonly string[]): string | undefined {
+  if (name === undefined || isPlaceholder(name)) return undefined;
+  const rig = rigs.find((one) => one.name === name);
+  if (rig === undefined) return `there is no rig ${name}`;
+  const flags = words.flatMap((word) => /^--([\w-]+)/.exec(word)?.[1] ?? []);
+  const unknown = flags.find((flag) => flag !== 'help' && !(flag in rig.options));
+  return unknown && `${name} has no flag --${unknown}`;
+}
+
 function npmProblem(words: readonly string[]): string | undefined {
   const plain = words.map((word) => word.replace(/^\[+|\]+$/g, '')).filter((word) => word !== '-s');
   const name = plain[0] === 'run' ? plain[1] : ['start', 'test'].find((alias) => alias === plain[0]);
@@ -85,6 +95,7 @@ function npmProblem(words: readonly string[]): string | undefined {
   if (script === undefined) return `package.json has no script ${name}`;
   const passed = plain.includes('--') ? plain.slice(plain.indexOf('--') + 1) : [];
   if (name === 'start') return problemWith(balsad, passed);
+  if (name === 'rig') return rigProblem(passed);
   // The other scripts parse their flags as they run, so all that can be checked is that their source names them.
   // The script of npm test only loads the runner.
   const file = /\S+\.(ts|mjs)\b/.exec(script)?.[0].replace('scripts/test.mjs', 'scripts/test/main.ts');
@@ -118,6 +129,7 @@ t.test('wrong commands are found', async (t) => {
     '`balsad --proxy-mode=ebpf`': '--proxy-mode: "ebpf" is not one of auto, nftables, iptables, ipvs',
     '`sh install.sh <the archive> --join a --sha256 b --sha1 c`': 'install.sh has no flag --sha1',
     '`npm run -s nothing`': 'package.json has no script nothing',
+    '`npm run rig -- dns --seed 1`': 'dns has no flag --seed',
     '`npm start -- --tidy`': 'balsad has no flag --tidy',
     '`npm run package -- --with-deno`': 'scripts/package.mjs has no flag --with-deno',
   };

@@ -1,4 +1,4 @@
-// CRI-O or Docker in place of containerd. `npm run test:runtimes` chooses one, and gives each test a host of its own.
+// CRI-O or Docker in place of containerd. The rigs `crio` and `docker` choose one, and give each test a host of its own.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';

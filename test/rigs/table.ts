@@ -148,6 +148,7 @@ const rows = {
   },
   isolation: {
     summary: 'the trust model, against tenants and a stolen agent',
+    file: 'isolation/rounds.ts',
     subjects: ['trust'],
     fullRun: [['--minutes=20']],
     options: { seed, minutes: minutes(5), dist, out: out('isolation'), activities, round: positive('the first', 1) },

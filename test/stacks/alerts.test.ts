@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { eventuallyWithin } from '../../daemon/lib/testing/eventually.ts';
 import { requireRoot } from '../harness/test-node.ts';
-import { type Cluster, startCluster } from '../rigs/alerts/cluster.ts';
+import { type Cluster, startMonitoredCluster } from '../rigs/alerts/cluster.ts';
 import { faults } from '../rigs/alerts/faults.ts';
 import type { Labels } from '../rigs/alerts/prometheus.ts';
 
@@ -34,7 +34,7 @@ async function expectAlert(t: Test, alert: string): Promise<void> {
 }
 
 await t.test('none fires during joins, restarts, backups and renewals', { timeout }, async (t) => {
-  cluster = await startCluster(root);
+  cluster = await startMonitoredCluster(root);
   prometheus = cluster.prometheus;
   const rules = await prometheus.rules();
   for (const node of [cluster.second, cluster.agent]) {

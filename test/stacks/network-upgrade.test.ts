@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { builtPrograms, requireRoot } from '../harness/test-node.ts';
 import { checks } from '../integration/network/matrix/checks.ts';
-import { ask, type Cluster, startCluster } from '../integration/network/matrix/cluster.ts';
+import { ask, type Cluster, startNodesOnNetwork } from '../integration/network/matrix/cluster.ts';
 import { expectRoutes } from '../integration/network/matrix/path-faults.ts';
 import type { Topology } from '../integration/network/matrix/topology.ts';
 import { programsOf, releases } from './release.ts';
@@ -33,7 +33,7 @@ for (const release of releases) {
       topology.route(near, far);
       return [near, near, far].map((subnet) => ({ host: topology.host(subnet), programs }));
     };
-    const cluster = await startCluster(t, { name: release.commit, build }, 'IPv4');
+    const cluster = await startNodesOnNetwork(t, { name: release.commit, build }, 'IPv4');
     await checks['pod to pod'](cluster);
     Object.assign(programs, builtPrograms);
     const answers = await withTraffic(cluster, async () => {

@@ -33,7 +33,7 @@ interface Scenario {
   readonly pods: readonly ScenarioPod[];
 }
 
-/** What kube-scheduler answered to the scenarios. `npm run test:differential -- allocations` writes it. */
+/** What kube-scheduler answered to the scenarios. `npm run rig -- differential allocations` writes it. */
 export const recordingPath: URL = new URL('allocations.jsonl', import.meta.url);
 
 export const readRecording = (): Record<string, object[]> =>

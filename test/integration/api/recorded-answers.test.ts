@@ -27,7 +27,7 @@ for (const name of scriptNames()) {
     t.same(
       recording.map(([line]) => line),
       script.steps.map(({ line }) => line),
-      'is recorded as it is: npm run test:differential -- scripts',
+      'is recorded as it is: npm run rig -- differential scripts',
     );
     for (const [index, step] of script.steps.entries()) {
       const differences = async () => {

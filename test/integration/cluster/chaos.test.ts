@@ -4,7 +4,7 @@ import { createTestCluster, eventually, kubectls, requireRoot } from '../../harn
 import { leaderOf, runChaos, startServers } from '../../rigs/chaos/chaos.ts';
 import { faults } from '../../rigs/chaos/faults.ts';
 
-/** The quick form of `npm run test:chaos`: each fault once, to whoever leads. How long things take is for the report alone. */
+/** The quick form of `npm run rig -- chaos`: each fault once, to whoever leads. How long things take is for the report alone. */
 requireRoot();
 t.setTimeout(1_200_000);
 t.jobs = 1;

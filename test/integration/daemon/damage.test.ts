@@ -1,8 +1,9 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
-/** The short form of `npm run test:damage`. */
+/** The short form of `npm run rig -- damage`. */
 requireRoot();
 t.setTimeout(900_000);
 
@@ -12,6 +13,7 @@ const outcomes = {
 };
 
 const args = [
+  `--seed=${seed}`,
   '--layouts=single-node',
   '--without-rotation',
   '--timeout=240',
@@ -19,7 +21,8 @@ const args = [
 ];
 const { code, stdout, stderr } = await runCommand(process.execPath, [
   ...process.execArgv,
-  'test/rigs/damage/main.ts',
+  'test/rigs/main.ts',
+  'damage',
   ...args,
 ]);
 t.equal(code, 0, 'every trial passes', { stdout, stderr });

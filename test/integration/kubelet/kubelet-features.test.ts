@@ -8,7 +8,7 @@ import { runtimeName } from '../../harness/other-runtime.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
 
-/** What needs the kernel or the runtime to enforce it. containerd 1.x must refuse some of it; `test:stacks` runs this on 2.x too. */
+/** What needs the kernel or the runtime to enforce it. containerd 1.x must refuse some of it; the full run runs this on 2.x too. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8' }).trim();
   const node = createTestNode(t);

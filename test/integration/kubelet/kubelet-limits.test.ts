@@ -14,7 +14,7 @@ t.setTimeout(600_000);
 t.jobs = 1;
 
 const MI = 2 ** 20;
-// Another runtime is no child of balsad, and has its cgroups from `npm run test:runtimes`.
+// Another runtime is no child of balsad, and has its cgroups from its rig.
 const root = otherRuntime ? '' : `balsa-limits-${process.pid}`;
 const cgroups = otherRuntime ? [] : makeCgroups(root);
 // The last to run.

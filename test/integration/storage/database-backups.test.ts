@@ -2,7 +2,7 @@ import t from 'tap';
 import { builtPrograms, requireRoot } from '../../harness/test-node.ts';
 import { startBanks } from '../../rigs/backups/judge.ts';
 
-/** The short form of `npm run test:backups`. */
+/** The short form of `npm run rig -- backups`. */
 requireRoot();
 t.setTimeout(600_000);
 

@@ -2,18 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
+import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
-import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from '../../harness/own-cgroups.ts';
-import { quickStart } from '../../harness/quick-start.ts';
-import { createTestCluster, eventually, type TestNode } from '../../harness/test-node.ts';
+import type { Teardown, TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 import { helmDirectory } from '../../integration/helm/charts.ts';
 import { gatewayCrds } from '../../integration/ingress/gateway-crds.ts';
 import { heapProbeOptions } from './heap.ts';
-
-export interface Teardown {
-  teardown(handler: () => Promise<void>): void;
-}
 
 export interface Host {
   readonly role: 'server' | 'agent';
@@ -66,33 +61,24 @@ async function startWebhook(host: Namespace): Promise<Cluster['webhook']> {
 }
 
 /** A server that also runs pods, and an agent. Each has cgroups and mounts of its own, so that all that is in them is its own. */
-export async function startCluster(
+export async function startProbedNodes(
   t: Teardown,
   { dist = here('../../../dist'), smallCaches = false } = {},
 ): Promise<Cluster> {
-  const cgroups = [1, 2].map((i) => makeCgroups(`balsa-ageing-${process.pid}-${i}`));
-  cgroups.forEach(weighAsHost);
-  // The last to run.
-  t.teardown(async () => {
-    for (const path of cgroups.flat()) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
-  });
-  const { nodes, outside } = createTestCluster(t, 2);
   // Caches are shares of the heap, and hide a leak until they are full.
   const smallHeap = ['--max-old-space-size=256', ...(smallCaches ? [`--import=${here('small-caches.mjs')}`] : [])];
   const balsad = [process.execPath, ...nodeOptions, ...smallHeap, ...heapProbeOptions, `${dist}/balsad.js`];
-  const hosts = (['server', 'agent'] as const).map((role, i) => {
-    nodes[i].programs = {
-      balsad: inCgroups(cgroups[i], ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...balsad]),
-      balsactl: [process.execPath, ...quickStart, `${dist}/balsactl.js`],
-    };
-    return { role, node: nodes[i], cgroups: cgroups[i] };
+  const { nodes, outside, cgroups } = createClusterInCgroups(t, 2, {
+    balsad: ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...balsad],
+    balsactl: [process.execPath, `${dist}/balsactl.js`],
   });
+  const hosts = (['server', 'agent'] as const).map((role, i) => ({ role, node: nodes[i], cgroups: cgroups[i] }));
   const [server, agent] = nodes;
   const [webhook] = await Promise.all([
     startWebhook(outside()),
     server.start(undefined, [`--history-max-bytes=${historyMaxBytes}`, '--max-stored-bytes=32Mi']),
   ]);
   await server.apply(...gatewayCrds);
-  await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await agent.start(undefined, await joinFlags(server));
   return { server, agent, hosts, outside, webhook };
 }

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { joinFlags } from '../../harness/cluster.ts';
 import { unmountBelow } from '../../harness/namespace.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestCluster, type Teardown, type TestNode } from '../../harness/test-node.ts';
@@ -36,12 +37,12 @@ export function writeKeys(server: TestNode, ...names: string[]): string {
 }
 
 export async function joinNode(node: TestNode, server: TestNode, role: 'agent' | 'server'): Promise<void> {
-  node.configure(`--join=${server.namespace.address}`, `--token=${await server.createToken(role)}`, `--role=${role}`);
+  node.configure(...(await joinFlags(server, role)), `--role=${role}`);
   await node.start(180_000);
 }
 
 /** Of the three servers, only `first` runs pods. `spare` is not started. */
-export async function startCluster(t: Teardown) {
+export async function startMonitoredCluster(t: Teardown) {
   keepFilesInMemory(t);
   const { nodes, outside } = createTestCluster(t, 5);
   const [first, second, third, agent, spare] = nodes;
@@ -76,4 +77,4 @@ export async function startCluster(t: Teardown) {
   return { first, second, third, agent, spare, pebble, repository, prometheus };
 }
 
-export type Cluster = Awaited<ReturnType<typeof startCluster>>;
+export type Cluster = Awaited<ReturnType<typeof startMonitoredCluster>>;

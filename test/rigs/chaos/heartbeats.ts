@@ -1,40 +1,27 @@
-/**
- * `npm run test:heartbeats -- [--days 30] [--nodes 8]`: a node's heartbeats of a month in minutes; the nodes share them. Prints now and then
- * how large the server's memory and store are, in MiB: all of it has to stay as it is.
- */
+// Writes a month of heartbeats in minutes, and prints the sizes of the server's memory and store in MiB. A reader must
+// judge whether they are flat.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
-import { createTestNode, requireRoot } from '../../harness/test-node.ts';
+import { withCleanUp } from '../../bench/common/clean-up.ts';
+import { createTestNode } from '../../harness/test-node.ts';
+import { finish, optionsOf } from '../program.ts';
 
-const { values } = parseArgs({
-  options: { days: { type: 'string', default: '30' }, nodes: { type: 'string', default: '8' } },
-});
-requireRoot();
-const handlers: (() => Promise<void>)[] = [];
-const node = createTestNode({ teardown: (handler) => void handlers.push(handler) });
-let cleaning: Promise<void> | undefined;
-const cleanAll = async (): Promise<void> => {
-  for (const handler of handlers) await handler();
-};
-/** Whoever asks second, as what is interrupted does, waits for the first. */
-const clean = (): Promise<void> => (cleaning ??= cleanAll());
-process.once('SIGINT', () => void clean().then(() => process.exit(130)));
+const options = optionsOf('heartbeats');
 
 const mebibytes = (bytes: number): string => (bytes / 1024 ** 2).toFixed(1);
 const headings = ['heartbeats', 'revision', 'resident', 'heap', 'external', 'store', 'in use'];
 const print = (cells: readonly (string | number)[]): void =>
   void process.stdout.write(`${cells.map((cell) => String(cell).padStart(10)).join(' ')}\n`);
 
-let code = 1;
-try {
+const code = await withCleanUp(async (scope) => {
+  const node = createTestNode(scope);
   await node.start();
   const writer = fileURLToPath(new URL('heartbeat-writer.ts', import.meta.url));
   const [program, args] = node.namespace.enter([
     ...[process.execPath, '--import=tsx', writer],
-    ...[node.kubeconfig, values.days, values.nodes],
+    ...[node.kubeconfig, `${options.days}`, `${options.nodes}`],
   ]);
   const writing = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(writing, 'exit') as Promise<[number | null]>;
@@ -49,8 +36,6 @@ try {
     );
     print([heartbeats ?? 0, store.revision, ...sizes]);
   }
-  code = (await ended)[0] ?? 1;
-} finally {
-  await clean();
-}
-process.exit(code);
+  return (await ended)[0];
+});
+finish(code === 0);

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { decodeProtobuf, openEnvelope } from '../../../daemon/api/protobuf/decode.ts';
 import { encodeObject, protobufSchemaName } from '../../../daemon/api/protobuf/envelope.ts';
 import { decodeObject } from '../../../daemon/apimachinery/codec/decode.ts';
+import { optionsOf } from '../program.ts';
 
 interface Line {
   readonly apiVersion: string;
@@ -15,10 +16,11 @@ interface Line {
 /** Not served, and the only kind whose status may be none. */
 const unlike = 'ResourcePoolStatusRequest';
 
-const [seed = '1', count = '5'] = process.argv.slice(2);
+const { seed, objects } = optionsOf('client-go-objects');
 
 function go(args: readonly string[], input: string): string {
   const { status, stdout } = spawnSync('go', ['run', './random', ...args], {
+    env: { GO111MODULE: 'off', GOPATH: '/usr/share/gocode', ...process.env },
     cwd: fileURLToPath(new URL('.', import.meta.url)),
     input,
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -36,7 +38,9 @@ function same(json: unknown, protobuf: unknown): boolean {
   return [...Object.keys(left), ...Object.keys(right)].every((key) => same(left[key], right[key]));
 }
 
-const lines = go(['emit', seed, count], '').trimEnd().split('\n');
+const lines = go(['emit', `${seed}`, `${objects}`], '')
+  .trimEnd()
+  .split('\n');
 const ours: string[] = [];
 for (const text of lines) {
   const line = JSON.parse(text) as Line;

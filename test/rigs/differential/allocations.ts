@@ -16,6 +16,7 @@ import {
 import { valueDifferences } from './differences.ts';
 import type { Part } from './pair.ts';
 import { startProgram } from './programs.ts';
+import { renewsRecordings } from './recordings.ts';
 
 /** Nothing tells when a scheduler's informers have seen an object. */
 const settle = () => delay(500);
@@ -44,7 +45,7 @@ export const compareAllocations: Part = ({ withPair, only, directory }) =>
         recorded[name] = upstream;
       }
       const lines = Object.keys(scenarios).map((name) => JSON.stringify([name, recorded[name]]));
-      writeFileSync(recordingPath, `${lines.join('\n')}\n`);
+      if (renewsRecordings) writeFileSync(recordingPath, `${lines.join('\n')}\n`);
     } finally {
       await Promise.all([theirs.stop(), ours.stop()]);
       await informers.stop();

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { seed as firstSeed } from '../../../daemon/lib/testing/seed.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { comparable, differencesOf } from './differences.ts';
 import type { Pair, Request } from './pair.ts';
@@ -175,7 +176,7 @@ export async function compareHistories(pair: Pair, only: RegExp): Promise<void> 
   await defineThings(pair);
   pair.report.isBrief = true;
   for (const [kind, subject] of Object.entries(subjects).filter(([one]) => only.test(one))) {
-    for (let seed = 0; seed < histories; seed++) {
+    for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
       const told: string[] = [];
       for (const request of fc.sample(writesTo(subject, `history-${seed}`), { seed, numRuns: steps, unbiased: true })) {
         const [ours, theirs] = await pair.send(request);

@@ -1,8 +1,16 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const directory = process.env['BALSA_TEST_RECORDINGS'] ?? fileURLToPath(new URL('recorded', import.meta.url));
+const committed = fileURLToPath(new URL('recorded', import.meta.url));
+const directory = process.env['BALSA_TEST_RECORDINGS'] ?? committed;
+export const renewsRecordings = directory === committed;
+
+/** Makes the programs that this one starts read and write a copy of the recordings. */
+export function recordInCopy(copy: string): void {
+  cpSync(committed, copy, { recursive: true });
+  process.env['BALSA_TEST_RECORDINGS'] = resolve(copy);
+}
 
 /** What the original has answered to a script or a survey, for `npm test` to compare with where there is no original: a line for each question. */
 const fileOf = (name: string) => join(directory, `${name}.jsonl`);

@@ -11,7 +11,7 @@ const registriesFile = '/etc/registries.yaml';
 const testHandler = '[plugins.cri.containerd.runtimes.test-handler]\nruntime_type = "io.containerd.runc.v2"';
 
 /** Starts the part's nodes, and returns the administrator's kubeconfig. The nodes' logs go to `out` at the end. */
-export async function startCluster(
+export async function startNodesOfPart(
   scope: Teardown,
   hosts: Hosts,
   part: Part,

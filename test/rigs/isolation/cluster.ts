@@ -6,11 +6,10 @@ import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
-import { inCgroups, makeCgroups, removeCgroup } from '../../harness/own-cgroups.ts';
 import { isOnOwnHost } from '../../harness/own-host.ts';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
-import { createTestCluster, eventually, programsIn, type Teardown, type TestNode } from '../../harness/test-node.ts';
+import { programsIn, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { helmDirectory } from '../../integration/helm/charts.ts';
 import { serveNames, takePlaceOf } from '../mistakes/user-machine.ts';
 import { Caller } from './caller.ts';
@@ -32,27 +31,16 @@ export interface Cluster {
 /** A name that resolves to 127.0.0.1 on every host. */
 export const loopbackName = 'loopback.isolation.test';
 
-const joinFlags = async (server: TestNode): Promise<string[]> => [
-  `--join=${server.namespace.address}`,
-  `--token=${await server.createToken()}`,
-];
-
-export async function startCluster(t: Teardown, dist: string): Promise<Cluster> {
+export async function startCutOffNodes(t: Teardown, dist: string): Promise<Cluster> {
   if (!isOnOwnHost()) throw new Error("the rig must be cut off from this machine's network: call onOwnHost");
   const directory = mkdtempSync(join(tmpdir(), 'balsa-isolation-'));
-  const cgroups = [1, 2, 3].map((i) => makeCgroups(`${directory.split('/').at(-1)}-${i}`));
-  // The last to run.
-  t.teardown(async () => {
-    rmSync(directory, { recursive: true });
-    for (const path of cgroups.flat()) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
-  });
+  t.teardown(async () => rmSync(directory, { recursive: true }));
   const imagesDirectory = join(directory, 'images');
   mkdirSync(imagesDirectory);
-  const { nodes, outside, apiAddress } = createTestCluster(t, 3);
-  const [server, agent, stolen] = nodes;
   const programs = programsIn(dist);
-  const withHelm = ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...withoutQuickStart(programs.balsad)];
-  for (const [i, node] of nodes.entries()) node.programs = { ...programs, balsad: inCgroups(cgroups[i], withHelm) };
+  const withHelm = ['env', `PATH=${helmDirectory}:${process.env['PATH']}`, ...programs.balsad];
+  const { nodes, outside, apiAddress } = createClusterInCgroups(t, 3, { ...programs, balsad: withHelm });
+  const [server, agent, stolen] = nodes;
   const host = outside();
   takePlaceOf(host, server.namespace.address);
   (await serveNames(t, host.address, directory)).set(loopbackName, '127.0.0.1');

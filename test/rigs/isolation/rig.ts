@@ -2,7 +2,7 @@
 import type { Teardown } from '../../harness/test-node.ts';
 import type { Credential } from '../../integration/trust/credentials.ts';
 import { Caller } from './caller.ts';
-import { type Cluster, joinStolenNode, startCluster } from './cluster.ts';
+import { type Cluster, joinStolenNode, startCutOffNodes } from './cluster.ts';
 import { type Api, discover } from './discovery.ts';
 import type { Findings } from './findings.ts';
 import { Markers } from './markers.ts';
@@ -43,7 +43,7 @@ export async function startRig(
   findings: Findings,
   { settleMs = 15_000, share = 1 } = {},
 ): Promise<Rig> {
-  const cluster = await startCluster(t, dist);
+  const cluster = await startCutOffNodes(t, dist);
   const nodes = [cluster.server, cluster.agent];
   const api = await discover(cluster.admin);
   const markers = new Markers(cluster, api, findings);

@@ -24,6 +24,7 @@ export interface Trial {
   readonly programs: Programs;
   /** See `SourceOptions`. */
   readonly dataDir?: string;
+  readonly logsTo: string;
   readonly log: (line: string) => void;
 }
 
@@ -127,13 +128,13 @@ async function saveLogs({ source, target }: Move, directory: string): Promise<vo
   writeFileSync(join(directory, 'objects.txt'), objects.stdout);
 }
 
-/** Moves the application, and throws if anything is lost. A failure leaves the logs in build/migration/. */
+/** Moves the application, and throws if anything is lost. A failure leaves the logs in `logsTo`. */
 export async function runTrial(scope: Scope, trial: Trial): Promise<void> {
   const move = new Move(scope, new SourceCluster(scope, { dataDir: trial.dataDir }), trial.destination, trial.programs);
   try {
     await runSteps(scope, move, trial);
   } catch (error) {
-    await saveLogs(move, `build/migration/${trial.destination}-${trial.seed}`);
+    await saveLogs(move, trial.logsTo);
     throw error;
   }
 }

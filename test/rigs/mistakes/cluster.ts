@@ -1,6 +1,6 @@
 // One cluster for all trials: a server on crun, an agent on runc, and an agent for each component that is stopped.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { certificate, type TestingPair } from '../../../daemon/api/testing/certificates.ts';
@@ -20,11 +20,10 @@ import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { KeyedSemaphore } from '../../../daemon/lib/semaphore.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { type Client, connect, createInformers } from '../../../sdk/client.ts';
+import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import { type CommandResult, killProcesses, runCommand } from '../../harness/commands.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
-import { inCgroups, makeCgroups, removeCgroup } from '../../harness/own-cgroups.ts';
-import { quickStart } from '../../harness/quick-start.ts';
-import { createTestCluster, eventually, programsIn, type Teardown, type TestNode } from '../../harness/test-node.ts';
+import { eventually, programsIn, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import type { Manifest } from './applications.ts';
 import { imagesDirectory } from './images.ts';
 import { type Component, components, type Runtime } from './mistakes.ts';
@@ -65,37 +64,26 @@ export interface Cluster {
 export const prepare = async () => ({ stack: await shippedStack(), images: await imagesDirectory() });
 
 /** Call this in a private network. `dist` has the nodes' programs, and `balsactl` runs the offered commands. */
-export async function startCluster(t: Teardown, dist: string, balsactl: string): Promise<Cluster> {
+export async function startUsersCluster(t: Teardown, dist: string, balsactl: string): Promise<Cluster> {
   const { stack, images } = await prepare();
   Object.assign(process.env, stack);
   leaveHybridCgroups();
   const nodeProgram = join(stack['PATH']!.split(':')[0], 'node');
   const directory = mkdtempSync(join(tmpdir(), 'balsa-mistakes-'));
-  const cgroups: string[] = [];
-  // The last to run.
-  t.teardown(async () => {
-    rmSync(directory, { recursive: true });
-    for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
-  });
+  t.teardown(async () => rmSync(directory, { recursive: true }));
   const roles = ['crun', 'runc', ...Object.keys(components)];
-  const { nodes, outside } = createTestCluster(t, roles.length, `--images-dir=${images}`, '--max-pods=240');
+  const flags = [`--images-dir=${images}`, '--max-pods=240'];
+  const { nodes, outside } = createClusterInCgroups(t, roles.length, programsIn(dist, nodeProgram), ...flags);
   const [server] = nodes;
   const machine = outside();
   takePlaceOf(machine, server.namespace.address);
   const records = await serveNames(t, machine.address, directory);
   const names = ['subjectAltName=DNS:*.example.test', 'extendedKeyUsage=serverAuth'];
   const pair = certificate('/CN=example.test', names, undefined, 365);
-  const environment = userEnvironment(directory, [nodeProgram, ...quickStart, balsactl], pair.cert);
+  const environment = userEnvironment(directory, [nodeProgram, balsactl], pair.cert);
 
   async function start(node: TestNode, runtime: Runtime): Promise<TestNode> {
-    const programs = programsIn(dist, nodeProgram);
-    const own = makeCgroups(node.name);
-    cgroups.push(...own);
-    // By default all processes of a node together would get as much CPU as one balsactl.
-    for (const file of own.map((path) => join(path, 'cpu.shares')).filter(existsSync)) writeFileSync(file, '4096');
-    node.programs = { ...programs, balsad: inCgroups(own, programs.balsad) };
-    const joining =
-      node === server ? [] : [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`];
+    const joining = node === server ? [] : await joinFlags(server);
     await node.start(180_000, [`--default-runtime=${runtime}`, ...joining]);
     await eventually(
       'the images are imported',

@@ -1,9 +1,8 @@
-// npm run record:commands [-- <version>...]: runs the script against each release on a node of that release, and writes its recording.
-// With --new-lines, it keeps the recorded results, and stops after the last line that has none.
-import { parseArgs } from 'node:util';
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
-import { createTestNodesOf, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { withCleanUp } from '../../bench/common/clean-up.ts';
+import { createTestNodesOf, type TestNode } from '../../harness/test-node.ts';
 import { programsOf, releases } from '../../stacks/release.ts';
+import { choose, optionsOf } from '../program.ts';
 import { type Facts, factsOf } from './facts.ts';
 import { flagsOf } from './flags.ts';
 import { type Recording, readRecording, writeRecording } from './recordings.ts';
@@ -30,18 +29,11 @@ async function record(node: TestNode, kept: Facts): Promise<Recording> {
   };
 }
 
-const { values, positionals } = parseArgs({ options: { 'new-lines': { type: 'boolean' } }, allowPositionals: true });
-requireRoot();
+const options = optionsOf('released-commands');
 const known = releases.map(({ version }) => version);
-for (const version of positionals.length > 0 ? positionals : known) {
-  const release = releases.find((one) => one.version === version);
-  if (release === undefined) throw new Error(`test/stacks/release.ts has ${known.join(', ')}, but not ${version}`);
-  console.log(`== ${version}`);
-  const teardowns: (() => Promise<void>)[] = [];
-  const [node] = createTestNodesOf({ teardown: (handler) => teardowns.push(handler) }, programsOf(release), 1);
-  try {
-    writeRecording(version, await record(node!, values['new-lines'] ? readRecording(version).results : {}));
-  } finally {
-    for (const teardown of teardowns) await teardown();
-  }
-}
+for (const version of choose(options.words, known))
+  await withCleanUp(async (scope) => {
+    console.log(`== ${version}`);
+    const [node] = createTestNodesOf(scope, programsOf(releases[known.indexOf(version)]!), 1);
+    writeRecording(version, await record(node!, options['new-lines'] ? readRecording(version).results : {}));
+  });

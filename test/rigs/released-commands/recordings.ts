@@ -22,5 +22,5 @@ export function readRecording(version: string): Recording {
 export function writeRecording(version: string, { results, flags }: Recording): void {
   const join = (facts: string[]): string => facts.join(', ');
   const text = stringify({ results: mapValues(results, join), flags: mapValues(flags, join) }, { lineWidth: 140 });
-  writeFileSync(fileOf(version), `# Written by: npm run record:commands -- ${version}\n${text}`);
+  writeFileSync(fileOf(version), `# Written by: npm run rig -- released-commands ${version}\n${text}`);
 }

@@ -47,7 +47,7 @@ t.test('ninety schedules hold', async (t) => {
     try {
       answered += new Schedule(seed).run().answered;
     } catch (error) {
-      t.fail(`npm run simulate -- --seed ${seed} --trace`, { error });
+      t.fail(`npm run rig -- raft --seed ${seed} --trace`, { error });
       return;
     }
   }

@@ -82,7 +82,7 @@ async function startEchoPod(
 }
 
 /** Builds the network, and starts its nodes and their pods. All is removed when the test ends. */
-export async function startCluster(t: Test, network: Network, stack: IpStack): Promise<Cluster> {
+export async function startNodesOnNetwork(t: Test, network: Network, stack: IpStack): Promise<Cluster> {
   const topology = new Topology();
   const nodes: TestNode[] = [];
   t.teardown(async () => {

@@ -14,7 +14,10 @@ export async function replay(scenario: Scenario, upstream: readonly Checkpoint[]
   for (let index = 0; index < Math.max(1, ours.length, upstream.length); index++) {
     const [own, theirs] = [ours[index], upstream[index]];
     if (own === undefined || own[0] !== theirs?.[0])
-      return [...lines, `step "${own?.[0]}" is "${theirs?.[0]}" in the recording: npm run test:differential renews it`];
+      return [
+        ...lines,
+        `step "${own?.[0]}" is "${theirs?.[0]}" in the recording: npm run rig -- differential renews it`,
+      ];
     for (const difference of stateDifferences(own[1], theirs[1])) {
       const line = `${own[0]}: ${difference}`;
       if (seen.has(difference) || scenario.known?.some((known) => known.line.test(line))) continue;

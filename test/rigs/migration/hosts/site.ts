@@ -106,7 +106,7 @@ export async function bootSite(scope: Scope, nodes: readonly NodeFiles[], given:
     PATH: `${stack}/bin:${kubernetes}:${etcd}:$PATH`,
     BALSA_CNI_BIN_DIR: `${stack}/cni`,
     BALSA_KUBERNETES_BIN: kubernetes,
-    STAND_IN: join(standIn, 'main.ts'),
+    STAND_IN: join(standIn, 'program.ts'),
   };
   writeFileSync(
     join(given.shared, 'stand-in.env'),

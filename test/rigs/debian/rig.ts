@@ -1,25 +1,17 @@
-// npm run test:debian [-- --nodes N] [--shell] [--hold]: the package on Debian 12 systems that have really booted, with systemd, cgroup v2 and
-// Debian's kernel, provisioned by Vagrant as the Vagrantfile says. The machines are emulated: no virtualisation is needed, and
-// need two idle cores for a long time, so this is no part of `npm test`. Needs root, debootstrap, qemu-system-x86, vagrant and
-// kubectl, and Debian's mirror when it runs for the first time. `--shell` starts the cluster alone, and says how to look around;
-// `--hold` does so after a failure.
+// The package on Debian 12 machines with systemd and cgroup v2, provisioned by Vagrant as the Vagrantfile says. The
+// machines are emulated, and need two idle cores. The first run needs Debian's mirror. --hold acts only after a
+// failure.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import t from 'tap';
+import { optionsOf } from '../program.ts';
 import { Cluster } from './cluster.ts';
 import { lifeOfNode } from './life-of-node.ts';
 import { buildPackage, imageFor } from './package.ts';
 import { progress } from './progress.ts';
 
-const { values } = parseArgs({
-  options: {
-    nodes: { type: 'string', default: '2' },
-    shell: { type: 'boolean', default: false },
-    hold: { type: 'boolean', default: false },
-  },
-});
+const options = optionsOf('debian');
 t.setTimeout(4 * 3_600_000);
 t.jobs = 1;
 
@@ -35,7 +27,7 @@ process.once('exit', () => {
 });
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
 
-const names = Array.from({ length: Number(values.nodes) }, (_, i) => `node-${i + 1}`);
+const names = Array.from({ length: options.nodes }, (_, i) => `node-${i + 1}`);
 
 await t.test('vagrant up ends in a Ready cluster', async (t) => {
   await cluster.boot(names.length);
@@ -46,10 +38,10 @@ await t.test('vagrant up ends in a Ready cluster', async (t) => {
   t.match(await cluster.first.sh('balsactl token list'), /server +<never> +from --server-token-file/);
 });
 
-if (!values.shell && t.passing()) await lifeOfNode(cluster, archive, directory);
+if (!options.shell && t.passing()) await lifeOfNode(cluster, archive, directory);
 // In a test of its own: without one under way all would be over, and the machines with it.
 if (!t.passing()) await t.test('what balsad said', () => cluster.explain());
-if (values.shell || (values.hold && !t.passing()))
+if (options.shell || (options.hold && !t.passing()))
   await t.test('the machines are yours until Ctrl-C', () => {
     for (const { name, sshPort } of cluster.machines)
       progress(`${name}: ssh -p ${sshPort} -i ${image.privateKey} vagrant@127.0.0.1`);

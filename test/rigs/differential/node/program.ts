@@ -1,4 +1,4 @@
-// node --import=tsx test/rigs/differential/node/main.ts [--containerd-2] [--only=kubelet|balsa] [--no-recording] [<pattern>]: gives the pods whose names
+// node --import=tsx test/rigs/differential/node/program.ts [--containerd-2] [--only=kubelet|balsa] [--no-recording] [<pattern>]: gives the pods whose names
 // match to a real kubelet, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../../bench/common/kubernetes-node.ts';

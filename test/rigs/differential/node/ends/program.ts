@@ -1,4 +1,4 @@
-// node --import=tsx test/rigs/differential/node/ends/main.ts [--only=kubelet|balsa] [<pattern of nodes>]: has a real kubelet end pods in each
+// node --import=tsx test/rigs/differential/node/ends/program.ts [--only=kubelet|balsa] [<pattern of nodes>]: has a real kubelet end pods in each
 // of ways.ts, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../../../bench/common/kubernetes-node.ts';

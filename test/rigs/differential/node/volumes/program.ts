@@ -1,4 +1,4 @@
-// node --import=tsx test/rigs/differential/node/volumes/main.ts [--only=kubelet|balsa]: takes a real kubelet through steps.ts, records what
+// node --import=tsx test/rigs/differential/node/volumes/program.ts [--only=kubelet|balsa]: takes a real kubelet through steps.ts, records what
 // it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
 import { nodeProgram } from '../../../../bench/common/kubernetes-node.ts';

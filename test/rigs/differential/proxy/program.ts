@@ -1,4 +1,4 @@
-// npm run test:differential -- proxy [<first seed>-<last seed>]: records where kube-proxy sends the packets of generated Services,
+// npm run rig -- differential proxy [<first seed>-<last seed>]: records where kube-proxy sends the packets of generated Services,
 // and compares each backend with that. Without seeds, it renews the recording that CI replays.
 import { writeFileSync } from 'node:fs';
 import { createLogger } from '../../../../daemon/lib/logger.ts';

@@ -1,35 +1,28 @@
-/** `npm run test:volumes`: faults in every step of backups, restores, moves, imports and growth, under a real PostgreSQL. docs/internals/testing.md has the options. */
+// A trial, such as move:Install:cut-source-offline:100:plain, hits one step of a volume operation with a fault while
+// two databases take writes. They must keep every acknowledged row and pass pg_amcheck, and a volume's processes must
+// never run on two nodes. The seed chooses the file system, and one server or three. Any 31 consecutive seeds cover all
+// pairs of step and fault.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
-import { programsIn, requireRoot } from '../../harness/test-node.ts';
+import { type Scope, withCleanUp } from '../../bench/common/clean-up.ts';
+import { programsIn } from '../../harness/test-node.ts';
+import { enterNamespaces, ownProcesses } from '../namespaces.ts';
+import { finish, log, optionsOf, refuse, seedsOf } from '../program.ts';
 import { Random } from '../simulation/random.ts';
 import { faults } from './faults.ts';
 import { Site } from './site.ts';
 import { allTrials, parseTrial, runTrial } from './trial.ts';
 
-const { values: options } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    minutes: { type: 'string', default: '0' },
-    only: { type: 'string', default: '' },
-    trials: { type: 'string' },
-    dist: { type: 'string', default: 'dist' },
-  },
-});
-if (!/^[1-9]\d*$/.test(options.seed) || !(Number(options.minutes) >= 0))
-  throw new Error('--seed and --minutes take numbers, and seeds begin at 1');
-const chosen = allTrials.filter((name) => new RegExp(options.only).test(name));
-const listed = options.trials?.split(',');
+const options = optionsOf('volumes');
+const chosen = allTrials.filter((name) => options.only.test(name));
+const listed = options.trials;
 const isKnown = (text: string): boolean => allTrials.includes(text.replace(/:\d+:(plain|sized)$/, ''));
-if (chosen.length === 0 || listed?.every(isKnown) === false) throw new Error(`the trials are ${allTrials.join(' ')}`);
-requireRoot();
-if (process.ppid !== 1) throw new Error('this needs namespaces of its own: use npm run test:volumes');
-mkdirSync('/run/netns', { recursive: true });
-execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', '/run/netns']);
+if (chosen.length === 0 || listed?.every(isKnown) === false) refuse(`the trials are ${allTrials.join(' ')}`);
+const stacks = { host: { ...process.env }, shipped: { ...process.env, ...(await shippedStack()) } };
+enterNamespaces(import.meta.url, '--net', ...ownProcesses);
 // As under systemd. The mounts have no peers outside.
 execFileSync('mount', ['--make-rshared', '/']);
 
@@ -54,7 +47,7 @@ function trialsOf(seed: number, random: Random): string[] {
   });
 }
 
-const end = Date.now() + Number(options.minutes) * 60_000;
+const end = Date.now() + options.minutes * 60_000;
 const passed: string[] = [];
 const failed: string[] = [];
 
@@ -67,13 +60,11 @@ async function saveLogs(site: Site, directory: string): Promise<void> {
   writeFileSync(join(directory, 'postgres.log'), logs.stdout);
 }
 
-async function runSeed(seed: number): Promise<void> {
-  const log = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)} seed ${seed}: ${line}`);
+async function runSeed(scope: Scope, seed: number): Promise<void> {
   const setting = { servers: seed % 4 === 0 ? 3 : 1, fileSystem: fileSystems[seed % 3] } as const;
-  log(`${setting.servers} of 3 nodes are servers; volumes on ${setting.fileSystem}`);
+  log(`seed ${seed}: ${setting.servers} of 3 nodes are servers; volumes on ${setting.fileSystem}`);
   const site = new Site({ ...setting, programs: programsIn(options.dist, 'node'), log });
-  const interrupt = (): void => void site.destroy().finally(() => process.exit(130));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  scope.teardown(() => site.destroy());
   const random = new Random(seed);
   let current = 'the start';
   try {
@@ -83,15 +74,13 @@ async function runSeed(seed: number): Promise<void> {
       const trial = parseTrial(current);
       await runTrial(site, trial, random);
       passed.push(`${trial.operation}:${trial.step}:${trial.fault}`);
-      if (Number(options.minutes) > 0 && Date.now() > end) break;
+      if (options.minutes > 0 && Date.now() > end) break;
     }
   } catch (error) {
     failed.push(`seed ${seed}, ${current}`);
-    log(`FAILED ${current}, with logs in build/volumes/${seed}: ${errorMessage(error)}`);
-    await saveLogs(site, `build/volumes/${seed}`);
+    log(`FAILED ${current}, with logs in ${options.out}/${seed}: ${errorMessage(error)}`);
+    await saveLogs(site, `${options.out}/${seed}`);
   }
-  await site.destroy();
-  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
 }
 
 /** How often each fault has hit each step without harm. */
@@ -106,13 +95,11 @@ function printTable(): void {
   console.log(`${new Set(passed).size} of ${chosen.length} pairs of step and fault were hit`);
 }
 
-const stacks = { host: { ...process.env }, shipped: { ...process.env, ...(await shippedStack()) } };
-let seed = Number(options.seed);
-do {
+for (const seed of seedsOf(options)) {
   for (const name of Object.keys(process.env)) delete process.env[name];
   Object.assign(process.env, seed % 5 === 0 ? stacks.host : stacks.shipped);
-  await runSeed(seed++);
-} while (Date.now() < end);
+  await withCleanUp((scope) => runSeed(scope, seed));
+}
 printTable();
 console.log([...failed.map((what) => `FAILED ${what}`), `${passed.length} passed, ${failed.length} failed`].join('\n'));
-process.exit(failed.length === 0 ? 0 : 1);
+finish(failed.length === 0);

@@ -1,13 +1,14 @@
-/** `npm run test:e2e -- <part>`: Kubernetes' own e2e suite on real nodes. docs/internals/testing.md has the options. */
+// Runs a part of parts.ts, with e2e.test, ginkgo and kubectl of Kubernetes 1.36. A node has its own files and
+// processes, so the suite's host commands stay inside it. It reaches nothing outside but the mirror, or else
+// Kubernetes' registry. <out>/<part> gets the nodes' logs, and e2e.log and junit_01.xml, which the CNCF's certification
+// asks for.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
-import { isInstalled } from '../../../daemon/lib/program-path.ts';
-import { requireRoot } from '../../harness/test-node.ts';
-import { startCluster } from './cluster.ts';
+import { join } from 'node:path';
+import { choose, finish, optionsOf } from '../program.ts';
+import { startNodesOfPart } from './cluster.ts';
 import { expectedFailures } from './expected-failures.ts';
 import { containerHosts } from './hosts/containers.ts';
 import { debianHosts } from './hosts/debian-machines.ts';
@@ -17,28 +18,10 @@ import { relayRegistry } from './registry-relay.ts';
 import { storageDriverFlags } from './storage-driver.ts';
 import { judge } from './verdict.ts';
 
-const {
-  values: options,
-  positionals: [name = ''],
-} = parseArgs({
-  allowPositionals: true,
-  options: {
-    mirror: { type: 'string', default: 'https://registry.k8s.io' },
-    focus: { type: 'string' },
-    skip: { type: 'string' },
-    procs: { type: 'string', default: '8' },
-    timeout: { type: 'string', default: '6h' },
-    build: { type: 'string' },
-    out: { type: 'string' },
-  },
-});
-if (!Object.hasOwn(parts, name)) throw new Error(`name one part: ${Object.keys(parts).join(', ')}`);
-const missing = ['e2e.test', 'ginkgo', 'kubectl'].filter((program) => !isInstalled(program));
-if (missing.length > 0) throw new Error(`put ${missing.join(', ')} of Kubernetes 1.36 on the PATH`);
-requireRoot();
-
+const options = optionsOf('e2e');
+const [name] = choose([options.words.join(' ')], Object.keys(parts));
 const part = parts[name];
-const out = resolve(options.out ?? `build/e2e/${name}`);
+const out = join(options.out, name);
 const scratch = mkdtempSync(join(tmpdir(), 'balsa-e2e-'));
 const kubeconfig = join(scratch, 'kubeconfig');
 const report = join(out, 'report.json');
@@ -73,9 +56,9 @@ try {
   mkdirSync(out, { recursive: true });
   rmSync(report, { force: true });
   const createHosts = { namespaces: namespaceHosts, containers: containerHosts, debian: debianHosts };
-  const hosts = await createHosts[part.hosts ?? 'namespaces'](scope, scratch, options.build && resolve(options.build));
-  const mirror = relayRegistry(scope, scratch, hosts.client, options.mirror);
-  writeFileSync(kubeconfig, await startCluster(scope, hosts, part, mirror, out));
+  const hosts = await createHosts[part.hosts ?? 'namespaces'](scope, scratch, options.build);
+  const mirror = relayRegistry(scope, scratch, hosts.client, options.mirror ?? 'https://registry.k8s.io');
+  writeFileSync(kubeconfig, await startNodesOfPart(scope, hosts, part, mirror, out));
   console.log(`the suite logs to ${join(out, 'e2e.log')}`);
   console.log(
     `to look around: ${hosts.client
@@ -100,4 +83,4 @@ for (const problem of problems) console.log(problem);
 console.log(
   `${passed} passed, ${problems.length} failed, ${expected} failed as expected, ${skipped} skipped themselves`,
 );
-process.exit(problems.length === 0 ? 0 : 1);
+finish(problems.length === 0);

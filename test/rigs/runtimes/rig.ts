@@ -1,38 +1,27 @@
-// npm run test:runtimes -- <crio|docker> [--record] [--systemd] [<pattern of parts> [<pattern of pods or nodes>]]: runs the kubelet's integration tests
-// and the comparisons with the real kubelet on that runtime, whose programs come from the PATH. --systemd: in an emulated machine
-// with systemd and cgroup v2.
-import { spawn, spawnSync } from 'node:child_process';
+// Runs the kubelet's integration tests on another runtime, and compares Balsa with a real kubelet there. When the
+// runtime refuses a request of Balsa's, add a rule to daemon/kubelet/hollow/contract.ts, so that CI's mock refuses it
+// too.
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { runTestProcess } from '../../../scripts/test/test-process.ts';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { versionOf } from '../../bench/common/processes.ts';
 import { otherRuntimes } from '../../harness/other-runtime.ts';
+import { optionsOf, refuse } from '../program.ts';
 import { leftOutOn } from './left-out.ts';
 import { onOwnHost } from './own-host.ts';
 
-const { values, positionals } = parseArgs({
-  options: { record: { type: 'boolean' }, systemd: { type: 'boolean' } },
-  allowPositionals: true,
-});
-const [runtime = '', parts = '', ...only] = positionals;
-
-function refuse(message: string): never {
-  console.error(message);
-  process.exit(2);
-}
-
-if (!Object.hasOwn(otherRuntimes, runtime)) refuse(`name a runtime: ${Object.keys(otherRuntimes).join(' or ')}`);
+const runtime = process.env['BALSA_RIG'] as 'crio' | 'docker';
+const options = optionsOf(runtime);
+const [parts = '', ...only] = options.words;
 const { programs } = otherRuntimes[runtime]!;
-const missing = [...programs, 'kubectl'].filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
-if (missing.length > 0) refuse(`not on the PATH: ${missing.join(', ')}`);
 if (!existsSync(join(projectRoot, 'dist/balsad.js'))) refuse('run npm run build first');
 
-const cgroups = values.systemd ? 'cgroup2-systemd' : `cgroup${hasCgroup2() ? 2 : 1}`;
+const cgroups = options.systemd ? 'cgroup2-systemd' : `cgroup${hasCgroup2() ? 2 : 1}`;
 const stack = `${runtime}-${versionOf(programs[0]!)}-runc-${versionOf('runc')}-${cgroups}`;
 const recordings = join(projectRoot, 'build/runtimes', stack);
 const env = { BALSA_LAB_SLOWNESS: '3', ...process.env, BALSA_TEST_CRI: runtime, BALSA_TEST_RECORDINGS: recordings };
@@ -57,23 +46,23 @@ async function runTestFile(file: string): Promise<boolean> {
     TAP_INVERT: '1',
   };
   const path = `test/integration/kubelet/${file}.test.ts`;
-  if (values.systemd) return succeeds([...inMachine, path], filter);
-  const options = { cwd: projectRoot, env: { ...env, ...filter }, timeoutMs: 900_000 };
+  if (options.systemd) return succeeds([...inMachine, path], filter);
+  const settings = { cwd: projectRoot, env: { ...env, ...filter }, timeoutMs: 900_000 };
   const { passed, failed, details } = await onOwnHost([...node, path], ([program, ...args]) =>
-    runTestProcess({ ...options, node: program!, args }),
+    runTestProcess({ ...settings, command: [program!, ...args] }),
   );
   console.log([...details, `${passed} passed, ${failed} failed`].join('\n'));
   return failed === 0;
 }
 
 /** What the real kubelet does on this runtime is recorded at the first run. The emulated machine keeps nothing. */
-async function runComparison(main: string, recording: string): Promise<boolean> {
-  const isRecorded = !values.record && existsSync(join(recordings, `${recording}.jsonl`));
+async function runComparison(program: string, recording: string): Promise<boolean> {
+  const isRecorded = !options.record && existsSync(join(recordings, `${recording}.jsonl`));
   // The host of its own has no way out.
   if (!isRecorded) nodeProgram('kubelet');
   mkdirSync(recordings, { recursive: true });
-  const command = [`test/rigs/differential/node/${main}`, ...(isRecorded ? ['--only=balsa'] : []), ...only];
-  return values.systemd ? succeeds([...inMachine, ...command]) : onOwnHost([...node, ...command], succeeds);
+  const command = [`test/rigs/differential/node/${program}`, ...(isRecorded ? ['--only=balsa'] : []), ...only];
+  return options.systemd ? succeeds([...inMachine, ...command]) : onOwnHost([...node, ...command], succeeds);
 }
 
 // The comparisons take the place of the tests that replay containerd's recordings.
@@ -82,9 +71,9 @@ const testFiles = readdirSync(join(projectRoot, 'test/integration/kubelet')).fla
 );
 const all: Record<string, () => Promise<boolean>> = {
   ...Object.fromEntries(testFiles.map((file) => [file, () => runTestFile(file)])),
-  node: () => runComparison('main.ts', 'node'),
-  'node-volumes': () => runComparison('volumes/main.ts', 'node-volumes'),
-  'node-ends': () => runComparison('ends/main.ts', `node-ends-${only[0] ?? 'hard'}`),
+  node: () => runComparison('program.ts', 'node'),
+  'node-volumes': () => runComparison('volumes/program.ts', 'node-volumes'),
+  'node-ends': () => runComparison('ends/program.ts', `node-ends-${only[0] ?? 'hard'}`),
 };
 const chosen = Object.keys(all).filter((name) => new RegExp(`^(${parts || '.*'})$`).test(name));
 if (chosen.length === 0) refuse(`the parts are ${Object.keys(all).join(', ')}`);

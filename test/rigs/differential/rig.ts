@@ -1,11 +1,14 @@
-// npm run test:differential [-- <part> [<pattern>]]: tells Balsa and Kubernetes' own API server the same, and prints how their answers differ.
-
+// Gives Balsa and Kubernetes' own programs the same input, prints the differences, and renews the recordings that CI
+// replays. docs/internals/testing.md has the parts. The seed chooses the histories, and with --no-recording the
+// Services of proxy.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
+import { enterPrivateNetwork } from '../../harness/private-network.ts';
+import { choose, optionsOf } from '../program.ts';
 import { compareAllocations } from './allocations.ts';
 import { compareAudit } from './audit.ts';
 import { compareCatalogue } from './catalogue.ts';
@@ -16,6 +19,7 @@ import { compareHistories } from './histories.ts';
 import { mutatingPolicyFlags } from './kube-apiserver.ts';
 import { type Pair, type Part, type Setup, startPair } from './pair.ts';
 import { programPath } from './programs.ts';
+import { recordInCopy } from './recordings.ts';
 import { Report } from './report.ts';
 import { compareScenarios } from './scenarios/compare.ts';
 import { compareScripts } from './scripts.ts';
@@ -40,16 +44,19 @@ const parts: Readonly<Record<string, Part>> = {
   histories: onPair(compareHistories),
 };
 
-const [wanted, only = ''] = process.argv.slice(2);
+const options = optionsOf('differential');
+const [wanted = 'api', pattern = ''] = options.words;
+const inventsServices = wanted === 'proxy' && options['no-recording'];
+const only = pattern || (inventsServices ? `${options.seed}-${options.seed + 3}` : '');
 
 /** These compare kubelets and proxies, in namespaces of their own: the arguments of node for each run. They run only when they are named. */
-const nodeMain = 'test/rigs/differential/node/main.ts';
-const endsMain = 'test/rigs/differential/node/ends/main.ts';
+const podsProgram = 'test/rigs/differential/node/program.ts';
+const endsProgram = 'test/rigs/differential/node/ends/program.ts';
 const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  node: [[nodeMain, only], [nodeMain, '--containerd-2', only], ...(only ? [] : [[endsMain]])],
-  'node-ends': [[endsMain, only]],
+  node: [[podsProgram, only], [podsProgram, '--containerd-2', only], ...(only ? [] : [[endsProgram]])],
+  'node-ends': [[endsProgram, only]],
   proxy: [
-    ['test/rigs/differential/proxy/main.ts', only],
+    ['test/rigs/differential/proxy/program.ts', only],
     [
       'scripts/test-in-qemu.mjs',
       '--precompile',
@@ -57,33 +64,25 @@ const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
       ...(only ? ['build/kube-proxy.jsonl'] : []),
     ],
   ],
-  'node-volumes': [['test/rigs/differential/node/volumes/main.ts']],
-  'node-cgroup2': [['scripts/test-in-qemu.mjs', nodeMain, '--no-recording', only || '^resources-']],
+  'node-volumes': [['test/rigs/differential/node/volumes/program.ts']],
+  'node-cgroup2': [['scripts/test-in-qemu.mjs', podsProgram, '--no-recording', only || '^resources-']],
 };
 
-if (wanted !== undefined && wanted in nodeParts) {
+choose([wanted], ['api', ...Object.keys({ ...parts, ...nodeParts })]);
+if (options['no-recording']) recordInCopy(`build/differential/${wanted}`);
+
+if (wanted in nodeParts) {
   nodeProgram('kubelet');
-  const options = { cwd: fileURLToPath(new URL('../../..', import.meta.url)), stdio: 'inherit' } as const;
-  const runs = nodeParts[wanted]!.map((args) => spawnSync(process.execPath, [...process.execArgv, ...args], options));
+  const inRoot = { cwd: fileURLToPath(new URL('../../..', import.meta.url)), stdio: 'inherit' } as const;
+  const runs = nodeParts[wanted]!.map((args) => spawnSync(process.execPath, [...process.execArgv, ...args], inRoot));
   process.exit(runs.every(({ status }) => status === 0) ? 0 : 1);
 }
-if (wanted !== undefined && !(wanted in parts))
-  throw new Error(`${wanted} is none of ${Object.keys({ ...parts, ...nodeParts }).join(', ')}`);
 
 // Objects name addresses that are made up, which servers and kubelets may call: all runs again where there is only loopback.
-if (process.env['BALSA_ISOLATED'] === undefined) {
-  programPath('kube-apiserver');
-  const again = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const { status, error } = spawnSync(
-    'unshare',
-    ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...again],
-    { stdio: 'inherit', env: { ...process.env, BALSA_ISOLATED: '1' } },
-  );
-  if (error !== undefined) throw error;
-  process.exit(status ?? 1);
-}
+programPath('kube-apiserver');
+enterPrivateNetwork(import.meta.url);
 
-for (const name of wanted === undefined ? Object.keys(parts) : [wanted]) {
+for (const name of wanted === 'api' ? Object.keys(parts) : [wanted]) {
   console.log(`== ${name}`);
   const report = new Report();
   const directory = mkdtempSync(join(tmpdir(), 'balsa-differential-'));

@@ -1,11 +1,9 @@
-/** `npm run test:migration:edits`: moves a control plane whose defaults a seed has edited. docs/internals/testing.md has the options. */
-import { parseArgs } from 'node:util';
 import { type Scope, withCleanUp } from '../../../bench/common/clean-up.ts';
 import { enterOwnHost } from '../../../harness/own-host.ts';
-import { programsIn, requireRoot } from '../../../harness/test-node.ts';
+import { programsIn } from '../../../harness/test-node.ts';
+import { optionsOf, seedsOf } from '../../program.ts';
 import { Random } from '../../simulation/random.ts';
 import { Move } from '../move.ts';
-import { wholeNumbers } from '../options.ts';
 import { SourceCluster } from '../source/cluster.ts';
 import { writeWithDirectory } from '../source/credentials.ts';
 import { manifestsDir } from '../source/layout.ts';
@@ -14,16 +12,7 @@ import { editDefaults, listDefaults, nameOf } from './edit.ts';
 import { leavesOf } from './facts.ts';
 import { judge, recordSource } from './judge.ts';
 
-const { values: options } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    seeds: { type: 'string', default: '1' },
-    edits: { type: 'string', default: '40' },
-    dist: { type: 'string', default: 'dist' },
-  },
-});
-const [first, seeds, editCount] = wholeNumbers(options, 'seed', 'seeds', 'edits');
-requireRoot();
+const options = optionsOf('migration-edits');
 await preparePrograms();
 await enterOwnHost(import.meta.url);
 
@@ -35,7 +24,7 @@ async function runSeed(scope: Scope, seed: number): Promise<string[]> {
   const { client } = source;
   await source.start();
   const defaults = await listDefaults(client);
-  const edits = await editDefaults({ client, manifestsDir, random: new Random(seed) }, defaults, editCount);
+  const edits = await editDefaults({ client, manifestsDir, random: new Random(seed) }, defaults, options.edits);
   const expected = await recordSource(client, edits);
   const { findings } = await move.checkAndExport();
   await move.stopSource();
@@ -45,7 +34,7 @@ async function runSeed(scope: Scope, seed: number): Promise<string[]> {
   const said = leavesOf([findings, JSON.parse(stdout), stderr]).flatMap(([, text]) => `${text}`.split('\n'));
   const { summary, lines, silent } = await judge(move.client, expected, said);
   writeWithDirectory(
-    `build/migration/edits-${seed}.txt`,
+    `${options.out}/edits-${seed}.txt`,
     [...lines, JSON.stringify(findings, null, 2), stderr, stdout].join('\n'),
   );
   console.log(`seed ${seed}: ${summary}`);
@@ -61,11 +50,11 @@ async function runSeed(scope: Scope, seed: number): Promise<string[]> {
   ];
 }
 
-let failed = 0;
-for (let seed = first; seed < first + seeds; seed++) {
+const counts = { passed: 0, failed: 0 };
+for (const seed of seedsOf(options)) {
   const faults = await withCleanUp((scope) => runSeed(scope, seed));
   for (const fault of faults) console.log(`seed ${seed}: ${fault}`);
-  if (faults.length > 0) failed++;
+  counts[faults.length > 0 ? 'failed' : 'passed']++;
 }
-console.log(`${seeds - failed} passed, ${failed} failed`);
-if (failed > 0) process.exitCode = 1;
+console.log(`${counts.passed} passed, ${counts.failed} failed`);
+if (counts.failed > 0) process.exitCode = 1;

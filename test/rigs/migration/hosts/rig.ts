@@ -1,37 +1,35 @@
-/** `npm run test:migration:hosts`: moves several hosts from a cluster like k3s's to Balsa. docs/internals/testing.md has the options. */
+// Three servers and two agents boot with systemd and k3s's units, behind an HAProxy that passes only port 6443. The
+// servers drop the agents' packets to ports 6440 and 6441. The source has seeded edits, busy volumes on three nodes, a
+// static pod, and an image that only one agent has. Only its first server runs a control plane. The rig runs the
+// commands of the guide and of the printed plan, prints the downtime, goes back once, and uninstalls k3s.
+//
+// --kube-vip runs a static kube-vip from the PATH, or else a script without an election. Only the script has been
+// tried. For --nodes, give each host a subdirectory with its files, such as etc/systemd/system/k3s.service. Its
+// prepare.sh, if any, runs before k3s starts. HAProxy is at 10.77.0.2. The servers and then the agents get the
+// following addresses on eth0, in the order of their names. No host reaches a registry.
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
+import { basename, dirname, join } from 'node:path';
 import { errorMessage } from '../../../../daemon/lib/errors.ts';
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
 import { enterPrivateNetwork } from '../../../harness/private-network.ts';
-import { requireRoot } from '../../../harness/test-node.ts';
-import { wholeNumbers } from '../options.ts';
+import { buildArchive } from '../../../stacks/build-archive.ts';
+import { optionsOf } from '../../program.ts';
 import { preparePrograms } from '../source/programs.ts';
 import { readNodes, writeFiveNodes } from './nodes.ts';
 import { bootSite, log, prepareHosts, saveLogs, startK3s } from './site.ts';
 import { moveApplication, moveNodes } from './trial.ts';
 
-const { values: options } = parseArgs({
-  options: {
-    archive: { type: 'string' },
-    seed: { type: 'string', default: '1' },
-    edits: { type: 'string', default: '20' },
-    'kube-vip': { type: 'boolean' },
-    nodes: { type: 'string' },
-    hold: { type: 'boolean' },
-  },
-});
-const [seed, editCount] = wholeNumbers(options, 'seed', 'edits');
-const { archive } = options;
-if (archive === undefined) throw new Error('--archive must name the file that npm run archive prints');
-requireRoot();
+const options = optionsOf('migration-hosts');
+const { seed, edits } = options;
+const archive = options.archive ?? (await buildArchive(process.arch === 'arm64' ? 'arm64' : 'amd64', options.out));
+// The second start, in the private network, must not build it again.
+process.argv.push(`--archive=${archive}`);
 await preparePrograms();
 prepareHosts();
 enterPrivateNetwork(import.meta.url);
 
-const out = resolve(`build/migration/hosts-${options.nodes ? basename(options.nodes) : seed}`);
+const out = join(options.out, `hosts-${options.nodes ? basename(options.nodes) : seed}`);
 mkdirSync(out, { recursive: true });
 writeFileSync(join(out, 'transcript.txt'), '');
 await withCleanUp(async (scope) => {
@@ -53,7 +51,7 @@ await withCleanUp(async (scope) => {
   }
   try {
     await startK3s(site);
-    await (options.nodes ? moveNodes(scope, site) : moveApplication(scope, site, seed, editCount));
+    await (options.nodes ? moveNodes(scope, site) : moveApplication(scope, site, seed, edits));
     console.log('1 passed, 0 failed');
   } catch (error) {
     log(`FAILED, with logs in ${out}: ${errorMessage(error)}`);

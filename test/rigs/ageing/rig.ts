@@ -1,30 +1,19 @@
-/** `npm run test:ageing`: rounds of all that users create and delete, on a real server and agent. docs/internals/testing.md has the options. */
+// In each round, every activity creates, uses and deletes something on a real server and agent. Stored keys, processes,
+// mounts, kernel rules, files and metric series must then return to their baseline: FOUND names what grew. The caches
+// are small, so that they fill within a few rounds. A reader must judge whether the printed heaps are flat.
 import { cpSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { parseArgs } from 'node:util';
-import { requireRoot } from '../../harness/test-node.ts';
+import { withCleanUp } from '../../bench/common/clean-up.ts';
+import { choose, finish, log, optionsOf } from '../program.ts';
 import { Random } from '../simulation/random.ts';
 import { Baseline } from './baseline.ts';
-import { type Cluster, startCluster } from './cluster.ts';
+import { type Cluster, startProbedNodes } from './cluster.ts';
 import { describeGains, heapCensus, memoryBytes } from './heap.ts';
 import { activities, runRound } from './round.ts';
 import { pullClientsCable } from './vanished-client.ts';
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    minutes: { type: 'string', default: '5' },
-    activities: { type: 'string', default: Object.keys(activities).join(',') },
-    dist: { type: 'string' },
-  },
-});
-if (!/^\d+$/.test(values.seed) || !(Number(values.minutes) >= 0)) throw new Error('--seed and --minutes take numbers');
-const names = values.activities.split(',');
-if (!names.every((name) => Object.hasOwn(activities, name)))
-  throw new Error(`--activities takes some of ${Object.keys(activities).join(',')}`);
-requireRoot();
+const options = optionsOf('ageing');
+const names = choose(options.activities, Object.keys(activities));
 
-const log = (line: string): void => void process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${line}\n`);
 let findings = 0;
 function report(lines: readonly string[]): void {
   findings += lines.length;
@@ -64,10 +53,10 @@ async function describeMemory({ hosts }: Cluster): Promise<string> {
 }
 
 async function age(cluster: Cluster): Promise<void> {
-  const random = new Random(Number(values.seed));
+  const random = new Random(options.seed);
   const baseline = new Baseline(cluster);
   await baseline.take();
-  const end = Date.now() + Number(values.minutes) * 60_000;
+  const end = Date.now() + options.minutes * 60_000;
   let round = 0;
   /** Runs two rounds at least, and returns how many. */
   const runRounds = async (count: number): Promise<number> => {
@@ -87,24 +76,12 @@ async function age(cluster: Cluster): Promise<void> {
   while (Date.now() < end);
 }
 
-const handlers: (() => Promise<void>)[] = [];
-let cleaning: Promise<void> | undefined;
-const cleanUp = (): Promise<void> =>
-  (cleaning ??= (async () => {
-    for (const handler of handlers.reverse()) await handler();
-  })());
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void cleanUp().then(() => process.exit(130)));
-try {
-  const cluster = await startCluster(
-    { teardown: (handler) => handlers.push(handler) },
-    { dist: values.dist && resolve(values.dist), smallCaches: true },
-  );
-  handlers.push(async () => {
-    for (const { role, node } of cluster.hosts) cpSync(node.log, `build/ageing/${role}.log`);
+await withCleanUp(async (scope) => {
+  const cluster = await startProbedNodes(scope, { dist: options.dist, smallCaches: true });
+  scope.teardown(() => {
+    for (const { role, node } of cluster.hosts) cpSync(node.log, `${options.out}/${role}.log`);
   });
   await age(cluster);
-} finally {
-  await cleanUp();
-}
+});
 log(`${findings} findings`);
-process.exit(findings === 0 ? 0 : 1);
+finish(findings === 0);

@@ -1,4 +1,4 @@
-// npm run test:dns [-- <pattern>]: compares what clients get through the responder with what they get from BIND directly.
+// Compares what clients get through the responder with what they get from BIND directly.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,9 +7,12 @@ import { configmaps, services } from '../../../../daemon/apimachinery/types/reso
 import { ownAddress, TestDns } from '../../../../daemon/dns/testing/test-dns.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import { enterPrivateNetwork } from '../../../harness/private-network.ts';
+import { enterNamespaces, ownProcesses } from '../../namespaces.ts';
+import { finish, optionsOf } from '../../program.ts';
 import { addresses, startBind } from './bind.ts';
 import { buildDigs, buildLibraries, type Client } from './clients.ts';
 
+enterNamespaces(import.meta.url, ...ownProcesses);
 const [libraries, digs] = [buildLibraries(), buildDigs()];
 enterPrivateNetwork(import.meta.url);
 
@@ -53,7 +56,7 @@ const comparisons: readonly Comparison[] = [
   { name: 'four.plain.example', asked: 'a.ipv4.example', clients: libraries },
 ];
 
-const only = new RegExp(process.argv[2] ?? '');
+const { only } = optionsOf('dns');
 const directory = mkdtempSync(join(tmpdir(), 'balsa-bind-'));
 const resolvConf = join(directory, 'resolv.conf');
 const counts = { compared: 0, different: 0 };
@@ -140,4 +143,4 @@ try {
   rmSync(directory, { recursive: true });
 }
 console.log(`${counts.compared} lookups compared, ${counts.different} differ`);
-process.exit(counts.compared > 0 && counts.different === 0 ? 0 : 1);
+finish(counts.compared > 0 && counts.different === 0);
