@@ -16,7 +16,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
     container:
       image: node:20-bookworm
       # The tests start containers in network namespaces, and their overlays cannot lie on the container's own.
@@ -25,17 +25,17 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade test builds the earlier releases from the history.
-          fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
       - run: npm run test:all
-        env:
-          # A release tries all cases of each rig.
-          BALSA_TEST_SHORT_FORM: ${{ github.ref_type == 'tag' && '0' || '1' }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: build/test-runs
 
   docs:
     runs-on: ubuntu-24.04

@@ -62,7 +62,6 @@ t.test('whatever the clocks say, no step takes less than no time, and only the l
         ({ tookMs = 0, state }, index, all) => tookMs >= 0 && (state === 'done' || index === all.length - 1),
       ),
     ),
-    { seed: 1 },
   );
   const at = (ms: number) => ({ end: { at: ms, precision: 'millisecond' } });
   t.equal(stepsOf([at(5000), at(1000)], 9000).isClockWrong, true);

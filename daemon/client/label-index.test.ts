@@ -41,7 +41,7 @@ t.test('the indexes find what a scan finds, through updates and deletions', asyn
       );
     });
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 100 }));
+  t.doesNotThrow(() => fc.assert(property, { numRuns: 100 }));
 });
 
 const web = (name, selector = { matchLabels: { app: 'web' } }) => ({

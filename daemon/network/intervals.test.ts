@@ -47,6 +47,6 @@ t.test('addresses as ranges are the addresses, merged', async () => {
       const singly = ips.map(addressBytes).map((bytes) => ({ first: bytes, last: bytes }));
       return JSON.stringify(rangesOfAddresses(ips)) === JSON.stringify(mergeRanges(singly));
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });

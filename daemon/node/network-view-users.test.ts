@@ -209,7 +209,7 @@ const inView = (objects) =>
 const textOf = (result) =>
   JSON.stringify(result, (_key, value) => (value instanceof Map ? [...value] : (value?.metadata?.name ?? value)));
 
-const samples = fc.sample(cluster, { seed: 1, numRuns: 100 }).map((objects) => [objects, inView(objects)]);
+const samples = fc.sample(cluster, { numRuns: 100 }).map((objects) => [objects, inView(objects)]);
 for (const [name, use] of Object.entries(users)) {
   t.test(name, async (t) => {
     const results = samples.map((sample) => sample.map((objects) => textOf(use(objects))));

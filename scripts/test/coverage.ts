@@ -1,42 +1,41 @@
-// npm run test:coverage [-- <file>...]: runs the unit suite, or some of its files, and prints how much of the sources they execute.
+// npm run test:coverage [-- <file>...]: runs the unit tests, or some of them, and prints how much of the sources they execute.
 // .c8rc.json says which sources count.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { say, setup } from '../setup.mjs';
-import { precompiledArguments, runTests } from './runner.ts';
-import { planRuns, type Run } from './suites.ts';
+import { inBatches, type Job, selectJobs } from './jobs.ts';
+import { prepareLaunch } from './launch.ts';
+import { Progress } from './progress.ts';
+import { runTests } from './runner.ts';
 
 type Summary = Record<'lines' | 'branches', { readonly covered: number; readonly total: number }>;
 
 const directory = join(projectRoot, 'build/coverage');
 const compiled = join(directory, 'compiled');
 const counts = join(directory, 'counts');
-const recorder = 'scripts/test/record-coverage';
+const preload = 'scripts/test/record-coverage.ts';
 
-function plan(words: readonly string[]): Run[] {
+function plan(words: readonly string[]): Job[] {
   try {
-    const runs = planRuns(words.length > 0 ? words : ['unit', 'slow-unit'], projectFiles());
-    const other = runs.find((run) => !run.precompiled);
-    if (other) throw new Error(`the suite ${other.name} cannot be measured: name unit tests, or nothing`);
-    return runs;
+    const jobs = selectJobs({ tier: 'ci', words: words.length > 0 ? words : ['unit'] }, projectFiles());
+    const other = jobs.find((job) => !job.isUnit);
+    if (other) throw new Error(`${other.name} cannot be measured: name unit tests, or nothing`);
+    return inBatches(jobs);
   } catch (error) {
     say((error as Error).message);
     process.exit(2);
   }
 }
 
-async function runMeasured(runs: readonly Run[]): Promise<number> {
+async function runMeasured(jobs: readonly Job[]): Promise<number> {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(counts, { recursive: true });
   // Every source is compiled, so that c8 also counts the files that no test loads.
   const sources = projectFiles().filter((file) => /^(daemon|ctl|sdk)\/.*(?<!\.test|\.d)\.ts$/.test(file));
-  const tests = runs.flatMap((run) => run.files);
-  const argumentsOf = await precompiledArguments([...sources, ...tests, `${recorder}.ts`], compiled);
-  const preload = `--import=${pathToFileURL(join(compiled, `${recorder}.js`)).href}`;
-  return runTests(runs.map((run) => ({ ...run, nodeArguments: (file) => [preload, ...argumentsOf(file)] })));
+  const launch = await prepareLaunch(jobs, { outdir: compiled, sources: [...sources, preload], preload });
+  return runTests({ tier: 'ci', jobs, launch, progress: new Progress(1) });
 }
 
 /** Writes the reports, and returns the summary of each source file. */
@@ -67,7 +66,7 @@ function printTable(files: ReadonlyMap<string, Summary>): void {
   console.log('Each line is in build/coverage/lcov-report/index.html');
 }
 
-const runs = plan(process.argv.slice(2));
+const jobs = plan(process.argv.slice(2));
 if (process.env['BALSA_SKIP_SETUP'] !== '1') setup(['build', 'run', 'quick-test']);
-process.exitCode = await runMeasured(runs);
+process.exitCode = await runMeasured(jobs);
 printTable(report());

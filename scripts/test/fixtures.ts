@@ -3,7 +3,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { unmountBelow } from '../../test/harness/namespace.ts';
 
 /** The variables with which tap keeps its directories, below its working directory. */
 export const keepFixtures = { TAP_SAVE_FIXTURE: '1', TAP_CWD: undefined };
@@ -18,7 +17,6 @@ export async function removeFixtures(root: string, script: string): Promise<void
   for (const name of readdirSync(fixtures).filter((name) => name === own || name.startsWith(`${own}-`))) {
     const directory = join(fixtures, name);
     try {
-      unmountBelow(directory, { includesRoot: true });
       await rm(directory, { recursive: true, force: true, maxRetries: 5 });
     } catch (error) {
       console.error(`${directory} is left behind: ${String(error)}`);

@@ -1,24 +1,87 @@
-// npm test [-- [--stack=host|shipped] <suite>|<file>...]: installs and builds what the chosen tests need, and runs them. The suites are in suites.ts.
-import { existsSync } from 'node:fs';
+// npm test: installs and builds what the chosen tests need, and runs them. tiers.ts says which test runs when.
+import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { relative, resolve } from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { fetched } from '../../test/harness/fetched-programs.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { say, setup } from '../setup.mjs';
+import { recordCost } from './costs.ts';
+import { inBatches, type Job, selectJobs } from './jobs.ts';
+import { prepareLaunch } from './launch.ts';
+import { Progress, progressFile } from './progress.ts';
 import { runTests } from './runner.ts';
-import { needsAllPrograms, planRuns, type Run } from './suites.ts';
+import { canIsolate } from './sandbox.ts';
+import { type Stack, stacks } from './tiers.ts';
 
-function plan(): Run[] {
-  const isFile = (word: string): boolean => word.endsWith('.ts') && existsSync(resolve(projectRoot, word));
-  const words = process.argv.slice(2);
-  const wanted = words.map((word) => (isFile(word) ? relative(projectRoot, resolve(projectRoot, word)) : word));
+function positiveInteger(text: string): number {
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Give a whole number from 1 to 999999999.');
+  return Number(text);
+}
+
+const seedOption = new Option('--seed <n>', 'default: 1, and a new seed for each full run');
+const program = new Command('npm test --')
+  .argument('[subject...]', "CI's tests of these subjects or folders, or these files; default: the quick tests")
+  .option('--ci', "types and lint, and then all of CI's tests")
+  .addOption(new Option('--full', 'every test and rig, with all cases; resumes a run that was stopped').conflicts('ci'))
+  .addOption(seedOption.env('BALSA_TEST_SEED').argParser(positiveInteger))
+  .addOption(new Option('--stack <name>', 'the Node.js, containerd and HAProxy to test on').choices(stacks))
+  .option('--cores <n>', "how many cores to fill; default: three quarters of the machine's", positiveInteger)
+  .option('--list', 'print the jobs instead of running them')
+  .addOption(new Option('--record', "write the jobs' costs to scripts/test/costs.json").conflicts('full'))
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+  .parse();
+type Options = Partial<Record<'ci' | 'full' | 'list' | 'record', true> & Record<'seed' | 'cores', number>>;
+const options = program.opts<Options & { stack?: Stack }>();
+const words = program.args.map((word) => (/^[./]/.test(word) ? relative(projectRoot, resolve(word)) : word));
+const tier = options.full ? 'full' : options.ci || words.length > 0 ? 'ci' : 'quick';
+
+function plan(): Job[] {
   try {
-    return planRuns(wanted, [...new Set([...projectFiles(), ...wanted.filter(isFile)])]);
+    const jobs = selectJobs({ tier, words, stack: options.stack }, projectFiles());
+    // The full run shows that no unit test depends on its batch.
+    return tier === 'full' ? jobs : inBatches(jobs);
   } catch (error) {
-    say((error as Error).message);
-    process.exit(2);
+    return program.error((error as Error).message);
   }
 }
 
-const runs = plan();
-if (process.env['BALSA_SKIP_SETUP'] !== '1')
-  setup(['build', 'run', runs.some(needsAllPrograms) ? 'test' : 'quick-test']);
-process.exitCode = await runTests(runs);
+async function checkSources(): Promise<void> {
+  const passes = async (script: string): Promise<boolean> => {
+    const [code] = await once(
+      spawn('npm', ['run', '--silent', script], { cwd: projectRoot, stdio: 'inherit' }),
+      'exit',
+    );
+    console.log(`${code === 0 ? '  ok  ' : 'FAILED'} npm run ${script}`);
+    return code === 0;
+  };
+  const checks = await Promise.all(['typecheck', 'lint'].map(passes));
+  const failed = checks.filter((passed) => !passed).length;
+  if (failed === 0) return;
+
+  console.log(`${checks.length - failed} passed, ${failed} failed`);
+  process.exit(1);
+}
+
+const jobs = plan();
+if (options.list) {
+  console.log(jobs.map(({ name }) => name).join('\n'));
+} else {
+  const setsUp = process.env['BALSA_SKIP_SETUP'] !== '1';
+  if (options.ci || (options.full && words.length === 0)) {
+    // The checks need the generated code, but no compiler.
+    if (setsUp) setup(['test', 'bundles']);
+    await checkSources();
+  }
+  const isQuick = jobs.every((job) => job.tier === 'quick' || job.isUnit);
+  if (setsUp) setup(['build', 'run', isQuick ? 'quick-test' : 'test']);
+  if (setsUp && !isQuick) for (const fetchProgram of Object.values(fetched)) fetchProgram();
+  if (!canIsolate) say('without root, the tests get no namespaces of their own, and those with real nodes fail');
+
+  const progress = options.full
+    ? new Progress(options.seed ?? randomInt(2, 1_000_000), progressFile([jobs, options.seed]))
+    : new Progress(options.seed ?? 1);
+  process.exitCode = await runTests({ tier, jobs, launch: await prepareLaunch(jobs), progress, cores: options.cores });
+  if (options.record) for (const result of progress.results) if (result.failed === 0) recordCost(result.name, result);
+}

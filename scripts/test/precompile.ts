@@ -84,47 +84,45 @@ export async function precompile(
 
 const exportsOf = (module: string): string => `export * from '${module}'; export { default } from '${module}';`;
 
-/** Runs tap's bundle from a code cache, which the first test leaves behind. An emulated machine cannot write there. */
-const tapLoader = `
-import { createRequire } from 'node:module';
-import { Script } from 'node:vm';
-const require = createRequire(import.meta.url);
-const { existsSync, readFileSync, renameSync, writeFileSync } = require('node:fs');
-const filename = require.resolve('../@tapjs/bundle.js');
-const cache = filename + '.cache';
-const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
-const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData });
-const module = {};
-script.runInThisContext()(require, module, new URL('../@tapjs/bundle.js', import.meta.url).href);
-try {
-  if (cachedData === undefined) {
-    writeFileSync(cache + process.pid, script.createCachedData());
-    renameSync(cache + process.pid, cache);
+/** In a batch, the default export of `tap` is the subtest of the file whose turn it is. */
+const tapWithBatches = `
+import root from 'tap';
+let current = root;
+export { current as default };
+export async function runBatch(files) {
+  for (const [name, url] of files) {
+    root.setTimeout(Number(process.env.TAP_TIMEOUT) * 1000);
+    await root.test(name, (test) => ((current = test), import(url)));
   }
-} catch (error) {
-  if (error.code !== 'EROFS') throw error;
-}
-export default module.exports.default;`;
+}`;
 
 /** Lets the files in `outdir` find tap as one module. Its hundreds take a short test longer to load than to run. */
 export async function bundleTap(root: string, outdir: string): Promise<void> {
   await build({
-    stdin: { contents: exportsOf('tap'), resolveDir: root },
+    stdin: { contents: tapWithBatches, resolveDir: root },
     // tap leaves the frames in that folder out when it says where a test failed.
-    outfile: join(outdir, 'node_modules/@tapjs/bundle.js'),
+    outfile: join(outdir, 'node_modules/@tapjs/bundle.mjs'),
     bundle: true,
     platform: 'node',
-    format: 'cjs',
+    format: 'esm',
     keepNames: true,
-    define: { 'import.meta.url': '__bundleUrl' },
-    banner: { js: '(function (require, module, __bundleUrl) { "use strict";' },
-    footer: { js: '})' },
+    banner: { js: "import __module from 'node:module'; const require = __module.createRequire(import.meta.url);" },
     logLevel: 'silent',
   });
   const directory = join(outdir, 'node_modules/tap');
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
-  writeFileSync(join(directory, 'index.mjs'), tapLoader);
+  writeFileSync(join(directory, 'index.mjs'), exportsOf('../@tapjs/bundle.mjs'));
+}
+
+let batches = 0;
+
+/** Returns a new script in `outdir`, which runs compiled test files one after another. */
+export function writeBatch(outdir: string, files: readonly string[], compiled: (file: string) => string): string {
+  const script = join(outdir, `${++batches}.mjs`);
+  const rows = files.map((file) => [file, pathToFileURL(compiled(file))]);
+  writeFileSync(script, `import { runBatch } from 'tap'; await runBatch(${JSON.stringify(rows)});`);
+  return script;
 }
 
 /** Lets the files in `outdir` find a fast-check that has the run's seed, so that only property tests load it. */

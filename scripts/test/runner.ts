@@ -1,161 +1,104 @@
-import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
-import { sampleInCi } from '../../test/harness/short-form.ts';
-import { projectFiles, projectRoot } from '../lib/project-files.ts';
-import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
-import { prepareQuickStart } from './quick-start.ts';
-import { schedule } from './schedule.ts';
-import { shareBundle } from './shared-bundle.ts';
-import { shippedStack } from './shipped-stack.ts';
-import { withSourcePositions } from './source-positions.ts';
-import { type NodeArguments, type Run, type Stack, stackOf } from './suites.ts';
-import { type Outcome, runTestProcess } from './test-process.ts';
+import { setMaxListeners } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, relative } from 'node:path';
+import { projectRoot } from '../lib/project-files.ts';
+import { recordedCost } from './costs.ts';
+import { type Job, jobOfFile } from './jobs.ts';
+import type { Launch } from './launch.ts';
+import type { Progress } from './progress.ts';
+import { runQueue } from './queue.ts';
+import { type Result, runJob } from './run-job.ts';
+import { type Tier, tiers } from './tiers.ts';
 
-type FileResult = Outcome & { readonly file: string };
-
-interface RunResult {
-  readonly name: string;
-  readonly duration: string;
-  readonly files: readonly FileResult[];
+export interface Run {
+  readonly tier: Tier;
+  readonly jobs: readonly Job[];
+  readonly launch: Launch;
+  readonly progress: Progress;
+  /** How many cores the queue fills. Default: three quarters of the machine's. */
+  readonly cores?: number;
 }
 
-const timeoutMs = Number(process.env['TAP_TIMEOUT'] ?? 120) * 1000;
-/** The most lines of each failed file in the summary, so that one long diff does not push the others out of a log's tail. */
-const summaryLines = 100;
+/** More failures than this have a common cause, and repeating all would only delay the report. */
+const mostRepeats = 5;
 
-const since = (start: number): string => `${((performance.now() - start) / 1000).toFixed(1)} s`;
-
-/** The seed of property tests: the same tree is tested the same way everywhere, and every change tries other inputs. */
-function seedOfSources(): number {
-  const hash = createHash('sha256');
-  for (const file of projectFiles())
-    if (/^(daemon|ctl|sdk|console|test|native|scripts)\/.*\.(ts|mjs|cc|h)$/.test(file))
-      hash.update(readFileSync(join(projectRoot, file)));
-  return hash.digest().readInt32BE();
+function coresOf(job: Job): number {
+  // These share the host's network and its package manager.
+  if (job.isOnline) return Number.POSITIVE_INFINITY;
+  const { cpuSeconds, seconds } = recordedCost(job.name);
+  // Even a job that mostly waits needs memory, and a core when its nodes start.
+  return Math.min(Math.max(cpuSeconds / seconds, 0.3), 1.2);
 }
 
-/** Returns a new directory, which is removed when the run ends. */
-function scratchDirectory(prefix: string): string {
-  const directory = mkdtempSync(prefix);
-  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
-  return directory;
-}
+/** By tier, so that a failure of `npm test` shows early. Then the longest first, so that none runs alone at the end. */
+const byTurn = (a: Job, b: Job): number =>
+  tiers.indexOf(a.tier) - tiers.indexOf(b.tier) || recordedCost(b.name).seconds - recordedCost(a.name).seconds;
 
-/** How the tests of a stack are started. */
-interface Launch {
-  readonly node: string;
-  readonly flags: readonly string[];
-  readonly env: NodeJS.ProcessEnv;
-}
+const lineOf = ({ name, failed, seconds, cpuSeconds }: Result): string =>
+  `${failed === 0 ? '  ok  ' : 'FAILED'} ${name} (${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} CPU s)`;
 
-async function prepareLaunch(stack: Stack): Promise<Launch> {
-  const isShipped = stack === 'shipped';
-  const node = isShipped ? 'node' : process.execPath;
-  const env = {
-    ...process.env,
-    ...(isShipped && (await shippedStack())),
-    // The archive's Node.js can keep what it compiles, which saves half of the work of starting balsad, and a third for balsactl.
-    NODE_COMPILE_CACHE: isShipped ? scratchDirectory(join(tmpdir(), 'balsa-compiled-')) : undefined,
-    BALSA_TEST_STACK: stack,
-  };
-  const { flags, variables } = prepareQuickStart(node, env, scratchDirectory(join(tmpdir(), 'balsa-snapshot-')));
-  return { node, flags, env: { ...env, ...variables } };
-}
+const sum = (results: readonly Result[], field: 'passed' | 'failed' | 'cpuSeconds'): number =>
+  results.reduce((total, result) => total + result[field], 0);
 
-const launches: Partial<Record<Stack, Promise<Launch>>> = {};
-
-const seedModule = '--import=./scripts/property-seed.mjs';
-
-/** The archive's Node.js reads TypeScript itself, for a second less of CPU time in each process than tsx takes. */
-const typeScriptFlags: Record<Stack, readonly string[]> = {
-  host: ['--import=tsx'],
-  shipped: ['--disable-warning=ExperimentalWarning'],
-};
-
-/** Compiles `files` into `outdir`, and returns Node's arguments for each. */
-export async function precompiledArguments(files: readonly string[], outdir: string): Promise<NodeArguments> {
-  const compiled = await precompile(projectRoot, files, outdir);
-  await bundleTap(projectRoot, outdir);
-  await bundleFastCheck(projectRoot, outdir);
-  return (file) => [compiled(file)];
-}
-
-/** Compiles the files of all precompiled runs together, since they import mostly the same modules. */
-async function precompileRuns(runs: readonly Run[]): Promise<readonly Run[]> {
-  const needsCompiling = (run: Run): boolean => run.precompiled === true && run.nodeArguments === undefined;
-  const files = runs.filter(needsCompiling).flatMap((run) => run.files);
-  if (files.length === 0) return runs;
-  mkdirSync(join(projectRoot, 'build'), { recursive: true });
-  const outdir = scratchDirectory(join(projectRoot, 'build/tests-'));
-  try {
-    const nodeArguments = await precompiledArguments(files, outdir);
-    await shareBundle(files.flatMap(nodeArguments), outdir);
-    return runs.map((run) => (needsCompiling(run) ? { ...run, nodeArguments } : run));
-  } catch (error) {
-    // Through tsx, only the tests that import the broken file fail.
-    console.log(`the tests run through tsx, as they do not compile: ${String(error)}`);
-    return runs;
+/** Runs a failed job's files again, each alone, to tell a steady fault from one that needs load or chance. */
+async function repeatAlone(failure: Result, job: Job, run: (job: Job) => Promise<Result>): Promise<string[]> {
+  const files = failure.failedFiles.slice(0, mostRepeats);
+  const lines: string[] = [];
+  for (const again of job.files.length > 1 ? files.map((file) => jobOfFile(file, job.stack)) : [job]) {
+    console.log(`== again, alone: ${again.name}`);
+    const { failed } = await run(again);
+    lines.push(`${again.name} ${failed > 0 ? 'fails alone too' : 'passes alone, and still counts as failed'}`);
   }
+  return lines;
 }
 
-async function launchOf(run: Run, stack: Stack): Promise<Launch> {
-  launches[stack] ??= prepareLaunch(stack);
-  const launch = await launches[stack];
-  const env = { ...launch.env };
-  // Unit tests reach only loopback, and Node.js 20 takes 80 ms of each start to read a system's CAs.
-  if (run.precompiled) env['NODE_EXTRA_CA_CERTS'] = undefined;
-  // Debian's kubectl stands in where there is no newer one.
-  const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
-  env['PATH'] = [...(run.path?.() ?? []), env['PATH'], oldKubectl].join(delimiter);
-  if (run.path === undefined) return { ...launch, env };
-  return { node: 'node', flags: [], env: { ...env, BALSA_TEST_QUICK_START: undefined } };
-}
+/** Runs the jobs from one queue, and ends with the failures and `N passed, N failed`. Returns the exit code. */
+export async function runTests({ tier, jobs, launch, progress, cores }: Run): Promise<number> {
+  const { results, seed } = progress;
+  const resumed = results.length;
+  console.log(`BALSA_TEST_SEED=${seed}${resumed > 0 ? `, resumed after ${resumed} of ${jobs.length} jobs` : ''}`);
+  Object.assign(process.env, { BALSA_TEST_SEED: seed, BALSA_TEST_TIER: tier });
+  const evidence = join(projectRoot, 'build/test-runs', new Date().toISOString().replaceAll(':', '-'));
+  mkdirSync(evidence, { recursive: true });
 
-async function execute(run: Run): Promise<RunResult> {
-  console.log(`== ${run.name}`);
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  setMaxListeners(0, signal);
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupt.abort());
+
   const start = performance.now();
-  const queue = sampleInCi(run.files, run.partsInCi ?? 1).values();
-  const files: FileResult[] = [];
-  const work = async (): Promise<void> => {
-    for (const file of queue) {
-      const stack = stackOf(run, file);
-      const { node, flags, env } = await launchOf(run, stack);
-      const fileStart = performance.now();
-      const common = { node, env, cwd: projectRoot, timeoutMs };
-      const args = [...flags, ...(run.nodeArguments?.(file) ?? [...typeScriptFlags[stack], seedModule, file])];
-      const scripts = [...new Set([file, ...args.slice(-1)])];
-      const outcome = await runTestProcess({ ...common, args, scripts, lowPriority: run.background });
-      const line = `${outcome.failed === 0 ? '  ok  ' : 'FAILED'} ${file} (${since(fileStart)}${stack === 'shipped' ? ', shipped stack' : ''})`;
-      const details = outcome.details.map((text) => withSourcePositions(text, projectRoot));
-      console.log([line, ...details].join('\n'));
-      files.push({ file, ...outcome, details });
-    }
-  };
-  await Promise.all(Array.from({ length: run.jobs ?? 1 }, work));
-  return { name: run.name, duration: since(start), files };
-}
+  const waiting = jobs.filter((job) => !results.some(({ name }) => name === job.name)).sort(byTurn);
+  let hasQuickFailed = false;
+  await runQueue(waiting, cores ?? 0.75 * availableParallelism(), coresOf, async (job) => {
+    if (signal.aborted || (tier === 'ci' && job.tier !== 'quick' && hasQuickFailed)) return;
+    const result = await runJob(job, launch, evidence, signal);
+    if (signal.aborted) return;
 
-/** Runs tests, and ends with each suite's duration, the failures again, and `N passed, N failed`. Returns the exit code. */
-export async function runTests(runs: readonly Run[]): Promise<number> {
-  process.env['BALSA_TEST_SEED'] ??= String(seedOfSources());
-  const seed = `BALSA_TEST_SEED=${process.env['BALSA_TEST_SEED']}`;
-  console.log(`property tests draw from ${seed}`);
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
-  const results = await schedule(await precompileRuns(runs), execute);
+    hasQuickFailed ||= job.tier === 'quick' && result.failed > 0;
+    progress.add(result);
+    console.log([lineOf(result), ...(jobs.length > 1 ? result.details : [])].join('\n'));
+  });
+  const seconds = (performance.now() - start) / 1000;
+  writeFileSync(join(evidence, 'results.json'), JSON.stringify(results, undefined, 2));
 
-  // .ci/run moves all from this line on to the end of its own output.
-  console.log('== summary');
-  for (const { name, duration, files } of results)
-    console.log(`${name.padEnd(20)} ${duration.padStart(8)}  ${files.length} file${files.length === 1 ? '' : 's'}`);
-  for (const { name, files } of results)
-    for (const { file, details } of files.filter(({ failed }) => failed > 0)) {
-      console.log([`FAILED ${file} (${name}, ${seed})`, ...details.slice(0, summaryLines)].join('\n'));
-      if (details.length > summaryLines) console.log(`(${details.length - summaryLines} more lines above)`);
-    }
-  const sum = (count: 'passed' | 'failed'): number =>
-    results.flatMap(({ files }) => files).reduce((total, file) => total + file[count], 0);
-  console.log(`${sum('passed')} passed, ${sum('failed')} failed`);
-  return sum('failed') === 0 && sum('passed') > 0 ? 0 : 1;
+  const report: string[] = [];
+  for (const [index, failure] of results.filter(({ failed }) => failed > 0).entries()) {
+    const job = jobs.find(({ name }) => name === failure.name)!;
+    report.push(`${lineOf(failure)} with BALSA_TEST_SEED=${seed}`, ...failure.details);
+    const wasAlone = jobs.length === 1 && job.files.length <= 1;
+    if (wasAlone || index >= mostRepeats || signal.aborted) continue;
+    report.push(...(await repeatAlone(failure, job, (job) => runJob(job, launch, join(evidence, 'alone'), signal))));
+  }
+  if (signal.aborted) return 130;
+  progress.finish();
+
+  const cpuSeconds = sum(results.slice(resumed), 'cpuSeconds');
+  const percent = (100 * cpuSeconds) / seconds / availableParallelism();
+  const usage = `${seconds.toFixed(0)} s and ${cpuSeconds.toFixed(0)} CPU s, ${percent.toFixed(0)}% of the machine`;
+  console.log(['== summary', ...report, `${usage}: ${relative(projectRoot, evidence)}/results.json`].join('\n'));
+  if (results.length < jobs.length)
+    console.log(`${jobs.length - results.length} jobs did not start, as npm test failed`);
+  console.log(`${sum(results, 'passed')} passed, ${sum(results, 'failed')} failed`);
+  return sum(results, 'failed') === 0 && sum(results, 'passed') > 0 ? 0 : 1;
 }

@@ -2,12 +2,12 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { projectRoot } from '../lib/project-files.ts';
+import { removeFixtures } from './fixtures.ts';
 import { runTestProcess } from './test-process.ts';
 
 const run = (code: string, options = {}) =>
   runTestProcess({
-    node: process.execPath,
-    args: ['--input-type=module', '--eval', code],
+    command: [process.execPath, '--input-type=module', '--eval', code],
     cwd: projectRoot,
     env: process.env,
     timeoutMs: 100_000,
@@ -48,7 +48,8 @@ t.test("a test's directory outlives its teardown, and goes when the process has 
       });`,
     '.tap': { fixtures: { '.-b.test.mjs-running': {} } },
   });
-  const outcome = await run('', { args: ['a.test.mjs'], scripts: ['a.test.mjs'], cwd });
+  const outcome = await run('', { command: [process.execPath, 'a.test.mjs'], cwd });
+  await removeFixtures(cwd, 'a.test.mjs');
   t.strictSame(outcome, { passed: 1, failed: 0, details: [] });
   t.strictSame(readdirSync(join(cwd, '.tap/fixtures')), ['.-b.test.mjs-running']);
 });

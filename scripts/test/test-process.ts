@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants, setPriority } from 'node:os';
+import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { keepFixtures, removeFixtures } from './fixtures.ts';
+import { keepFixtures } from './fixtures.ts';
 
 export interface Outcome {
   readonly passed: number;
@@ -12,17 +12,18 @@ export interface Outcome {
 }
 
 export interface TestProcess {
-  readonly node: string;
-  readonly args: readonly string[];
-  /** The test file, compiled and not: their `t.testdir()`s are removed at the end. */
-  readonly scripts?: readonly string[];
+  readonly command: readonly string[];
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
   /** Until the file sets another with `t.setTimeout`. */
   readonly timeoutMs: number;
   /** How long after its timeout, which tap reports itself, a process is killed. */
   readonly graceMs?: number;
-  readonly lowPriority?: boolean;
+  /** If false, only the exit code counts. */
+  readonly printsTap?: boolean;
+  /** Gets all that the process prints, as it arrives. */
+  readonly outputFile?: string;
+  readonly signal?: AbortSignal;
 }
 
 /** Returns the `not ok` lines of TAP output, each with the YAML block below it. */
@@ -41,24 +42,42 @@ function failedAssertions(tap: string): string[] {
 
 /** Runs one test file and reads its TAP. A process that crashes, hangs or reports nothing has failed, whatever it counted. */
 export async function runTestProcess(test: TestProcess): Promise<Outcome> {
-  const { node, args, cwd, timeoutMs, graceMs = 10_000 } = test;
+  const {
+    command: [program, ...args],
+    cwd,
+    timeoutMs,
+    graceMs = 10_000,
+    printsTap = true,
+    outputFile,
+  } = test;
   // With TAP_CHILD_ID, tap leaves the counting to a parent.
   const env = { ...test.env, ...keepFixtures, TAP_TIMEOUT: String(timeoutMs / 1000), TAP_CHILD_ID: undefined };
-  const child = spawn(node, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
-  if (test.lowPriority && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  // Detached, so that a terminal's interrupt reaches only the runner, which then does not count the job as failed.
+  const detached = test.signal !== undefined;
+  const child = spawn(program!, args, {
+    cwd,
+    env,
+    detached,
+    stdio: ['ignore', 'pipe', 'pipe', printsTap ? 'ipc' : 'ignore'],
+  });
+  const kill = (): boolean => child.kill('SIGKILL');
+  test.signal?.addEventListener('abort', kill);
+
   let tap = '';
   let stderr = '';
   child.stdout!.setEncoding('utf8').on('data', (chunk: string) => (tap += chunk));
-  child.stderr!.setEncoding('utf8').on('data', (chunk: string) => {
-    process.stderr.write(chunk);
-    stderr = (stderr + chunk).slice(-4000);
-  });
+  child.stderr!.setEncoding('utf8').on('data', (chunk: string) => (stderr = (stderr + chunk).slice(-4000)));
+  if (outputFile !== undefined) {
+    appendFileSync(outputFile, '');
+    for (const output of [child.stdout!, child.stderr!])
+      output.on('data', (chunk) => appendFileSync(outputFile, chunk));
+  }
 
   let timer: NodeJS.Timeout | undefined;
   let timedOut = false;
   const killAfter = (ms: number): void => {
     clearTimeout(timer);
-    if (ms > 0) timer = setTimeout(() => (timedOut = child.kill('SIGKILL')), ms + graceMs).unref();
+    if (ms > 0) timer = setTimeout(() => (timedOut = kill()), ms + graceMs).unref();
   };
   killAfter(timeoutMs);
   child.on('message', (message: { setTimeout?: unknown }) => {
@@ -72,16 +91,19 @@ export async function runTestProcess(test: TestProcess): Promise<Outcome> {
   await Promise.race([closed, delay(graceMs, undefined, { ref: false })]);
   child.stdout!.destroy();
   child.stderr!.destroy();
-  for (const script of test.scripts ?? []) await removeFixtures(cwd, script);
+  test.signal?.removeEventListener('abort', kill);
+  if (!printsTap && code === 0) return { passed: 1, failed: 0, details: [] };
 
   const summary = [...tap.matchAll(/^# \{ total: \d+(.*)\}/gm)].at(-1)?.[1];
   const count = (word: string): number => Number(new RegExp(`${word}: (\\d+)`).exec(summary ?? '')?.[1] ?? 0);
   const [passed, failed] = [count('pass'), count('fail')];
   if (code === 0 && summary !== undefined && failed === 0) return { passed, failed, details: [] };
-  const details = failedAssertions(tap);
+  const details = printsTap ? failedAssertions(tap) : tap.trimEnd().split('\n').slice(-40);
   if (timedOut) details.push('the process was still running after its timeout, and was killed');
   else if (failed === 0)
-    details.push(`the process ended with ${signal ?? `exit code ${code}`}${summary ? '' : ' and no result'}`);
+    details.push(
+      `the process ended with ${signal ?? `exit code ${code}`}${summary || !printsTap ? '' : ' and no result'}`,
+    );
   if (stderr.trim() !== '') details.push('the end of its stderr:', ...stderr.trimEnd().split('\n'));
   return { passed, failed: Math.max(failed, 1), details };
 }

@@ -4,9 +4,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
-import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { spawnTest } from './child-test.ts';
-import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from './own-cgroups.ts';
+import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
 
 const marker = 'BALSA_OWN_HOST';
 const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
@@ -67,7 +66,7 @@ export async function enterOwnHost(file: string): Promise<void> {
   const env = { ...process.env, [marker]: directory };
   const { status } = spawnSync(program, args, { env, stdio: 'inherit' });
   rmSync(directory, { recursive: true, force: true });
-  for (const path of cgroups) await eventually(`${path} is removed`, () => removeCgroup(path) ?? true);
+  await destroyCgroups(cgroups);
   process.exit(status ?? 1);
 }
 

@@ -2,11 +2,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
 import { spawnTest } from './child-test.ts';
+import { isFullRun } from './short-form.ts';
 
 const marker = 'BALSA_PRIVATE_NETWORK';
 
-/** Milliseconds for one file; emulated machines are slow. */
-const timeoutMs = (): number => 300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
+/** Milliseconds for one file; the full run tries more cases, and emulated machines are slow. */
+const timeoutMs = (): number => (isFullRun ? 3_000_000 : 600_000) * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 const unshare = ['--net', '--mount', '--propagation', 'private'] as const;
 
 /**
@@ -15,6 +16,8 @@ const unshare = ['--net', '--mount', '--propagation', 'private'] as const;
  */
 export function inPrivateNetwork(t: TAP, testFile: string): boolean {
   t.setTimeout(timeoutMs());
+  // The runner has given the file its namespaces already.
+  if (process.env['BALSA_TEST_ISOLATED'] === fileURLToPath(testFile)) process.env[marker] = '1';
   if (process.env[marker] !== undefined) {
     enter();
     return true;

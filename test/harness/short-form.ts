@@ -1,12 +1,9 @@
-/**
- * Returns the cases of a rig that this run tries. CI sets BALSA_TEST_SHORT_FORM=1, and tries every `parts`-th case, from an offset that
- * the run's seed chooses. Any other run tries all cases.
- */
-export function sampleInCi<T>(cases: readonly T[], parts: number, env = process.env): T[] {
-  if (env['BALSA_TEST_SHORT_FORM'] !== '1') return [...cases];
-  const offset = Math.abs(Number(env['BALSA_TEST_SEED'] ?? 0)) % Math.min(parts, cases.length);
-  return cases.filter((_, index) => index % parts === offset);
-}
+/** The full run tries all cases of each rig. Every other run tries the same few. */
+export const isFullRun = process.env['BALSA_TEST_TIER'] === 'full';
 
-/** Returns how many inputs a fuzzer generates from the run's seed: `count`, or half as many in CI. */
-export const halfInCi = (count: number): number => (process.env['BALSA_TEST_SHORT_FORM'] === '1' ? count / 2 : count);
+/** Returns all cases in the full run. Otherwise, it returns the first and every `step`-th after it. */
+export const sampleInCi = <T>(cases: readonly T[], step: number): T[] =>
+  cases.filter((_, index) => isFullRun || index % step === 0);
+
+/** Returns how many inputs a fuzzer generates: `count` in the full run, and otherwise half as many. */
+export const halfInCi = (count: number): number => (isFullRun ? count : count / 2);

@@ -2,8 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCgroup2 } from '../../daemon/kubelet/containerd-config.ts';
-import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { inCgroups, makeCgroups, removeCgroup } from './own-cgroups.ts';
+import { destroyCgroups, inCgroups, makeCgroups } from './own-cgroups.ts';
 
 const names = hasCgroup2()
   ? {
@@ -61,12 +60,8 @@ export class SmallHost {
     t.teardown(async () => {
       clearInterval(timer);
       rmSync(this.#directory, { recursive: true });
-      for (const path of this.#cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
+      await destroyCgroups(this.#cgroups);
     });
-    // systemd hands on only the controllers that its units ask for.
-    if (hasCgroup2())
-      for (const controller of read(names.root, 'cgroup.controllers').match(/\b(cpu|memory|pids|hugetlb)\b/g) ?? [])
-        writeFileSync(join(names.root, 'cgroup.subtree_control'), `+${controller}`);
     writeFileSync(join(this.#cgroup, names.limit), `${limitMiB}M`);
     if (existsSync(join(this.#cgroup, names.swap))) writeFileSync(join(this.#cgroup, names.swap), '0');
     writeFileSync(this.#meminfo, '');

@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { writePair } from '../../daemon/cluster/pki/pki.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
-import { unpackPackages } from '../../scripts/lib/debian.ts';
 import { type EtcdMember, killMember, memberFlags, spawnMember } from './etcd-member.ts';
+import { fetched } from './fetched-programs.ts';
 
 /** `BALSA_TEST_STORE=etcd` gives every test cluster an external etcd. */
 export const onEtcd = process.env['BALSA_TEST_STORE'] === 'etcd';
 
-export const debianEtcdDirectory = (): string =>
-  join(unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] }), 'usr/bin');
+export const debianEtcdDirectory = (): string => join(fetched.etcd(), 'usr/bin');
 
 /** Debian 12's etcd 3.4, unless `BALSA_TEST_ETCD` names the directory of another. */
 const programs = (): string => process.env['BALSA_TEST_ETCD'] ?? debianEtcdDirectory();

@@ -24,7 +24,6 @@ import { type CommandResult, killProcesses, runCommand } from './commands.ts';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.ts';
 import { isOnOwnHost } from './own-host.ts';
-import { balsadQuickStart, quickStart } from './quick-start.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -53,19 +52,14 @@ export interface Programs {
 
 /** The programs of a build's `dist/`, run by that Node.js. */
 export const programsIn = (dist: string, node = process.execPath): Programs => ({
-  balsad: [node, ...nodeOptions, ...(node === process.execPath ? balsadQuickStart : []), resolve(dist, 'balsad.js')],
-  balsactl: [node, ...(node === process.execPath ? quickStart : []), resolve(dist, 'balsactl.js')],
+  balsad: [node, ...nodeOptions, resolve(dist, 'balsad.js')],
+  balsactl: [node, resolve(dist, 'balsactl.js')],
 });
 
 export const builtPrograms = programsIn(join(root, 'dist'));
 
-const extraCasOfHost = process.env['NODE_EXTRA_CA_CERTS'];
-
-/** A node reaches no server that the host's CAs have signed, and Node.js takes up to 0.1 s of each start to read them. */
-const nodeEnvironment = (): NodeJS.ProcessEnv =>
-  process.env['NODE_EXTRA_CA_CERTS'] === extraCasOfHost
-    ? { ...process.env, NODE_EXTRA_CA_CERTS: undefined }
-    : process.env;
+/** The runner keeps this directory if the test fails. */
+const keptLogs = process.env['BALSA_TEST_LOGS'];
 
 /** Appends the child's output to `file` as it arrives. Resolves when the child has ended and its last output is there. */
 async function logUntilEnded(child: ChildProcess, file: string): Promise<void> {
@@ -110,7 +104,8 @@ export class TestNode {
   }
 
   get log(): string {
-    return join(this.directory, 'balsad.log');
+    if (keptLogs === undefined) return join(this.directory, 'balsad.log');
+    return join(keptLogs, `${this.name}-${this.directory.slice(-6)}-balsad.log`);
   }
 
   get pid(): number {
@@ -169,8 +164,10 @@ export class TestNode {
     const flags = [...this.#ownFlags(), ...this.#flags, ...once];
     if (otherRuntime !== undefined) flags.push(...(await this.#runtimeFlags(flags)));
     const [program, args] = this.namespace.enter([...this.programs.balsad, ...flags]);
+    // Users' balsad has no compile cache.
+    const env = { ...process.env, NODE_COMPILE_CACHE: undefined };
     // nsenter execs, so this pid is balsad's own.
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env: nodeEnvironment() });
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env });
     this.#process = child;
     const ended = logUntilEnded(child, this.log);
     this.#ended = ended;
@@ -257,7 +254,7 @@ export class TestNode {
   /** Runs balsactl as the administrator; never throws. */
   balsactl(...args: string[]): Promise<CommandResult> {
     const command = [...this.programs.balsactl, `--kubeconfig=${this.kubeconfig}`, ...args];
-    return runCommand(...this.namespace.enter(command), { timeout: 300_000, env: nodeEnvironment() });
+    return runCommand(...this.namespace.enter(command), { timeout: 300_000 });
   }
 
   /** Like `balsactl`, but returns the standard output, and a failure throws with what balsactl said. */

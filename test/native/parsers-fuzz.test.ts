@@ -1,14 +1,13 @@
 import t from 'tap';
-import { sampleInCi } from '../harness/short-form.ts';
+import { seed } from '../../daemon/lib/testing/seed.ts';
 import { runFuzzer, targets } from '../rigs/fuzz/fuzzer.ts';
 
-/** A few seconds for each parser; `npm run fuzz` goes on for longer. */
-// It runs at low priority, with what the other tests leave of the cores.
+/** A few seconds for each parser; `npm run rig -- fuzz` goes on for longer. */
 t.setTimeout(3_600_000);
 
-for (const target of sampleInCi(targets, 2))
+for (const target of targets)
   await t.test(`${target} survives the fuzzer`, async (t) => {
-    const { passed, output } = runFuzzer(target, ['-runs=10000', '-seed=1'], true);
+    const { passed, output } = runFuzzer(target, ['-runs=10000', `-seed=${seed}`], true);
     t.ok(passed, 'no finding', passed ? {} : { output: output.slice(-3000) });
     t.match(output, /new_units_added: +[1-9]/, 'coverage guides it');
   });

@@ -36,7 +36,7 @@ t.test('however the servers cut their pages, together they give each change once
         .map(([revision, index]) => [revision, 10 * revision + index]);
       return JSON.stringify(found) === JSON.stringify(expected);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
   t.pass();
 });

@@ -67,6 +67,6 @@ t.test('through the index, every watcher gets what its selection matches of all 
     }
     return groups.watchers === 0 && watchers.every(({ got, expected }) => got.join() === expected.join());
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  fc.assert(property, { numRuns: 200 });
   t.ok(delivered > 500, `${delivered} events were delivered`);
 });

@@ -15,7 +15,7 @@ const { json } = fc.letrec((tie) => ({
 }));
 
 t.test('the copy is encoded as the value is, and nothing else is written to', async (t) => {
-  const samples = fc.sample(fc.tuple(json, json, json), { seed: 1, numRuns: 2000 });
+  const samples = fc.sample(fc.tuple(json, json, json), { numRuns: 2000 });
   const wrong = samples.find((sample) => {
     const [value, ...models] = frozen(JSON.stringify(sample));
     return JSON.stringify(compactCopy(value, models)) !== JSON.stringify(value);

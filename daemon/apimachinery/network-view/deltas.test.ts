@@ -19,7 +19,7 @@ t.test('a batch brings the state at any of its revisions to the last', async (t)
       const last = JSON.stringify(onNode(states.at(-1)));
       return states.every((state) => JSON.stringify([...batch.deltas()].reduce(applyDelta, onNode(state))) === last);
     }),
-    { seed: 1, numRuns: 2000 },
+    { numRuns: 2000 },
   );
   t.pass();
 });

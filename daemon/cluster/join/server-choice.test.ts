@@ -2,12 +2,12 @@ import t from 'tap';
 import { Random } from '../../../test/rigs/simulation/random.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { seed } from '../../lib/testing/seed.ts';
 import { holdMs, moveMsPerNode, ServerChoice } from './server-choice.ts';
 import { replaceServers } from './server-list.ts';
 
 const logger = createLogger('test', 'silent');
 const [a, b, c, d] = [1, 2, 3, 4].map((host) => `https://10.0.0.${host}:6443`);
-const seed = 1;
 const nodes = 256;
 const windowMs = nodes * moveMsPerNode;
 

@@ -88,7 +88,7 @@ t.test('a burst of pods gets no device twice, and leaves none that a waiting pod
           : devices.length === wanted[index] && devices.every((one) => one[0] === (placed[index] === 'n1' ? 'a' : 'b'));
       return taken.size === given.flat().length && given.every(isRight);
     }),
-    { seed: 21, numRuns: 30 },
+    { numRuns: 30 },
   );
   t.pass();
 });

@@ -4,7 +4,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { type Counts, median, minus, sum } from './counts.ts';
 
 const repeatableV8 = [
@@ -36,7 +35,7 @@ export function withProbe(command: readonly string[], options: ProbeOptions): st
   return [
     'env',
     ...unset,
-    ...withoutQuickStart(command.slice(0, -1)),
+    ...command.slice(0, -1),
     ...repeatableV8,
     '--expose-gc',
     `--import=${probe}`,

@@ -3,30 +3,21 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
+import { isFullRun } from '../../harness/short-form.ts';
 import { SmallHost } from '../../harness/small-host.ts';
 import { builtPrograms, createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
-/** A small server with operators, Helm releases and a vulnerability scanner. `npm run test:reports` runs the full size. */
+/** A small server with operators, Helm releases and a vulnerability scanner. The full run has the full size. */
 requireRoot();
 t.setTimeout(3_600_000);
 t.jobs = 1;
 
-const size =
-  process.env['BALSA_TEST_FULL_SIZE'] === '1'
-    ? { memoryMiB: 1024, crds: 150, releases: 200, reports: 3000, flags: [] }
-    : { memoryMiB: 512, crds: 5, releases: 10, reports: 200, flags: ['--max-stored-bytes=8Mi'] };
+const size = isFullRun
+  ? { memoryMiB: 1024, crds: 150, releases: 200, reports: 3000, flags: [] }
+  : { memoryMiB: 512, crds: 5, releases: 10, reports: 200, flags: ['--max-stored-bytes=8Mi'] };
 const host = new SmallHost(t, size.memoryMiB);
-// The test runner sets NODE_OPTIONS for every child, which would load its hooks and source maps into the small heap. Its compile cache takes memory too.
-const balsad = host.enter([
-  'env',
-  '-u',
-  'NODE_OPTIONS',
-  '-u',
-  'NODE_COMPILE_CACHE',
-  ...withoutQuickStart(builtPrograms.balsad),
-]);
+const balsad = host.enter(builtPrograms.balsad);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
 // The test's peak comes close to the eviction threshold. By default, a moment of MemoryPressure keeps pods away for five minutes.
 node.configure(...size.flags, '--eviction-pressure-transition-period=0s');

@@ -2,14 +2,13 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { builtPrograms, createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
 requireRoot();
 t.setTimeout(900_000);
 
-const [node, ...balsad] = withoutQuickStart(builtPrograms.balsad);
+const [node, ...balsad] = builtPrograms.balsad;
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
 
 const until = eventuallyWithin(300_000);

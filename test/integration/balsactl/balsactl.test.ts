@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** The daily work with balsactl alone, against a real node: no kubectl in sight. */
@@ -86,12 +85,7 @@ await t.test('into containers, and out of them', async (t) => {
     'echo out; echo err >&2; exit 7',
   );
   t.same(ended, { code: 7, stdout: 'out\n', stderr: 'err\n' });
-  const [program, args] = node.namespace.enter([
-    process.execPath,
-    ...quickStart,
-    balsactlProgram,
-    `--kubeconfig=${node.kubeconfig}`,
-  ]);
+  const [program, args] = node.namespace.enter([process.execPath, balsactlProgram, `--kubeconfig=${node.kubeconfig}`]);
   const input = Buffer.alloc(300_000, 'some text\n').toString();
   t.equal(execFileSync(program, [...args, 'exec', '-i', pod, '--', 'cat'], { input, encoding: 'utf8' }), input);
   t.equal((await node.balsactl('exec', 'nobody', '--', 'ls')).code, 3);
@@ -140,12 +134,7 @@ await t.test('what is there, and what it means', async (t) => {
   t.match(await balsactl('daemon', 'logs', '--tail', '2000'), `node is Ready node="${node.name}"`);
   t.match(await balsactl('compact'), /^compacted revision \d+$/m);
   const editor = { ...process.env, EDITOR: "sed -i 's/tier: front/tier: back/'" };
-  const [program, args] = node.namespace.enter([
-    process.execPath,
-    ...quickStart,
-    balsactlProgram,
-    `--kubeconfig=${node.kubeconfig}`,
-  ]);
+  const [program, args] = node.namespace.enter([process.execPath, balsactlProgram, `--kubeconfig=${node.kubeconfig}`]);
   const edited = execFileSync(program, [...args, 'edit', 'deployment/web'], { env: editor, encoding: 'utf8' });
   t.equal(edited, 'deployment.apps/web edited\n');
   const again = execFileSync(program, [...args, 'edit', 'deploy/web', '-o', 'json'], { env: editor, encoding: 'utf8' });

@@ -10,7 +10,6 @@ import { program } from '../../../ctl/program.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import { root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
@@ -26,11 +25,8 @@ const directory = t.testdir({
 function balsactl(words: string, ...manifests: object[]): Promise<{ code: number; out: string; err: string }> {
   const env = { ...compileCache, KUBECONFIG: `${join(directory, 'shell')}:${cluster.kubeconfigPath}` };
   return new Promise((resolve) =>
-    execFile(
-      process.execPath,
-      [...quickStart, join(root, 'dist/balsactl.js'), ...words.split(' ')],
-      { env },
-      (error, out, err) => resolve({ code: Number(error?.code ?? 0), out, err }),
+    execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], { env }, (error, out, err) =>
+      resolve({ code: Number(error?.code ?? 0), out, err }),
     ).stdin.end(manifests.map((manifest) => JSON.stringify(manifest)).join('\n---\n')),
   );
 }

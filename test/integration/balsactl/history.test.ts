@@ -12,7 +12,6 @@ import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 
 t.setTimeout(300_000);
 
@@ -21,7 +20,7 @@ const cluster = await startCluster();
 t.teardown(() => cluster.stop());
 
 function sh(command: string): Promise<{ code: number; out: string; err: string }> {
-  const script = `balsactl() { '${process.execPath}' ${quickStart.join(' ')} '${join(root, 'dist/balsactl.js')}' "$@"; }\n${command}`;
+  const script = `balsactl() { '${process.execPath}' '${join(root, 'dist/balsactl.js')}' "$@"; }\n${command}`;
   const env = { ...compileCache, PATH: process.env.PATH, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath };
   return new Promise((resolve) =>
     execFile('sh', ['-c', script], { cwd: directory, env }, (error, out, err) =>

@@ -7,13 +7,13 @@ import t from 'tap';
 import { writeExport } from '../../../ctl/migrate/export-file.ts';
 import { exportOf, object, ownedBy } from '../../../ctl/migrate/testing/old-cluster.ts';
 import { podSpec, podTemplate } from '../../../daemon/apimachinery/testing/objects.ts';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(1_800_000);
 
 const [first, second] = createTestNodes(t, 2, '--role=server') as [TestNode, TestNode];
-const seed = process.env['BALSA_TEST_SEED'] ?? '1';
 const kills = Number(process.env['BALSA_TEST_KILLS'] ?? 1);
 const created = '2025-01-01T00:00:00Z';
 const old = (apiVersion, kind, key, { metadata = {}, ...fields } = {}) =>

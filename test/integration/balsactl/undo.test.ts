@@ -12,7 +12,6 @@ import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 
 t.setTimeout(300_000);
 
@@ -29,11 +28,8 @@ const api = undoApi(control);
 function balsactl(words: string, input = ''): Promise<{ code: number; out: string; err: string }> {
   const options = { cwd: directory, env: { ...compileCache, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath } };
   return new Promise((resolve) =>
-    execFile(
-      process.execPath,
-      [...quickStart, join(root, 'dist/balsactl.js'), ...words.split(' ')],
-      options,
-      (error, out, err) => resolve({ code: Number(error?.code ?? 0), out, err }),
+    execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], options, (error, out, err) =>
+      resolve({ code: Number(error?.code ?? 0), out, err }),
     ).stdin.end(input),
   );
 }

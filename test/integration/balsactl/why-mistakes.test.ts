@@ -1,10 +1,11 @@
-// The short form of `npm run test:mistakes`: the first mistakes of one seed, and the applications untouched.
+// The short form of `npm run rig -- mistakes`: the first mistakes of one seed, and the applications untouched.
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
-import { prepare, startCluster } from '../../rigs/mistakes/cluster.ts';
+import { prepare, startUsersCluster } from '../../rigs/mistakes/cluster.ts';
 import { mistakeOf, numbersOf } from '../../rigs/mistakes/mistakes.ts';
 import { tryManifests } from '../../rigs/mistakes/phases.ts';
 import { findingsOf, tableOf } from '../../rigs/mistakes/report.ts';
@@ -17,8 +18,8 @@ if (inPrivateNetwork(t, import.meta.url))
   await t.test('why names generated mistakes, its commands do no harm, and it raises no false alarm', async (t) => {
     t.setTimeout(290_000);
     const balsactl = `${dist}/balsactl.js`;
-    const cluster = await startCluster(t, dist, balsactl);
-    const { manifests, untouched } = numbersOf(1);
+    const cluster = await startUsersCluster(t, dist, balsactl);
+    const { manifests, untouched } = numbersOf(seed);
     const mistakes = sampleInCi(manifests.slice(0, 11), 2);
     const results = [];
     const options = { balsactls: [balsactl], settleMs: 100_000, jobs: 20, onResult: (result) => results.push(result) };

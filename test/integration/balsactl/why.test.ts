@@ -13,7 +13,6 @@ import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
 import { edits } from './why/edits.ts';
 import { demoPod, deployment, object } from './why/manifests.ts';
@@ -46,13 +45,9 @@ t.teardown(() => {
   return cluster.stop();
 });
 
-writeFileSync(
-  join(directory, 'balsactl'),
-  `#!/bin/sh\nexec "${process.execPath}" ${quickStart.join(' ')} "${root}dist/balsactl.js" "$@"\n`,
-  {
-    mode: 0o755,
-  },
-);
+writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}" "${root}dist/balsactl.js" "$@"\n`, {
+  mode: 0o755,
+});
 
 function sh(line: string, edit = ''): Promise<{ code: number; output: string }> {
   const env = {

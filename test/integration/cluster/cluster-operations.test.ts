@@ -1,9 +1,10 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { runSequence } from '../../rigs/chaos/operations/sequence.ts';
 
-/** The short form of `npm run test:operations`. */
+/** The short form of `npm run rig -- operations`. */
 requireRoot();
 t.setTimeout(900_000);
 t.jobs = 1;
@@ -17,5 +18,5 @@ const sequences = {
 
 for (const [title, steps] of sampleInCi(Object.entries(sequences), 2))
   await t.test(title, (t) =>
-    t.resolves(runSequence(t, { seed: 1, steps: steps.split(','), log: (line) => t.comment(line) })),
+    t.resolves(runSequence(t, { seed, steps: steps.split(','), log: (line) => t.comment(line) })),
   );

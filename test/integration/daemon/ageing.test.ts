@@ -1,20 +1,21 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { Baseline } from '../../rigs/ageing/baseline.ts';
-import { startCluster } from '../../rigs/ageing/cluster.ts';
+import { startProbedNodes } from '../../rigs/ageing/cluster.ts';
 import { activities, runRound } from '../../rigs/ageing/round.ts';
 import { minutesUntilProbed } from '../../rigs/ageing/vanished-client.ts';
 import { Random } from '../../rigs/simulation/random.ts';
 
-/** The short form of `npm run test:ageing`. */
+/** The short form of `npm run rig -- ageing`. */
 requireRoot();
 t.setTimeout(900_000);
 
-const cluster = await startCluster(t);
+const cluster = await startProbedNodes(t);
 const baseline = new Baseline(cluster);
 await baseline.take();
-const random = new Random(1);
+const random = new Random(seed);
 const names = sampleInCi(Object.keys(activities), 2);
 
 for (const round of [1, 2])

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import t from 'tap';
 import { partNames } from '../../../daemon/config/parts.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { startServer } from '../../bench/common/processes.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { demoChart, helmDirectory } from '../helm/charts.ts';
 
 requireRoot();
 t.setTimeout(600_000);
 
-const traefik = join(condaEnvironment(['traefik']), 'bin/traefik');
+const traefik = join(fetched.traefik(), 'bin/traefik');
 process.env['PATH'] = `${helmDirectory}:${process.env['PATH']}`;
 const node = createTestNode(t);
 const { namespace } = node;

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
-import { unpackPackages } from '../../../scripts/lib/debian.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { faults } from '../../rigs/alerts/faults.ts';
 import { startPrometheus } from '../../rigs/alerts/prometheus.ts';
@@ -11,7 +11,7 @@ requireRoot();
 const timeout = 600_000;
 t.setTimeout(timeout);
 
-const promtool = join(unpackPackages({ suite: 'trixie', packages: ['promtool'] }), 'usr/bin/promtool');
+const promtool = join(fetched.promtool(), 'usr/bin/promtool');
 const lintExitCode = 3;
 
 /** Names of Kubernetes, etcd and prom-client whose suffix does not fit their type. Dashboards depend on them. */

@@ -3,7 +3,9 @@ import { basename, join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { Random } from '../../rigs/simulation/random.ts';
 
 /** What survives: an orderly stop, kill -9 at random moments of a rolling update, and kill -9 of containerd. */
 requireRoot();
@@ -107,9 +109,10 @@ await t.test('pods live through an orderly stop and are adopted by the next star
 });
 
 await t.test('kill -9 at random moments of a rolling update: it completes, nothing leaks or runs twice', async (t) => {
+  const random = new Random(seed);
   for (const [round, version] of ['v2', 'v1', 'v2'].entries()) {
     await node.apply(deployment(version));
-    const wait = Math.floor(Math.random() * 2500);
+    const wait = random.below(2500);
     t.comment(`round ${round}: killed after ${wait} ms`);
     await new Promise((resolve) => setTimeout(resolve, wait));
     await node.kill();

@@ -2,7 +2,6 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
 /** Raft has a thread of its own: whatever the thread that serves the API does, heartbeats and votes go out. */
@@ -13,7 +12,7 @@ t.jobs = 1;
 /** Milliseconds. A follower stands for election after one to two seconds of silence. */
 const stallTime = 6000;
 
-const [node, ...balsad] = withoutQuickStart(builtPrograms.balsad) as [string, ...string[]];
+const [node, ...balsad] = builtPrograms.balsad as [string, ...string[]];
 const stall = `--import=${fileURLToPath(new URL('stall.mjs', import.meta.url))}`;
 const programs = { ...builtPrograms, balsad: [node, stall, ...balsad] };
 const servers = createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode];

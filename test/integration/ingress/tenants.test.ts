@@ -5,6 +5,7 @@ import { gatewayControllerName } from '../../../daemon/apimachinery/gateway-api.
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { isFullRun } from '../../harness/short-form.ts';
 import { gatewayCrds, resourceOf } from './gateway-crds.ts';
 import { ask, echo, startLab, until, upstreamAddress } from './lab.ts';
 import {
@@ -19,7 +20,7 @@ import {
   tenants,
 } from './tenant-model.ts';
 
-const rounds = Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
+const rounds = Number(process.env['BALSA_TEST_ROUNDS'] ?? (isFullRun ? 40 : 1));
 const firstSeed = Number(process.env['BALSA_TEST_SEED'] ?? 1);
 const hostsPerRound = 30;
 const query = `?${marks.map(({ name, value }) => `${name}=${value}`).join('&')}`;

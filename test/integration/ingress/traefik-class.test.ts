@@ -5,14 +5,15 @@ import { proxyServiceKey } from '../../../daemon/apimachinery/balsa/ingress-serv
 import { traefikController } from '../../../daemon/apimachinery/balsa/traefik.ts';
 import { traefikPrefix } from '../../../daemon/apimachinery/balsa/traefik-annotations.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { startServer } from '../../bench/common/processes.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { isFullRun } from '../../harness/short-form.ts';
 import { ask, nodeAddress, type Request, startLab, until } from './lab.ts';
 
-const traefik = join(condaEnvironment(['traefik']), 'bin/traefik');
-const seed = Number(process.env['BALSA_TEST_SEED'] ?? 1);
-const hosts = 20 + 5 * Number(process.env['BALSA_TEST_ROUNDS'] ?? 1);
+const traefik = join(fetched.traefik(), 'bin/traefik');
+const hosts = 20 + 5 * Number(process.env['BALSA_TEST_ROUNDS'] ?? (isFullRun ? 40 : 1));
 const nginx = 'nginx.ingress.kubernetes.io/';
 const setting = /balsactl config set ingress-controller=traefik$/;
 

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { SmallHost } from '../../harness/small-host.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -13,11 +12,7 @@ t.jobs = 1;
 const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
 const limitMiB = 512;
 const host = new SmallHost(t, limitMiB);
-const node = createTestNodesOf(
-  t,
-  { ...builtPrograms, balsad: host.enter(withoutQuickStart(builtPrograms.balsad)) },
-  1,
-)[0]!;
+const node = createTestNodesOf(t, { ...builtPrograms, balsad: host.enter(builtPrograms.balsad) }, 1)[0]!;
 const { namespace } = node;
 
 const curl = (url: string): Promise<string> => namespace.exec(['curl', '-sS', '--max-time', '5', url]);

@@ -3,8 +3,8 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
-import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -13,10 +13,7 @@ requireRoot();
 t.setTimeout(600_000);
 t.jobs = 1;
 
-const registryProgram = join(
-  unpackPackages({ suite: 'bookworm', packages: ['docker-registry'] }),
-  'usr/bin/docker-registry',
-);
+const registryProgram = join(fetched.registry(), 'usr/bin/docker-registry');
 
 // The daemon sees a directory of the test's as /etc/containerd.
 const withOwnEtc = `for flag; do case $flag in --data-dir=*) mount --bind "\${flag#*=}/../etc" /etc/containerd;; esac; done`;

@@ -13,7 +13,6 @@ import { persistentvolumeclaims, pods } from '../../../daemon/apimachinery/types
 import { processesWith } from '../../../daemon/lib/processes.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { createCa } from '../../../sdk/test-cluster/process/certificate.ts';
-import { quickStart } from '../../harness/quick-start.ts';
 
 /** The built `balsa/testing`. npm-package.test.ts runs the guide's examples from the installed package. */
 const entry = new URL('../../../bin/testing.js', import.meta.url).href;
@@ -40,7 +39,7 @@ const run = promisify(execFile);
 const env = { PATH: process.env['PATH'], TMPDIR: temporary, HOME: directory, KUBECONFIG: cluster.kubeconfigPath };
 const kubectl = async (...args: string[]) => (await run('kubectl', args, { env })).stdout;
 const balsactlPath = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
-const balsactl = (...args: string[]) => run(process.execPath, [...quickStart, balsactlPath, ...args], { env });
+const balsactl = (...args: string[]) => run(process.execPath, [balsactlPath, ...args], { env });
 
 const simulatedPod = (name: string, simulation = '', spec = {}, container = {}) =>
   pod(

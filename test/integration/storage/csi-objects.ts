@@ -1,6 +1,5 @@
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
 /** Everything that a cluster needs of a driver, written as its makers write it: paths below /var/lib/kubelet, no more said. */
@@ -31,7 +30,7 @@ const nodePart = (data: string): object => ({
             securityContext: { privileged: true },
             command: [
               process.execPath,
-              ...withoutQuickStart(typeScriptFlags),
+              ...typeScriptFlags,
               `${project}/test/integration/storage/csi-driver.ts`,
               driverName,
               '$(NODE_NAME)',

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { requireRoot } from '../../harness/test-node.ts';
@@ -6,7 +7,7 @@ import { Random } from '../../rigs/simulation/random.ts';
 import { Site } from '../../rigs/volumes/site.ts';
 import { parseTrial, runTrial } from '../../rigs/volumes/trial.ts';
 
-/** A real PostgreSQL on a claim of the default StorageClass, and a few trials of `npm run test:volumes`. None of them can miss its step. */
+/** A real PostgreSQL on a claim of the default StorageClass, and a few trials of `npm run rig -- volumes`. None of them can miss its step. */
 requireRoot();
 
 const trials = [
@@ -27,7 +28,7 @@ if (onOwnHost(t, import.meta.url, 1_200_000)) {
     t.equal(await site.server.kubectl(['get', 'pod', 'plain-0', '-o', 'jsonpath={..restartCount}']), '0 0');
   });
 
-  const random = new Random(1);
+  const random = new Random(seed);
   for (const name of sampleInCi(trials, trials.length)) {
     await t.test(name, (t) => t.resolves(runTrial(site, parseTrial(name), random)));
     if (!t.passing()) break;

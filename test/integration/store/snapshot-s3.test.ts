@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, truncateS
 import { join } from 'node:path';
 import t from 'tap';
 import { scheduledPath, snapshotsIn } from '../../../daemon/cluster/backup/snapshot-directory.ts';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
 /** A server keeps its snapshots in rclone's S3 server, over TLS, and another machine is restored from there alone. */
@@ -45,7 +45,7 @@ await t.test('scheduled and requested snapshots are uploaded', async (t) => {
     stdio: 'ignore',
   });
   const rclone = [
-    ...[join(condaEnvironment(['rclone']), 'bin/rclone'), 'serve', 's3', file('s3'), `--addr=${address}:9000`],
+    ...[join(fetched.rclone(), 'bin/rclone'), 'serve', 's3', file('s3'), `--addr=${address}:9000`],
     ...[`--auth-key=${accessKey},${secretKey}`, `--cert=${file('s3.crt')}`, `--key=${file('s3.key')}`],
     ...['--dir-cache-time=0s', '--config=/dev/null'],
   ];

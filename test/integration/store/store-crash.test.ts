@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
+import { Random } from '../../rigs/simulation/random.ts';
 
 const writer = fileURLToPath(new URL('store-crash-writer.ts', import.meta.url));
 
@@ -41,8 +43,9 @@ t.test('what was acknowledged before a kill -9 is there after it, at its revisio
   const dataDir = mkdtempSync(join(tmpdir(), 'balsa-crash-'));
   t.teardown(() => rmSync(dataDir, { recursive: true }));
   const acknowledged = new Map<string, number>();
+  const random = new Random(seed);
   for (let round = 0; round < 5; round++) {
-    const written = await writeUntilKilled(dataDir, round, 1 + Math.floor(Math.random() * 4000));
+    const written = await writeUntilKilled(dataDir, round, random.between(1, 4000));
     for (const [name, revision] of written) acknowledged.set(name, revision);
     const { store, stop } = await startEmbeddedStore({
       dataDir,

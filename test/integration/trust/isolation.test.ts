@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { activities } from '../../rigs/isolation/activities.ts';
@@ -10,7 +11,7 @@ import { startRig } from '../../rigs/isolation/rig.ts';
 import { plainObject, tryOut } from '../../rigs/isolation/tenant-objects.ts';
 import type { Tenant } from '../../rigs/isolation/tenants.ts';
 
-/** The short form of `npm run test:isolation`. */
+/** The short form of `npm run rig -- isolation`. */
 requireRoot();
 
 /** For each activity, the counts that show that its actors got to act. */
@@ -61,7 +62,7 @@ if (onOwnHost(t, import.meta.url, 900_000)) {
       const [known, before] = [findings.all().length, { ...findings.counts }];
       // These take one credential in each round.
       const rounds = ['routes', 'methods'].includes(name) ? rig.thief.callers.length + rig.tenants.length : 1;
-      for (let round = 1; round <= rounds; round++) await rig.run(1, name, round, activity);
+      for (let round = 1; round <= rounds; round++) await rig.run(seed, name, round, activity);
       t.same(news(known), [], 'no invariant is broken');
       for (const sign of signsOfLife[name]) t.ok(findings.counts[sign] > (before[sign] ?? 0), sign);
     });

@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { runCommand } from '../../harness/commands.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim } from '../../harness/volumes.ts';
 
-const [postgres, sqlite] = [condaEnvironment(['postgresql=17']), condaEnvironment(['sqlite'])];
+const [postgres, sqlite] = [fetched.postgresql(), fetched.sqlite()];
 const accounts = 20_000;
 const half = accounts / 2;
 

@@ -4,7 +4,7 @@ import { machine } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
-import { unpackPackages } from '../../../scripts/lib/debian.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const sources = join(root, 'test/rigs/fuzz/targets');
@@ -15,7 +15,7 @@ export const targets = readdirSync(sources).map((file) => file.replace(/\.ts$/, 
 function nodeCommand(): string[] {
   const { header } = process.report.getReport() as { header: { glibcVersionRuntime: string } };
   if (Number(header.glibcVersionRuntime.split('.')[1]) >= 38) return [process.execPath];
-  const system = unpackPackages({ suite: 'trixie', packages: ['libc6', 'libstdc++6', 'libgcc-s1'] });
+  const system = fetched.newerLibc();
   const libraries = join(system, 'usr/lib', `${machine()}-linux-gnu`);
   const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'))!;
   return [join(libraries, loader), '--library-path', libraries, process.execPath];

@@ -1,5 +1,4 @@
 // Asks `balsactl why` as a user does, and reads its answer.
-import { quickStart } from '../../harness/quick-start.ts';
 import { idOf, isRelease, templateOf } from './applications.ts';
 import type { Installation } from './installation.ts';
 import type { Mistake } from './mistakes.ts';
@@ -30,7 +29,6 @@ export async function why(installation: Installation, balsactl: string, ...flags
   const object = isNamespace ? `namespace/${namespace}` : mistake.application.top;
   const { stdout, stderr } = await cluster.run([
     cluster.nodeProgram,
-    ...quickStart,
     balsactl,
     'why',
     object,

@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
 import { cached, cachePath } from '../../../scripts/lib/cache.ts';
-import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
+import { fetched } from '../../harness/fetched-programs.ts';
 
 const versions = {
   api: '2.4.1',
@@ -88,9 +88,6 @@ function imagesOf(debian: string) {
 export async function imagesDirectory(): Promise<string> {
   const sources = [readFileSync(new URL(import.meta.url)), ...['common', ...Object.keys(versions)].map(script)].join();
   if (existsSync(cachePath('mistakes', sources))) return cachePath('mistakes', sources);
-  const packages = ['nginx', 'redis-server', 'curl'];
-  const { archive } = await imageArchive(
-    imagesOf(unpackPackages({ suite: 'trixie', packages, withDependencies: true })),
-  );
+  const { archive } = await imageArchive(imagesOf(fetched.nginxAndRedis()));
   return cached('mistakes', sources, (draft) => writeFileSync(join(draft, 'applications.tar'), archive));
 }

@@ -7,7 +7,6 @@ import { ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archive
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { killProcesses } from '../../harness/commands.ts';
-import { withoutQuickStart } from '../../harness/quick-start.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { builtPrograms, createTestNodesOf, eventually, type Programs, type TestNode } from '../../harness/test-node.ts';
 import { Disk } from './disk.ts';
@@ -19,8 +18,8 @@ export const pulledImage = 'registry.test/pulled:1';
 
 /** With the `node` of the PATH, which depends on the stack. */
 export const currentPrograms: Programs = {
-  balsad: ['node', ...withoutQuickStart(builtPrograms.balsad).slice(1)],
-  balsactl: ['node', ...withoutQuickStart(builtPrograms.balsactl).slice(1)],
+  balsad: ['node', ...builtPrograms.balsad.slice(1)],
+  balsactl: ['node', ...builtPrograms.balsactl.slice(1)],
 };
 
 function write(path: string, content: string | Buffer): void {

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { Clock } from './clock.ts';
 import { Invariants } from './invariants.ts';
 import { Member } from './member.ts';
@@ -12,7 +13,7 @@ const hours = 2;
 
 t.test('hours of heartbeats over a network that loses some: one election, and nothing piles up', async (t) => {
   const clock = new Clock();
-  const random = new Random(1);
+  const random = new Random(seed);
   const members = new Map<number, Member>();
   let delivered = 0;
   const network = new Network(clock, random, (message) => {

@@ -1,11 +1,12 @@
 import t from 'tap';
+import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { Schedule } from './schedule.ts';
 import { variants } from './variants.ts';
 
 t.setTimeout(3_600_000);
 
-const allSeeds = Array.from({ length: 700 }, (_, index) => index + 1);
+const allSeeds = Array.from({ length: 700 }, (_, index) => (seed - 1) * 700 + index + 1);
 const seeds = sampleInCi(allSeeds, 3);
 
 t.test(`${seeds.length} schedules hold`, async (t) => {
@@ -14,7 +15,7 @@ t.test(`${seeds.length} schedules hold`, async (t) => {
     try {
       answered += new Schedule(seed).run().answered;
     } catch (error) {
-      t.fail(`npm run simulate -- --seed ${seed} --trace`, { error });
+      t.fail(`npm run rig -- raft --seed ${seed} --trace`, { error });
       return;
     }
   }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 
-const prefix = condaEnvironment(['postgresql=17']);
+const prefix = fetched.postgresql();
 export const postgresProgram = (name: string): string => `${prefix}/bin/${name}`;
 
 // The programs and the C library come from the host, in place of an image.

@@ -1,0 +1,97 @@
+// Which test runs when, and on what. An entry of a list is the beginning of a path. costs.json says what the tests cost.
+
+/** `quick` is `npm test`. Each tier includes those before it. */
+export const tiers = ['quick', 'ci', 'full'] as const;
+export type Tier = (typeof tiers)[number];
+
+/** The Node.js, containerd, HAProxy and RocksDB of a test: this host's, the archive's, or this host's with Node.js 22. */
+export const stacks = ['host', 'shipped', 'node-22'] as const;
+export type Stack = (typeof stacks)[number];
+
+const below = (folder: string, names: string): string[] => names.split(' ').map((name) => `${folder}/${name}`);
+
+export const paths = {
+  unit: [
+    ...['daemon/', 'ctl/', 'sdk/', 'console/', 'scripts/'],
+    ...below('test', 'bench/ docs/ fields/ rigs/e2e/ rigs/simulation/short.'),
+  ],
+  /** The one test of `npm test` with real pods. */
+  tour: ['test/integration/installation/tour.'],
+  /** Unit tests that `npm test` leaves to CI. */
+  slowUnit: [
+    'scripts/test/runner.',
+    ...below('daemon/api', 'fuzz. client-node. kubectl. unreadable-objects. costly-requests. history/history.'),
+    ...below('daemon/api', 'customresources/with-controllers.'),
+    ...below('daemon/api/registry', 'contention. storage-reserve. storage-limit. store-quota.'),
+    ...below('daemon/cluster/join', 'replace-identity. replaced-store.'),
+    ...below('daemon/cluster/pki', 'ca-renewal. damaged-keys. rotation.'),
+    ...below('daemon/controllers', 'brakes/brakes. convergence.'),
+    ...below('daemon', 'apimachinery/cel/program. haproxy/hostile-text. kubelet/kubelet. lib/cache-growth.'),
+    ...below('daemon', 'local-path/node/jobs/staging. node/components. node/load-server. plugins/plugin-host.'),
+    ...below('daemon', 'scheduler/requeue. store/embedded/embedded. store/embedded/native.'),
+  ],
+  /** Unit tests that cannot share a process, for another reason than `processWideState` finds. */
+  ownProcess: [],
+  /** Tests that CI leaves to the full run. */
+  fullRunOnly: [
+    ...below('test/native', 'netlink. store.'),
+    ...below('test/integration/api', 'inherited-names. small-heap-reports. small-heap.'),
+    ...below('test/integration/balsactl', 'why-mistakes. why-crun. why-node. examples. migrate-import.'),
+    ...below('test/integration/cluster', 'chaos. cluster-operations. cluster-etcd. cluster-address. cluster-clock.'),
+    ...below('test/integration/cluster', 'cluster-host. cluster-plugins. cluster-wrong-clock. k3s-config.'),
+    ...below('test/integration/daemon', 'ageing. damage. disable. counts. stalled-api.'),
+    ...below('test/integration/kubelet', 'power-cuts. recorded-node-ends. recorded-node-volumes.'),
+    ...below('test/integration/network', 'matrix.'),
+    ...below('test/integration/storage', 'postgresql. database-backups. hung-share. clone-and-drain.'),
+    ...below('test/integration/store', 'replicated-faults.'),
+    ...below('test/integration/trust', 'isolation. lost-disk. cis-profile.'),
+  ],
+  /** Tests that fetch or install packages as they run. They keep the host's network, and only the full run has them. */
+  online: ['test/stacks/', ...below('test/integration', 'installation/npm-package. network/proxy-ipvs.')],
+  shippedStack: ['test/integration/', ...below('test/rigs', 'differential/ simulation/')],
+  /** The exceptions: installations that use the host's programs, and tests that choose their stack. */
+  hostStack: below(
+    'test/integration',
+    'installation/ network/proxy-ipvs. kubelet/host-containerd. kubelet/power-cuts.',
+  ),
+  /** The full run repeats these on the other stacks, because Balsa configures containerd and HAProxy by their version. */
+  everyStack: [
+    ...below('test/integration', 'api/large-writes. installation/tour. daemon/restart.'),
+    ...below('test/integration/ingress', 'ingress connections.'),
+    ...below('test/integration/kubelet', 'kubelet registry. host-containerd.'),
+    ...below('test/integration/store', 'store- replicated-store.'),
+  ],
+} satisfies Record<string, string[]>;
+
+/** A unit test with one of these in its source changes or measures its whole process, and so does not share it. */
+export const processWideState = [
+  /process\.(env\S* = |execArgv\.push|chdir|on\(|once\(|umask|memoryUsage|getActiveResources)/,
+  /'node:(test|v8|module)'|testing\/(file-faults|mount-table|fake-restic)/,
+  /\bmetrics\.(get|metrics)|\/metrics['`]/,
+];
+
+/** A subject is the name of a folder or test file, anywhere in a path. These subjects include other names too. */
+export const subjects: Readonly<Record<string, readonly string[]>> = {
+  api: ['apimachinery', 'client', 'transport', 'conformance'],
+  balsactl: ['ctl'],
+  controllers: ['scenarios', 'control-plane', 'conformance'],
+  ingress: ['haproxy', 'acme', 'traefik'],
+  kubelet: ['conformance'],
+  network: ['proxy', 'dns', 'netlink', 'loadbalancer', 'wireguard', 'network-upgrade'],
+  scheduler: ['scenarios', 'control-plane'],
+  sdk: ['plugins'],
+  storage: ['local-path', 'restic', 'volumes', 'recovery', 'backup', 'project-quotas', 'failing-disks'],
+  store: ['raft', 'simulation'],
+};
+
+export const isListed = (list: keyof typeof paths, file: string): boolean =>
+  paths[list].some((beginning) => file.startsWith(beginning));
+
+export function tierOf(file: string): Tier {
+  if (isListed('fullRunOnly', file) || isListed('online', file)) return 'full';
+  if (isListed('slowUnit', file)) return 'ci';
+  return isListed('unit', file) || isListed('tour', file) ? 'quick' : 'ci';
+}
+
+export const stackOf = (file: string): Stack =>
+  isListed('shippedStack', file) && !isListed('hostStack', file) && !isListed('unit', file) ? 'shipped' : 'host';
