@@ -9,13 +9,14 @@ import { endShim, findStrayShims } from './stray-shims.ts';
 t.test('a shim is stray when its bundle is gone, and only one of this containerd', async (t) => {
   const bundle = mkdtempSync(join(tmpdir(), 'balsa-bundle-'));
   const socket = `${bundle}.sock`;
-  const shim = spawn('sh', ['-c', 'sleep 1000; true', '-address', socket], {
+  const shim = spawn('sh', ['-c', "sh -c 'echo; exec sleep 1000'; true", '-address', socket], {
     argv0: 'containerd-shim-test',
     cwd: bundle,
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   t.teardown(() => shim.kill('SIGKILL'));
-  await once(shim, 'spawn');
+  // Between its fork and its exec, the child looks like a second shim.
+  await once(shim.stdout, 'data');
   t.strictSame(findStrayShims(socket), []);
   rmSync(bundle, { recursive: true });
   t.strictSame(findStrayShims(socket), [shim.pid]);
