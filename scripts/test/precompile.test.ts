@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
 import { projectRoot } from '../lib/project-files.ts';
-import { bundleFastCheck, bundleTap, precompile } from './precompile.ts';
+import { bundleFastCheck, bundleTap, precompile, writeBatch } from './precompile.ts';
 import { withSourcePositions } from './source-positions.ts';
 import { runTestProcess } from './test-process.ts';
 
@@ -38,11 +38,25 @@ t.test('with the bundled tap, failures count and name their place', async (t) =>
       t.match(import.meta.resolve('tap'), /fixtures/);`,
   });
   await bundleTap(projectRoot, cwd);
-  const test = { node: process.execPath, args: ['a.test.mjs'], cwd, env: process.env, timeoutMs: 100_000 };
+  const test = { command: [process.execPath, 'a.test.mjs'], cwd, env: process.env, timeoutMs: 100_000 };
   const { passed, failed, details } = await runTestProcess(test);
   t.strictSame([passed, failed], [1, 2]);
   t.match(details.join('\n'), /fileName: a\.test\.mjs\n +lineNumber: 2\n.*oops/s);
-  t.notMatch(details.join('\n'), 'bundle.js');
+  t.notMatch(details.join('\n'), 'bundle.mjs');
+});
+
+t.test('in a batch, each file has its own hooks, and its failure hides no other file', async (t) => {
+  const files = {
+    'a.mjs': "import t from 'tap'; t.teardown(() => (globalThis.ended = true)); t.test('a', async (t) => t.fail());",
+    'b.mjs': "throw new Error('cannot load');",
+    'c.mjs': "import t from 'tap'; t.ok(globalThis.ended);",
+  };
+  const cwd = t.testdir(files);
+  await bundleTap(projectRoot, cwd);
+  const command = [process.execPath, writeBatch(cwd, Object.keys(files), (file) => join(cwd, file))];
+  const { passed, failed, details } = await runTestProcess({ command, cwd, env: process.env, timeoutMs: 100_000 });
+  t.strictSame([passed, failed], [1, 2]);
+  t.match(details.join('\n'), /^not ok 1 - a\.mjs.*^not ok 2 - b\.mjs/ms);
 });
 
 t.test("a failure's positions are those of the source", async (t) => {
