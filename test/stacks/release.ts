@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
-import { quickStart } from '../harness/quick-start.ts';
 import type { Programs } from '../harness/test-node.ts';
 import { nodeDirectory } from './programs.ts';
 
@@ -31,6 +30,7 @@ export const releases: readonly Release[] = [
   { version: '0.1.1', commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: false },
   { version: '0.2.0', commit: '9687bbc', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
   { version: '0.3.0', commit: 'fc1cb04', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
+  { version: '0.4.0', commit: '0dd4a66', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
 ];
 
 export const previousRelease: Release = releases.at(-1)!;
@@ -80,6 +80,5 @@ export function programsOf({ commit }: Release, node = node20()): Programs {
     cpSync(join(tree, 'package.json'), join(draft, 'package.json'));
     rmSync(tree, { recursive: true });
   });
-  const start = node === process.execPath ? [node, ...quickStart] : [node];
-  return { balsad: [...start, join(dist, 'balsad.js')], balsactl: [...start, join(dist, 'balsactl.js')] };
+  return { balsad: [node, join(dist, 'balsad.js')], balsactl: [node, join(dist, 'balsactl.js')] };
 }
