@@ -7,7 +7,6 @@ import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
 import { version } from '../../daemon/lib/version.ts';
 import { runCommand } from '../harness/commands.ts';
-import { sampleInCi } from '../harness/short-form.ts';
 import { TestEtcd } from '../harness/test-etcd.ts';
 import {
   builtPrograms,
@@ -19,6 +18,21 @@ import {
 } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
 import { previousRelease, programsOf, type Release, releases } from './release.ts';
+import {
+  type Contents,
+  checkContents,
+  checkVolume,
+  containers,
+  contentsOf,
+  expose,
+  formatOf,
+  history,
+  inDatabase,
+  objects,
+  populate,
+  restoreFlags,
+  startDatabase,
+} from './stored-data.ts';
 
 /** What each release has stored opens whole, and its clusters can be upgraded while they work. */
 requireRoot();
@@ -39,110 +53,14 @@ function createNodes(t: Test, release: Release) {
   };
 }
 
-const stored = `
-apiVersion: v1
-kind: Secret
-metadata: { name: password }
-stringData: { password: sealed-by-the-release }
----
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: { name: boats.example.com }
-spec:
-  group: example.com
-  scope: Namespaced
-  names: { plural: boats, kind: Boat }
-  versions:
-    - { name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } } }
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: { name: data }
-spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
-`;
-
-const database = (nodeName: string): string => `
-apiVersion: v1
-kind: Pod
-metadata: { name: db }
-spec:
-  nodeSelector: { kubernetes.io/hostname: ${nodeName} }
-  terminationGracePeriodSeconds: 1
-  containers: [{ name: db, image: 'balsa.local/demo:v1', volumeMounts: [{ name: data, mountPath: /data }] }]
-  volumes: [{ name: data, persistentVolumeClaim: { claimName: data } }]
-`;
-
-const formatOf = (node: TestNode): number => JSON.parse(readFileSync(join(node.dataDir, 'format.json'), 'utf8')).format;
-const restoreFlags = (node: TestNode) => [
-  `--data-dir=${node.dataDir}`,
-  `--node-name=${node.name}`,
-  `--node-ip=${node.namespace.address}`,
-];
-const apply = (node: TestNode, input: string) => node.kubectl(['apply', '-f', '-'], { input });
-const inDatabase = (server: TestNode, script: string) => server.kubectl(['exec', 'db', '--', 'sh', '-c', script]);
-const containers = (server: TestNode) => server.kubectl(['get', 'pods', '-o', 'jsonpath={..containerID}']);
-
-async function objects(server: TestNode): Promise<unknown> {
-  const kinds = 'secrets,configmaps,services,ingresses,deployments,replicasets,boats,pvc,pv,crds';
-  const { items } = JSON.parse(await server.kubectl(['get', kinds, '-o', 'json']));
-  const isAddedByUpgrade = ({ spec }) => spec?.group === 'helm.cattle.io';
-  return items
-    .filter((item) => !isAddedByUpgrade(item))
-    .map(({ metadata, status: _, ...content }) => ({ uid: metadata.uid, ...content }));
-}
-
-async function history(server: TestNode): Promise<unknown[]> {
-  const { code, stdout, stderr } = await server.balsactl('history', 'secret/password', '--show-secrets', '-o', 'json');
-  if (code !== 0) throw new Error(stderr);
-  return JSON.parse(stdout).changes;
-}
-
-async function startDatabase(server: TestNode, host: TestNode): Promise<void> {
-  await apply(server, database(host.name));
-  await server.kubectl(['wait', '--for=condition=Ready', 'pod/db', '--timeout=90s']);
-}
-
-/** Gives the Deployment a new Service and Ingress, and waits until the DNS, the proxy and HAProxy of `host` serve them. */
-async function expose(server: TestNode, host: TestNode, name: string): Promise<void> {
-  await server.kubectl(['expose', 'deployment/web', `--name=${name}`, '--port=80', '--target-port=8080']);
-  await server.kubectl(['create', 'ingress', name, `--rule=${name}.test/*=${name}:80`]);
-  const wget = `timeout 5 wget -qO- http://${name}.default.svc.cluster.local/`;
-  await eventually(`the Service ${name}`, async () => greeting.test(await inDatabase(server, wget)));
-  const curl = ['curl', '-sSf', '-m', '5', '--noproxy', '*', '-H', `Host: ${name}.test`, host.namespace.address];
-  await eventually(`the Ingress ${name}`, async () => greeting.test(await server.namespace.exec(curl)));
-}
-
-/** Stores objects, a history and, on `host`, a volume. Returns what an upgrade must keep. */
-async function populate(server: TestNode, host: TestNode, release: Release) {
-  await apply(server, stored);
-  await server.kubectl(['patch', 'secret/password', '-p', '{"stringData":{"password":"changed-by-the-release"}}']);
-  await Promise.all([deployAndFetch(server), startDatabase(server, host)]);
-  const boat = '{"apiVersion":"example.com/v1","kind":"Boat","metadata":{"name":"raft"},"logs":9007199254740993}';
-  await eventually('the CRD is served', () => apply(server, boat));
-  await inDatabase(server, 'echo precious > /data/file');
-  await expose(server, host, 'before');
-  return {
-    objects: await objects(server),
-    containers: await containers(server),
-    history: release.hasHistory ? await history(server) : undefined,
-  };
-}
-
-async function checkKept(t: Test, server: TestNode, host: TestNode, before: Awaited<ReturnType<typeof populate>>) {
-  t.strictSame(await objects(server), before.objects);
-  t.match(await server.kubectl(['get', 'boat/raft', '-o', 'json']), '"logs": 9007199254740993');
-  if (before.history !== undefined) {
-    t.equal(before.history.length, 2);
-    t.strictSame(await history(server), before.history);
-  }
+async function checkKept(t: Test, server: TestNode, host: TestNode, before: Contents) {
+  await checkContents(t, server, before);
   t.match(await deployAndFetch(server), greeting);
   await expose(server, host, 'after');
   t.equal(await containers(server), before.containers, 'no container was restarted');
   await server.kubectl(['delete', 'pod', 'db', '--grace-period=1']);
   await startDatabase(server, host);
-  t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'a new pod finds the volume');
-  const generation = 'jsonpath={.items[0].metadata.annotations.balsa\\.io/directory-generation}';
-  t.equal(await server.kubectl(['get', 'pv', '-o', generation]), '1', 'the volume has its identity');
+  await checkVolume(t, server);
 }
 
 async function checkVersion(t: Test, server: TestNode): Promise<void> {
@@ -220,7 +138,8 @@ async function upgradeServerAndAgent(t: Test, release: Release): Promise<void> {
   await server.start();
   const token = (await server.balsactl('token', 'create')).stdout.trim();
   await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${token}`]);
-  const before = await populate(server, agent, release);
+  await populate(server, agent);
+  const before = await contentsOf(server, release);
   const snapshot = join(server.directory, 'release.snapshot');
   t.equal((await server.balsactl('snapshot', 'save', snapshot)).code, 0);
 
@@ -267,7 +186,8 @@ async function upgradeOnEtcd(t: Test, release: Release): Promise<void> {
   etcd.start();
   server.configure(...etcd.flags);
   await server.start();
-  const before = await populate(server, server, release);
+  await populate(server, server);
+  const before = await contentsOf(server, release);
   t.equal(formatOf(server), 3);
 
   use(builtPrograms);
@@ -342,7 +262,8 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
       node.name,
     );
   }
-  t.equal((await first.balsactl('status')).code, 0);
+  const status = await first.balsactl('status');
+  t.equal(status.code, 0, 'the cluster is healthy', status);
 
   t.equal(formatOf(first), release.format);
   const rotated = await first.balsactl('secrets-encrypt', 'rotate');
@@ -372,16 +293,10 @@ async function upgradeThreeServers(t: Test, release: Release): Promise<void> {
   }
 }
 
-// CI opens the data of every release, but tries each of the other layouts from only one.
-const oneInCi = (all: readonly Release[]): Release[] => sampleInCi(all, all.length);
-const withThreeServers = oneInCi(releases);
-const withEtcd = oneInCi(releases.filter(({ hasExternalEtcd }) => hasExternalEtcd));
-
 for (const release of releases) {
   const from = (name: string, test: (t: Test, release: Release) => Promise<void>): void =>
     void t.test(`from ${release.version}: ${name}`, { timeout: 900_000 }, (t) => test(t, release));
   from('the data directories of a server and an agent, and a snapshot, open whole', upgradeServerAndAgent);
-  if (withThreeServers.includes(release))
-    from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
-  if (withEtcd.includes(release)) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
+  from('three servers are upgraded one by one, and no acknowledged write is lost', upgradeThreeServers);
+  if (release.hasExternalEtcd) from('a server on an external etcd keeps its cluster', upgradeOnEtcd);
 }

@@ -1,0 +1,48 @@
+// Opens what each release has stored. docs/internals/releasing.md says how to record it.
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { onOwnHost } from '../../harness/own-host.ts';
+import { builtPrograms, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { archiveOf, expectedFile, site, snapshotFile, withSite } from '../../rigs/released-data/site.ts';
+import { releases } from '../../stacks/release.ts';
+import { checkContents, checkVolume, formatOf, inDatabase, restoreFlags } from '../../stacks/stored-data.ts';
+import { MovableClock } from '../cluster/movable-clock.ts';
+
+requireRoot();
+
+const dayMs = 86_400_000;
+
+/** kubectl has the host's clock, by which the recorded certificates may have expired. balsactl still verifies them. */
+function skipVerificationInKubectl(node: TestNode): void {
+  const run = node.tryKubectl.bind(node);
+  node.tryKubectl = (args, options) => run(['--insecure-skip-tls-verify', ...args], options);
+}
+
+if (onOwnHost(t, import.meta.url, 900_000)) {
+  const clock = new MovableClock();
+  t.teardown(() => clock.destroy());
+  const programs = { balsad: clock.command(builtPrograms.balsad), balsactl: clock.command(builtPrograms.balsactl) };
+
+  for (const { version, format } of releases)
+    await t.test(`the data directories and the snapshot of ${version} open whole`, { timeout: 300_000 }, (t) =>
+      withSite(programs, async ({ server, agent, spare }) => {
+        execFileSync('tar', ['-xf', archiveOf(version), '-C', site]);
+        const { recordedAt, objects, history } = JSON.parse(readFileSync(expectedFile, 'utf8'));
+        // The nodes start a minute after the recording, so neither certificates nor history ever expire.
+        clock.set((recordedAt + 60_000 - Date.now()) / dayMs);
+        for (const node of [server, spare]) skipVerificationInKubectl(node);
+
+        for (const node of [server, agent]) await node.start();
+        await eventually("the agent runs the release's pod", () => inDatabase(server, 'echo runs'));
+        await checkContents(t, server, { objects, history });
+        await checkVolume(t, server);
+        t.strictSame([server, agent].map(formatOf), [format, 1], 'the formats have not changed');
+        for (const node of [agent, server]) await node.kill();
+
+        await spare.balsactlOutput('snapshot', 'restore', snapshotFile, '--role=server', ...restoreFlags(spare));
+        await spare.start(90_000, ['--role=server']);
+        await checkContents(t, spare, { objects });
+      }),
+    );
+}
