@@ -13,8 +13,8 @@ import { sizeOf } from '../../daemon/local-path/rules/size.ts';
 import { unmountBelow } from '../harness/namespace.ts';
 import { MiB, sh, sizedVolumes } from '../harness/sized-volumes.ts';
 
-/** Project quotas on XFS and ext4. If this kernel has none, the file runs itself under Debian's. */
-t.setTimeout(1_800_000);
+/** Project quotas on XFS and ext4. If this kernel has none, the file runs itself under user-mode Linux. */
+t.setTimeout(7_200_000);
 
 const mkfs = { xfs: 'mkfs.xfs -q', ext4: 'mkfs.ext4 -q -b 4096 -I 256 -O quota,project' };
 
@@ -97,6 +97,6 @@ async function testQuotas(t: Test, type: string): Promise<void> {
 if (process.argv[2] === 'guest' || Object.keys(mkfs).every(hasQuotas))
   for (const type of Object.keys(mkfs)) await t.test(type, (t) => testQuotas(t, type));
 else {
-  const args = ['scripts/test-in-qemu.mjs', '--precompile', 'test/stacks/project-quotas.test.ts', 'guest'];
-  t.doesNotThrow(() => execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] }), "under Debian's kernel");
+  const args = ['--import=tsx', 'test/harness/machines/run-in-uml.ts', 'test/stacks/project-quotas.test.ts', 'guest'];
+  t.doesNotThrow(() => execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] }), 'under user-mode Linux');
 }

@@ -51,21 +51,17 @@ const only = pattern || (inventsServices ? `${options.seed}-${options.seed + 3}`
 
 /** These compare kubelets and proxies, in namespaces of their own: the arguments of node for each run. They run only when they are named. */
 const podsProgram = 'test/rigs/differential/node/program.ts';
+const inUml = 'test/harness/machines/run-in-uml.ts';
 const endsProgram = 'test/rigs/differential/node/ends/program.ts';
 const nodeParts: Readonly<Record<string, readonly (readonly string[])[]>> = {
   node: [[podsProgram, only], [podsProgram, '--containerd-2', only], ...(only ? [] : [[endsProgram]])],
   'node-ends': [[endsProgram, only]],
   proxy: [
     ['test/rigs/differential/proxy/program.ts', only],
-    [
-      'scripts/test-in-qemu.mjs',
-      '--precompile',
-      'test/integration/network/lab/ipvs-guest.ts',
-      ...(only ? ['build/kube-proxy.jsonl'] : []),
-    ],
+    [inUml, 'test/integration/network/lab/ipvs-guest.ts', ...(only ? ['build/kube-proxy.jsonl'] : [])],
   ],
   'node-volumes': [['test/rigs/differential/node/volumes/program.ts']],
-  'node-cgroup2': [['scripts/test-in-qemu.mjs', podsProgram, '--no-recording', only || '^resources-']],
+  'node-cgroup2': [[inUml, podsProgram, '--no-recording', only || '^resources-']],
 };
 
 choose([wanted], ['api', ...Object.keys({ ...parts, ...nodeParts })]);

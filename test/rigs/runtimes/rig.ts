@@ -35,7 +35,7 @@ async function succeeds([program, ...args]: readonly string[], more = {}): Promi
   return code === 0;
 }
 
-const inMachine = [process.execPath, 'scripts/test-in-qemu.mjs', '--precompile', '--systemd'];
+const inMachine = [process.execPath, '--import=tsx', 'test/harness/machines/run-in-uml.ts', '--systemd'];
 
 async function runTestFile(file: string): Promise<boolean> {
   const leftOut = leftOutOn(runtime, file);
@@ -55,7 +55,7 @@ async function runTestFile(file: string): Promise<boolean> {
   return failed === 0;
 }
 
-/** What the real kubelet does on this runtime is recorded at the first run. The emulated machine keeps nothing. */
+/** What the real kubelet does on this runtime is recorded at the first run. User-mode Linux keeps nothing. */
 async function runComparison(program: string, recording: string): Promise<boolean> {
   const isRecorded = !options.record && existsSync(join(recordings, `${recording}.jsonl`));
   // The host of its own has no way out.

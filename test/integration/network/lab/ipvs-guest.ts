@@ -1,4 +1,4 @@
-// The tests of the IPVS backend, for scripts/test-in-qemu.mjs. With an argument, only the comparison with that recording of kube-proxy.
+// The tests of the IPVS backend, for a kernel that has IPVS. With an argument, only the comparison with that recording of kube-proxy.
 import { readFileSync } from 'node:fs';
 import { pino } from 'pino';
 import t from 'tap';
