@@ -39,7 +39,7 @@ export function umlImage(packages: readonly string[] = ['drbd-utils', 'secilc'])
 
   const directory = cached('uml-image', [pristine, setUp], (cwd) => {
     const script = `cp -a "$0" root; chroot root sh -ec "$1"; mv root/home/vagrant/.ssh/key .; chown 0 key
-      mkfs.ext4 -q -d root disk 16G; rm -r root`;
+      ssh-keygen -y -f key > key.pub; mkfs.ext4 -q -d root disk 16G; rm -r root`;
     execFileSync('sh', ['-ec', script, pristine, setUp], { cwd });
   });
   return { disk: join(directory, 'disk'), privateKey: join(directory, 'key') };

@@ -6,7 +6,7 @@ import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../..
 
 /** The README's tour, with real kubectl, containerd, CNI and nftables: a user's first five minutes, on the smallest supported host. */
 requireRoot();
-t.setTimeout(300_000);
+t.setTimeout(300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1));
 t.jobs = 1;
 
 const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
