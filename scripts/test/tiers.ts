@@ -39,7 +39,7 @@ export const paths = {
     ...below('test/integration/balsactl', 'why-mistakes. why-crun. why-node. examples. migrate-import.'),
     ...below('test/integration/cluster', 'chaos. cluster-operations. cluster-etcd. cluster-address. cluster-clock.'),
     ...below('test/integration/cluster', 'cluster-host. cluster-plugins. cluster-wrong-clock. k3s-config.'),
-    ...below('test/integration/daemon', 'ageing. damage. disable. counts. stalled-api.'),
+    ...below('test/integration/daemon', 'ageing. damage. counts. stalled-api.'),
     ...below('test/integration/kubelet', 'power-cuts. recorded-node-ends. recorded-node-volumes.'),
     ...below('test/integration/network', 'matrix.'),
     ...below('test/integration/storage', 'postgresql. database-backups. hung-share. clone-and-drain.'),
@@ -47,13 +47,10 @@ export const paths = {
     ...below('test/integration/trust', 'isolation. lost-disk. cis-profile.'),
   ],
   /** Tests that fetch or install packages as they run. They keep the host's network, and only the full run has them. */
-  online: ['test/stacks/', ...below('test/integration', 'installation/npm-package. network/proxy-ipvs.')],
+  online: ['test/stacks/', ...below('test/integration', 'installation/npm-package. daemon/disable.')],
   shippedStack: ['test/integration/', ...below('test/rigs', 'differential/ simulation/')],
   /** The exceptions: installations that use the host's programs, and tests that choose their stack. */
-  hostStack: below(
-    'test/integration',
-    'installation/ network/proxy-ipvs. kubelet/host-containerd. kubelet/power-cuts.',
-  ),
+  hostStack: below('test/integration', 'installation/ kubelet/host-containerd. kubelet/power-cuts.'),
   /** The full run repeats these on the other stacks, because Balsa configures containerd and HAProxy by their version. */
   everyStack: [
     ...below('test/integration', 'api/large-writes. installation/tour. daemon/restart.'),

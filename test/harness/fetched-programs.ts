@@ -7,6 +7,7 @@ import { unpackPackages } from '../../scripts/lib/debian.ts';
 export const fetched = {
   helm: () => fetchHelm(),
   postgresql: () => condaEnvironment(['postgresql=17']),
+  prometheus: () => condaEnvironment(['prometheus']),
   rclone: () => condaEnvironment(['rclone']),
   sqlite: () => condaEnvironment(['sqlite']),
   traefik: () => condaEnvironment(['traefik']),

@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { pages } from '../../docs/pages.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
 
@@ -19,7 +19,7 @@ export interface Rule {
   readonly alerts: readonly { state: string; labels: Labels; annotations: Labels }[];
 }
 
-const program = join(condaEnvironment(['prometheus']), 'bin/prometheus');
+const program = join(fetched.prometheus(), 'bin/prometheus');
 const guide = pages.find(({ path }) => path === 'docs/guide/monitoring.md')!;
 const listenAddress = '127.0.0.1:9090';
 const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
