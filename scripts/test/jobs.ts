@@ -82,7 +82,7 @@ export function selectJobs({ tier, words, stack }: Selection, files: readonly st
 }
 
 function batchOf({ files: [file = ''], isUnit, tier }: Job): string | undefined {
-  if (!isUnit || tier !== 'quick' || isListed('ownProcess', file)) return undefined;
+  if (!isUnit || tier !== 'quick') return undefined;
   const source = readFileSync(join(projectRoot, file), 'utf8');
   if (processWideState.some((pattern) => pattern.test(source))) return undefined;
 

@@ -17,7 +17,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
-import { eventually } from '../../daemon/lib/testing/eventually.ts';
+import { eventually, slowness } from '../../daemon/lib/testing/eventually.ts';
 import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
 import { type CommandResult, killProcesses, runCommand } from './commands.ts';
@@ -159,7 +159,7 @@ export class TestNode {
   }
 
   /** Resolves when balsad says that its node is Ready, with the seconds that took. `once`: further flags, for this start alone. */
-  async start(timeoutMs = 90_000, once: readonly string[] = []): Promise<number> {
+  async start(timeoutMs = 90_000 * slowness, once: readonly string[] = []): Promise<number> {
     const began = performance.now();
     const flags = [...this.#ownFlags(), ...this.#flags, ...once];
     if (otherRuntime !== undefined) flags.push(...(await this.#runtimeFlags(flags)));

@@ -6,7 +6,7 @@ type NotYet = undefined | null | false | '' | 0;
 type Check<T> = () => T | NotYet | Promise<T | NotYet>;
 
 /** Set where everything is slow, as under emulation. */
-const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
+export const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 
 /** The default pause grows with the wait: a check that starts kubectl five times a second takes half a core from what it waits for. */
 const pauseAfter = (waitedMs: number): number => Math.min(Math.max(waitedMs / 5, 200), 1000);
