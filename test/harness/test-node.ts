@@ -227,7 +227,7 @@ export class TestNode {
     const env = { ...process.env, HOME: this.directory, GOGC: '800' };
     return runCommand(...this.namespace.enter([program, `--kubeconfig=${this.kubeconfig}`, ...args]), {
       input: options.input,
-      timeout: options.timeout ?? 120_000,
+      timeout: options.timeout ?? 120_000 * slowness,
       env,
     });
   }

@@ -6,6 +6,8 @@ import { fetched } from '../harness/fetched-programs.ts';
 const runs: Record<string, readonly string[]> = {
   tour: ['--systemd', 'test/integration/installation/tour.test.ts'],
   'backup-freeze': ['--systemd', 'test/integration/storage/database-backups.test.ts'],
+  'volume-view': ['--systemd', 'test/integration/storage/volume-view.test.ts'],
+  'test-runner': ['--systemd', 'scripts/test/runner.test.ts'],
   ipvs: ['test/integration/network/lab/ipvs-guest.ts'],
   wireguard: ['test/stacks/wireguard.test.ts'],
 };

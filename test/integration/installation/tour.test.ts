@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { slowness } from '../../../daemon/lib/testing/eventually.ts';
 import { SmallHost } from '../../harness/small-host.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** The README's tour, with real kubectl, containerd, CNI and nftables: a user's first five minutes, on the smallest supported host. */
 requireRoot();
-t.setTimeout(300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1));
+t.setTimeout(300_000 * slowness);
 t.jobs = 1;
 
 const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
@@ -15,7 +16,7 @@ const host = new SmallHost(t, limitMiB);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad: host.enter(builtPrograms.balsad) }, 1)[0]!;
 const { namespace } = node;
 
-const curl = (url: string): Promise<string> => namespace.exec(['curl', '-sS', '--max-time', '5', url]);
+const curl = (url: string): Promise<string> => namespace.exec(['curl', '-sS', '--max-time', `${5 * slowness}`, url]);
 
 /** The names of the pods that answer `url`, asked often enough that each of a few pods is met. */
 async function answeringPods(url: string): Promise<Set<string>> {
@@ -42,7 +43,7 @@ await t.test('a Deployment, its Services and a ConfigMap are applied and roll ou
     'configmap/web created\ndeployment.apps/web created\nservice/web created\nservice/web-outside created\n',
   );
   t.match(
-    await node.kubectl(['rollout', 'status', 'deployment/web', '--timeout=90s']),
+    await node.kubectl(['rollout', 'status', 'deployment/web', `--timeout=${90 * slowness}s`]),
     'deployment "web" successfully rolled out',
   );
   t.match(await node.kubectl(['get', 'deployment', 'web']), /web +3\/3 +3 +3 /);
@@ -129,11 +130,11 @@ await t.test('scale down, rolling update, undo', async (t) => {
   await node.kubectl(['scale', 'deployment/web', '--replicas=2']);
   await eventually('two pods left', async () => (await podNames()).length === 2);
   await node.kubectl(['set', 'image', 'deployment/web', 'web=balsa.local/demo:v2']);
-  await node.kubectl(['rollout', 'status', 'deployment/web', '--timeout=90s']);
+  await node.kubectl(['rollout', 'status', 'deployment/web', `--timeout=${90 * slowness}s`]);
   await eventually('v2 answers', async () => (await curl(`http://${namespace.address}:30080/`)).includes('(v2)'));
   t.match(await node.kubectl(['rollout', 'history', 'deployment/web']), /REVISION +CHANGE-CAUSE\n1 .*\n2 /);
   t.equal(await node.kubectl(['rollout', 'undo', 'deployment/web']), 'deployment.apps/web rolled back\n');
-  await node.kubectl(['rollout', 'status', 'deployment/web', '--timeout=90s']);
+  await node.kubectl(['rollout', 'status', 'deployment/web', `--timeout=${90 * slowness}s`]);
   await eventually('v1 answers', async () => (await curl(`http://${namespace.address}:30080/`)).includes('(v1)'));
 });
 

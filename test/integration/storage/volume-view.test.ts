@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import t from 'tap';
 import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
-import { soon } from '../../../daemon/lib/testing/eventually.ts';
+import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
 import { surveySource } from '../../../daemon/local-path/node/copy/checks.ts';
 import { send } from '../../../daemon/local-path/node/copy/copy-jobs.ts';
 import { freezeOfPods, whileFrozen } from '../../../daemon/local-path/node/reading/freezer.ts';
@@ -31,7 +31,7 @@ import {
 
 /** What a backup reads of a volume, on file systems with and without snapshots. */
 requireRoot();
-t.setTimeout(300_000);
+t.setTimeout(300_000 * slowness);
 
 const disks = {
   xfs: mountFileSystem(t, 'xfs', 800),
