@@ -29,7 +29,8 @@ export class Sandbox {
     const unshare = ['unshare', '--pid', '--kill-child', '--mount-proc', ...(isOnline ? [] : ['--net'])];
     // The shell stays as process 1, to reap orphans.
     const init = `${isOnline ? hostNetwork : ownNetwork}; "$@"; exit`;
-    return inCgroups(this.#cgroups, [...unshare, 'sh', '-ec', init, 'sh', ...command]);
+    const endsWithRunner = ['setpriv', '--pdeathsig=KILL'];
+    return inCgroups(this.#cgroups, [...endsWithRunner, ...unshare, 'sh', '-ec', init, 'sh', ...command]);
   }
 
   /** When the cores are short, the job gets as much of them as this many threads. */

@@ -1,11 +1,14 @@
 // The outside programs that tests use. A test has no network, so the runner's set-up fetches them into the cache.
 import { fetchHelm } from '../../scripts/archive/helm.ts';
+import { fetchNode } from '../../scripts/archive/node.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
 
 /** Each function returns the directory with its package's files. */
 export const fetched = {
   helm: () => fetchHelm(),
+  node: () => fetchNode(),
+  actionlint: () => condaEnvironment(['actionlint']),
   postgresql: () => condaEnvironment(['postgresql=17']),
   prometheus: () => condaEnvironment(['prometheus']),
   rclone: () => condaEnvironment(['rclone']),
