@@ -1,8 +1,8 @@
-import { execFile } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { type InProcessCluster, startInProcessCluster } from '../../../daemon/node/testing/in-process-cluster.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { kubectls } from '../../harness/test-node.ts';
 
 /** Every command of kubectl that reaches the server, against a whole cluster with imagined containers. */
@@ -47,15 +47,11 @@ interface Ran {
   readonly said: string;
 }
 
-function kubectl(cluster: InProcessCluster, program: string, line: string): Promise<Ran> {
+async function kubectl(cluster: InProcessCluster, program: string, line: string): Promise<Ran> {
   const environment = { KUBECONFIG: cluster.kubeconfig, EDITOR: './edit.sh', HOME: cluster.directory, GOGC: '800' };
   const options = { env: { ...process.env, ...environment }, cwd: cluster.directory };
-  return new Promise((resolve) => {
-    execFile(program, words(line), options, (error, stdout, stderr) => {
-      const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
-      resolve({ code, said: stdout + stderr });
-    });
-  });
+  const { code, stdout, stderr } = await runCommand(program, words(line), options);
+  return { code, said: stdout + stderr };
 }
 
 /** What every kubectl can do: Debian's, which is years older than the server, too. */

@@ -1,6 +1,5 @@
 // balsactl history and trace on a test cluster: the guide's examples, and what it says in words.
 
-import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
@@ -11,6 +10,7 @@ import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
 
 t.setTimeout(300_000);
@@ -19,14 +19,11 @@ const directory = t.testdir();
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
 
-function sh(command: string): Promise<{ code: number; out: string; err: string }> {
+async function sh(command: string): Promise<{ code: number; out: string; err: string }> {
   const script = `balsactl() { '${process.execPath}' '${join(root, 'dist/balsactl.js')}' "$@"; }\n${command}`;
   const env = { ...compileCache, PATH: process.env.PATH, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath };
-  return new Promise((resolve) =>
-    execFile('sh', ['-c', script], { cwd: directory, env }, (error, out, err) =>
-      resolve({ code: Number(error?.code ?? 0), out, err }),
-    ),
-  );
+  const { code, stdout, stderr } = await runCommand('sh', ['-c', script], { cwd: directory, env });
+  return { code, out: stdout, err: stderr };
 }
 const json = async (command: string) => JSON.parse((await sh(`${command} -o json`)).out);
 const names = (trace) => trace.steps.map(({ step }) => step).join(' ');

@@ -1,5 +1,4 @@
 // Gives balsactl and the real kubectl the same command lines.
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
@@ -11,6 +10,7 @@ import { globalFlags, sharedCommands } from '../../../ctl/commands/kubectl-table
 import { choosePod } from '../../../ctl/objects/pod-choice.ts';
 import { program } from '../../../ctl/program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { runCommand } from '../../harness/commands.ts';
 
 interface Result {
   code: number;
@@ -37,15 +37,11 @@ const home = t.testdir({
 });
 const shippedKubectl = join(process.execPath, '../../fallback/kubectl');
 
-const kubectl = (line: string): Promise<Result> =>
-  new Promise((resolve) =>
-    execFile(
-      existsSync(shippedKubectl) ? shippedKubectl : 'kubectl',
-      line.split(' '),
-      { env: { ...process.env, HOME: home } },
-      (error, out, err) => resolve({ code: Number(error?.code ?? 0), out, err }),
-    ),
-  );
+async function kubectl(line: string): Promise<Result> {
+  const path = existsSync(shippedKubectl) ? shippedKubectl : 'kubectl';
+  const { code, stdout, stderr } = await runCommand(path, line.split(' '), { env: { ...process.env, HOME: home } });
+  return { code, out: stdout, err: stderr };
+}
 
 /** Runs in this process, which takes a tenth of the CPU time. */
 async function balsactl(line: string): Promise<Result> {

@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
@@ -12,6 +11,7 @@ import { isConditionTrue } from '../../../daemon/apimachinery/conditions.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
 import { edits } from './why/edits.ts';
@@ -49,21 +49,16 @@ writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}
   mode: 0o755,
 });
 
-function sh(line: string, edit = ''): Promise<{ code: number; output: string }> {
+async function sh(line: string, edit = ''): Promise<{ code: number; output: string }> {
   const env = {
     ...compileCache,
     PATH: `${directory}:${process.env['PATH']}`,
     KUBECONFIG: cluster.kubeconfigPath,
     HOME: directory,
+    EDITOR: `sed -i '${edit}'`,
   };
-  return new Promise((resolve) => {
-    execFile(
-      'sh',
-      ['-c', line],
-      { cwd: directory, env: { ...env, EDITOR: `sed -i '${edit}'` } },
-      (error, stdout, stderr) => resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
-    );
-  });
+  const { code, stdout, stderr } = await runCommand('sh', ['-c', line], { cwd: directory, env });
+  return { code, output: stdout + stderr };
 }
 
 function placeOf(namespace: string): Place {

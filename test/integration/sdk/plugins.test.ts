@@ -1,14 +1,14 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { PluginDirectory, validator } from '../../../daemon/plugins/testing/plugin-directory.ts';
 import { configmaps, deployments, leases, nodes, pods, services } from '../../../dist/sdk.js';
 import { startCluster } from '../../../dist/testing.js';
 import { pages, root } from '../../docs/pages.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { builtPrograms, kubectls } from '../../harness/test-node.ts';
 
 /** The examples, and what plug-ins do to requests, pods and objects, on a test cluster. */
@@ -49,12 +49,9 @@ t.teardown(() => cluster.stop());
 const { client } = cluster;
 
 const run = ([program, ...args]: readonly string[]) =>
-  promisify(execFile)(program!, [...args, `--kubeconfig=${cluster.kubeconfigPath}`], {
+  runCommand(program!, [...args, `--kubeconfig=${cluster.kubeconfigPath}`], {
     env: { ...process.env, HOME: directory.root },
-  }).then(
-    (result) => ({ code: 0, ...result }),
-    (error) => error,
-  );
+  });
 const balsactl = (...args: string[]) => run([...builtPrograms.balsactl, ...args]);
 const metadataOf = (name: string, labels = {}) => ({ name, namespace: 'default', labels });
 const createMap = (name: string, labels = {}) => client.create(configmaps, { metadata: metadataOf(name, labels) });

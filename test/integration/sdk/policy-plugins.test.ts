@@ -1,13 +1,12 @@
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { PluginDirectory, validator } from '../../../daemon/plugins/testing/plugin-directory.ts';
 import * as sdk from '../../../dist/sdk.js';
 import { startCluster } from '../../../dist/testing.js';
 import { root } from '../../docs/pages.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { builtPrograms, kubectls } from '../../harness/test-node.ts';
 
 /** The plug-ins of docs/examples/policies, and what users see of the mistakes that are made in writing such. */
@@ -50,12 +49,9 @@ t.teardown(() => cluster.stop());
 const { client } = cluster;
 
 const run = ([program, ...args]: readonly string[]) =>
-  promisify(execFile)(program!, [...args, `--kubeconfig=${cluster.kubeconfigPath}`], {
+  runCommand(program!, [...args, `--kubeconfig=${cluster.kubeconfigPath}`], {
     env: { ...process.env, HOME: directory.root },
-  }).then(
-    (result) => ({ code: 0, ...result }),
-    (error) => error,
-  );
+  });
 const listed = (...rows: RegExp[]) =>
   eventually(
     rows.join(),

@@ -1,7 +1,7 @@
-import { execFile } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { runCommand } from '../../harness/commands.ts';
 import type { Image } from '../../harness/machines/qemu-image.ts';
 import { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 import { kubectls } from '../../harness/test-node.ts';
@@ -46,16 +46,10 @@ export class Cluster {
       const text = await this.first.sh('cat /var/lib/balsa/admin.kubeconfig');
       writeFileSync(kubeconfig, text.replace(/server: .*/, `server: https://127.0.0.1:${this.first.apiPort}`));
     }
-    return new Promise((resolve, reject) => {
-      const child = execFile(
-        program,
-        [`--kubeconfig=${kubeconfig}`, '--request-timeout=120s', ...args.split(' ')],
-        { encoding: 'utf8', timeout: 900_000, maxBuffer: 64 << 20 },
-        (error, stdout, stderr) =>
-          error === null ? resolve(stdout.trim()) : reject(new Error(`kubectl ${args}: ${stderr}${stdout}`)),
-      );
-      child.stdin?.end(input);
-    });
+    const words = [`--kubeconfig=${kubeconfig}`, '--request-timeout=120s', ...args.split(' ')];
+    const { code, stdout, stderr } = await runCommand(program, words, { input, timeout: 900_000 });
+    if (code !== 0) throw new Error(`kubectl ${args}: ${stderr}${stdout}`);
+    return stdout.trim();
   }
 
   /** Creates a pod of the demo image on the first machine. */

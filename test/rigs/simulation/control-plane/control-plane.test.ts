@@ -1,7 +1,7 @@
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { seed } from '../../../../daemon/lib/testing/seed.ts';
+import { runCommand } from '../../../harness/commands.ts';
 import { sampleInCi } from '../../../harness/short-form.ts';
 import { typeScriptFlags } from '../../../harness/typescript-flags.ts';
 import { variants } from './variants.ts';
@@ -9,13 +9,10 @@ import { variants } from './variants.ts';
 t.setTimeout(30 * 60_000);
 
 /** In a process of its own, because a run replaces the timers. Returns all that it prints. */
-function simulate(...args: string[]): Promise<string> {
+async function simulate(...args: string[]): Promise<string> {
   const main = join(import.meta.dirname, '../../main.ts');
-  return new Promise((resolve) =>
-    execFile(process.execPath, [...typeScriptFlags, main, 'control-plane', ...args], (_, stdout, stderr) =>
-      resolve(stdout + stderr),
-    ),
-  );
+  const { stdout, stderr } = await runCommand(process.execPath, [...typeScriptFlags, main, 'control-plane', ...args]);
+  return stdout + stderr;
 }
 
 for (const first of sampleInCi([0, 7, 14], 3).map((offset) => seed + offset))
