@@ -9,7 +9,7 @@ import { isInstalled } from '../../daemon/lib/program-path.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { type CommandResult, runCommand } from './commands.ts';
 import { type Namespace, Switch } from './namespace.ts';
-import { inCgroups, makeCgroups, removeCgroup, weighAsHost } from './own-cgroups.ts';
+import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
 
 export interface DockerHost {
   /** For the test's files. */
@@ -79,7 +79,7 @@ export async function startDockerHost(prefix: string): Promise<DockerHost> {
     async destroy() {
       daemon.kill('SIGKILL');
       await ended;
-      for (const path of cgroups) await eventually(`the removal of ${path}`, () => removeCgroup(path) ?? true);
+      await destroyCgroups(cgroups);
       namespace.destroy();
       wires.destroy();
       rmSync(directory, { recursive: true, force: true });

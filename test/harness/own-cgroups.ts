@@ -32,7 +32,7 @@ export function weighAsHost(cgroups: readonly string[]): void {
     if (existsSync(path)) writeFileSync(path, '4096');
 }
 
-export function removeCgroup(path: string): void {
+function removeCgroup(path: string): void {
   for (const entry of readdirSync(path, { withFileTypes: true }))
     if (entry.isDirectory()) removeCgroup(join(path, entry.name));
   rmdirSync(path);

@@ -4,10 +4,9 @@ import { once } from 'node:events';
 import { chownSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { killProcesses, runCommand } from './commands.ts';
 import type { Namespace } from './namespace.ts';
-import { makeCgroups, removeCgroup } from './own-cgroups.ts';
+import { destroyCgroups, makeCgroups } from './own-cgroups.ts';
 
 const rootOutside = 100_000;
 /** Proxmox's default. The second row lets the container's root read a checkout that only this host's root may. */
@@ -81,7 +80,7 @@ export async function bootUserNamespace(name: string): Promise<UserNamespaceHost
     },
     destroy: () => killProcesses([Number(init)]),
     async remove() {
-      for (const path of cgroups) await eventually(`the removal of ${path}`, () => removeCgroup(path) ?? true);
+      await destroyCgroups(cgroups);
     },
   };
 }

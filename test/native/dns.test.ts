@@ -1,16 +1,15 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { encode } from 'dns-packet';
 import t from 'tap';
+import { projectRoot as root } from '../../scripts/lib/project-files.ts';
 import { halfInCi, sampleInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
 
 /** The DNS responder under the address and undefined-behaviour sanitizers, and its fuzzer. */
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const built = join(root, 'native/build/tests/dns');
 const run = promisify(execFile);
 // Beside other tests, on two cores, sanitizer builds take their time.

@@ -1,14 +1,13 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { projectRoot as root } from '../../scripts/lib/project-files.ts';
 import { sampleInCi } from '../harness/short-form.ts';
 import { seed } from './seed.ts';
 
 /** The netlink addon's C++ tests, and the pod network and the proxy with the addon in an ASan build. */
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const run = promisify(execFile);
 // Beside other tests, on two cores, sanitizer builds take their time.
 t.setTimeout(3_600_000);

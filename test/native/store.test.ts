@@ -2,15 +2,14 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { machine, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { projectRoot as root } from '../../scripts/lib/project-files.ts';
 import { halfInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
 
 /** The store's C++ tests under each sanitizer, its fuzzers for a bounded while, and the addon's own tests in an ASan build. */
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const run = promisify(execFile);
 // Beside other tests, on two cores, sanitizer builds take their time.
 t.setTimeout(3_600_000);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
@@ -23,6 +23,7 @@ import {
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
+import { destroyCgroups } from '../../harness/own-cgroups.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
@@ -36,19 +37,13 @@ const subdirectories = (path: string): string[] =>
     .filter((entry) => entry.isDirectory())
     .map((entry) => join(path, entry.name));
 
-function removeCgroup(path: string): void {
-  if (!existsSync(path)) return;
-  for (const child of subdirectories(path)) removeCgroup(child);
-  rmdirSync(path);
-}
-
 /** Makes the cgroup that the kubelet keeps its pods in. Call it before the host is made, so that it is removed after it. */
 export function createCgroupRoot(scope: Scope): void {
   for (const hierarchy of hasCgroup2() ? [cgroupMount] : subdirectories(cgroupMount)) {
     const path = join(hierarchy, cgroupRoot);
     mkdirSync(path);
     // A killed process leaves its cgroup a moment later.
-    scope.teardown(async () => void (await eventually(`${path} is removed`, () => removeCgroup(path) ?? true)));
+    scope.teardown(() => destroyCgroups([path].filter(existsSync)));
   }
 }
 

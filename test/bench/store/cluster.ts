@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import {
   MemberAddRequest,
@@ -11,11 +10,11 @@ import {
   StatusRequest,
   StatusResponse,
 } from '../../../proto/generated/etcd/messages.ts';
+import { projectRoot as root } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { freePorts } from '../../harness/free-ports.ts';
 import { GrpcLoad } from './load.ts';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
 const children = new Set<ChildProcess>();
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { debianRoot, installOnHost } from '../../../scripts/lib/debian.ts';
 import type { Switch } from '../namespace.ts';
-import { makeCgroups, removeCgroup, weighAsHost } from '../own-cgroups.ts';
+import { destroyCgroups, makeCgroups, weighAsHost } from '../own-cgroups.ts';
 import { eventually } from '../test-node.ts';
 import { NamespaceMachine } from './machine.ts';
 
@@ -100,7 +100,7 @@ export async function bootSystemdHost(
   let system = startSystem(name, nspawn, cgroups);
   const powerOff = async (): Promise<void> => {
     await system.kill();
-    for (const path of cgroups) await eventually(`${path} is empty`, async () => removeCgroup(path) ?? true);
+    await destroyCgroups(cgroups);
   };
   const destroy = async (): Promise<void> => {
     // Every process of the system is in this network namespace or ends with its systemd, which is.

@@ -1,9 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+import { projectRoot as root } from '../../../scripts/lib/project-files.ts';
 
 /** Makes `target` what a clone would be if the work tree were committed now: a repository with nothing built. */
 export function freshClone(target: string): void {

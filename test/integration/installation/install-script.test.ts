@@ -14,14 +14,13 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { installOnHost } from '../../../scripts/lib/debian.ts';
+import { projectRoot as root } from '../../../scripts/lib/project-files.ts';
 import { writeSumsAndSignatures } from '../../../scripts/release/signing.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 interface Circumstances {
   readonly machine?: string;

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { projectRoot as root } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { Switch } from '../../harness/namespace.ts';
 import { requireRoot, TestNode } from '../../harness/test-node.ts';
@@ -15,7 +15,6 @@ requireRoot();
 t.setTimeout(900_000);
 t.jobs = 1;
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'balsa-deb-'));
 t.teardown(() => rmSync(directory, { recursive: true, force: true }));
 const installed = join(directory, 'installed');

@@ -5,7 +5,7 @@ import t from 'tap';
 import { hasCgroup2, usesSystemdCgroups } from '../../../daemon/kubelet/containerd-config.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
-import { inCgroups, makeCgroups, removeCgroup } from '../../harness/own-cgroups.ts';
+import { destroyCgroups, inCgroups, makeCgroups } from '../../harness/own-cgroups.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** Reserved resources, PID limits, log limits and soft eviction, on a node with a cgroup tree of its own. */
@@ -18,9 +18,7 @@ const MI = 2 ** 20;
 const root = otherRuntime ? '' : `balsa-limits-${process.pid}`;
 const cgroups = otherRuntime ? [] : makeCgroups(root);
 // The last to run.
-t.teardown(async () => {
-  for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
-});
+t.teardown(() => destroyCgroups(cgroups));
 const balsad = otherRuntime ? builtPrograms.balsad : inCgroups(cgroups, builtPrograms.balsad);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad }, 1)[0]!;
 const pods = otherRuntime && usesSystemdCgroups() ? 'kubepods.slice' : 'kubepods';

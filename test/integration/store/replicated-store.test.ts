@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { until } from '../../../daemon/lib/testing/eventually.ts';
+import { eventuallySucceeds, until } from '../../../daemon/lib/testing/eventually.ts';
 import {
   type EmbeddedStoreOptions,
   type RunningStore,
@@ -123,15 +123,7 @@ class TestCluster {
 }
 
 /** Tries again while the cluster has no leader to do it. */
-async function retried<T>(attempt: () => Promise<T>): Promise<T> {
-  return until(async () => {
-    try {
-      return { value: await attempt() };
-    } catch {
-      return undefined;
-    }
-  }).then(({ value }) => value);
-}
+const retried = <T>(attempt: () => Promise<T>): Promise<T> => eventuallySucceeds('a leader', attempt, Infinity, 10);
 
 async function sameEverywhere(stores: readonly EmbeddedStore[]): Promise<number> {
   const newest = Math.max(...stores.map((store) => store.native.state().revision));

@@ -1,5 +1,6 @@
 // Clients that read and write a replicated store over etcd's API without pause, and remember what they saw: `address,...`.
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import type { Compare, StoreStatus } from '../../../daemon/store/store.ts';
 import type { Operation } from '../../rigs/simulation/linearizability.ts';
@@ -35,15 +36,7 @@ const tell = (message: Progress | Report) => new Promise((resolve) => process.se
 const pause = (milliseconds: number) => new Promise((resolve) => setTimeout(resolve, milliseconds));
 const registers = { key: Buffer.from('r'), rangeEnd: Buffer.from('s') } as const;
 
-async function untilDone<T>(attempt: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await attempt();
-    } catch {
-      await pause(50);
-    }
-  }
-}
+const untilDone = <T>(attempt: () => Promise<T>): Promise<T> => eventuallySucceeds('an answer', attempt, Infinity, 50);
 
 const operations: Operation[] = [];
 let running = true;

@@ -1,8 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { inCgroups, makeCgroups, removeCgroup } from '../../harness/own-cgroups.ts';
+import { destroyCgroups, inCgroups, makeCgroups } from '../../harness/own-cgroups.ts';
 
 /** `$0` is a scratch directory. The shell stays: as process 1 it reaps orphans. */
 const ownFiles = `
@@ -34,7 +33,7 @@ export async function onOwnHost<T>(command: readonly string[], run: (command: st
   try {
     return await run(inCgroups(cgroups, [...unshare, 'sh', '-ec', ownFiles, scratch, ...command]));
   } finally {
-    for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
+    await destroyCgroups(cgroups);
     rmSync(scratch, { recursive: true, force: true });
   }
 }

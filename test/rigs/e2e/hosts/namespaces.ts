@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { projectRoot } from '../../../../scripts/lib/project-files.ts';
 import { shippedStack } from '../../../../scripts/test/shipped-stack.ts';
 import { NamespaceMachine } from '../../../harness/machines/machine.ts';
-import { makeCgroups, removeCgroup, weighAsHost } from '../../../harness/own-cgroups.ts';
+import { destroyCgroups, makeCgroups, weighAsHost } from '../../../harness/own-cgroups.ts';
 import { eventually, programsIn, type Teardown } from '../../../harness/test-node.ts';
 import { type Hosts, networkPrefix } from './hosts.ts';
 import { createNetwork } from './network.ts';
@@ -77,7 +77,7 @@ export async function namespaceHosts(
       scope.teardown(async () => {
         child.kill('SIGKILL');
         await ended;
-        for (const path of cgroups) await eventually(`${path} is empty`, () => removeCgroup(path) ?? true);
+        await destroyCgroups(cgroups);
       });
       const init = await eventually(`${name} boots`, () => network.exec(['pgrep', '-P', `${child.pid}`]));
       const machine = new NamespaceMachine(name, Number(init), [...kinds, 'net']);

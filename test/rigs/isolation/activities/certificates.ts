@@ -1,6 +1,7 @@
 // The stolen agent asks for certificates of the group system:masters, in each way to write it, and tries those that it gets.
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { der, hex, pemOf, sequence, set } from '../../../../daemon/apimachinery/testing/certificate-requests.ts';
 import { lastAnswer } from '../../../../daemon/lib/testing/eventually.ts';
 import { isSuccess } from '../caller.ts';
 import { markerName, victim } from '../markers.ts';
@@ -9,15 +10,6 @@ import type { Activity } from '../rig.ts';
 const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 const group = 'system:masters';
 
-const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-function der(tag: number, ...parts: Buffer[]): Buffer {
-  const content = Buffer.concat(parts);
-  const { length } = content;
-  const size = length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length & 255];
-  return Buffer.concat([Buffer.from([tag, ...size]), content]);
-}
-const sequence = (...parts: Buffer[]): Buffer => der(0x30, ...parts);
-const set = (...parts: Buffer[]): Buffer => der(0x31, ...parts);
 const utf8 = (text: string): Buffer => der(12, Buffer.from(text));
 const organization = (value: Buffer): Buffer => sequence(der(6, hex('55040a')), value);
 const commonName = (text: string): Buffer => sequence(der(6, hex('550403')), utf8(text));
@@ -49,9 +41,8 @@ function signingRequest(subject: readonly Buffer[]): { request: string; key: str
   const name = sequence(...subject, set(commonName('jane')));
   const info = sequence(hex('020100'), name, publicKey.export({ type: 'spki', format: 'der' }), hex('a000'));
   const signed = sequence(info, hex('300a06082a8648ce3d040302'), der(3, hex('00'), sign('sha256', info, privateKey)));
-  const lines = signed.toString('base64').replace(/.{1,64}/g, '$&\n');
   return {
-    request: btoa(`-----BEGIN CERTIFICATE REQUEST-----\n${lines}-----END CERTIFICATE REQUEST-----\n`),
+    request: btoa(pemOf(signed)),
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
   };
 }
