@@ -9,6 +9,7 @@ import { eventuallySucceeds } from '../../daemon/lib/testing/eventually.ts';
 import { projectRoot } from '../../scripts/lib/project-files.ts';
 import { startDockerHost } from '../harness/docker-host.ts';
 import { eventually, requireRoot } from '../harness/test-node.ts';
+import { claim } from '../harness/volumes.ts';
 import { buildArchive } from './build-archive.ts';
 
 const timeout = 30 * 60_000;
@@ -96,12 +97,7 @@ await t.test('one node', { timeout }, async (t) => {
   const volumeMounts = [{ name: 'data', mountPath: '/data' }];
   const backend = { service: { name: 'web', port: { number: 80 } } };
   await apply(
-    {
-      apiVersion: 'v1',
-      kind: 'PersistentVolumeClaim',
-      metadata: { name: 'data' },
-      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-    },
+    claim('data'),
     demo('web', {
       container: { ports: [{ containerPort: 8080, hostPort: 8081 }], resources: { limits: { memory: '32Mi' } } },
     }),

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { builtPrograms, createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
@@ -16,15 +17,7 @@ const until = eventuallyWithin(300_000);
 const deployment = JSON.stringify({
   apiVersion: 'apps/v1',
   kind: 'Deployment',
-  metadata: { name: 'huge' },
-  spec: {
-    replicas: 100_000,
-    selector: { matchLabels: { app: 'huge' } },
-    template: {
-      metadata: { labels: { app: 'huge' } },
-      spec: { containers: [{ name: 'c', image: 'i', args: ['x'.repeat(500_000)] }] },
-    },
-  },
+  ...workload('huge', { replicas: 100_000 }, { container: { args: ['x'.repeat(500_000)] } }),
 });
 
 await t.test('a server outlives a Deployment and readers that are too much for its heap', async (t) => {

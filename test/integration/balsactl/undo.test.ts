@@ -8,6 +8,7 @@ import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { parseReference } from '../../../ctl/objects/objects.ts';
 import { applyUndo, planUndo, undoApi } from '../../../ctl/undo/index.ts';
+import { crdOf, customKind } from '../../../daemon/apimachinery/testing/custom-kind.ts';
 import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
@@ -78,21 +79,7 @@ const web = object('apps/v1/Deployment', 'web', {
 const job = object('batch/v1/Job', 'migrate', { spec: { template: { spec: { containers, restartPolicy: 'Never' } } } });
 const service = (name: string, spec = {}) =>
   object('Service', name, { spec: { type: 'NodePort', selector: { app: 'web' }, ports: [{ port: 80 }], ...spec } });
-const crd = object('apiextensions.k8s.io/v1/CustomResourceDefinition', 'widgets.example.com', {
-  spec: {
-    group: 'example.com',
-    scope: 'Namespaced',
-    names: { plural: 'widgets', kind: 'Widget' },
-    versions: [
-      {
-        name: 'v1',
-        served: true,
-        storage: true,
-        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
-      },
-    ],
-  },
-});
+const crd = { apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition', ...crdOf(customKind('Widget')) };
 const shop = { namespace: 'shop' };
 const inShop = (one) => ({ ...one, metadata: { ...one.metadata, ...shop } });
 

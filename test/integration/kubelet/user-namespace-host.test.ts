@@ -5,6 +5,7 @@ import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { eventually, requireRoot, TestNode } from '../../harness/test-node.ts';
 import { bootUserNamespace } from '../../harness/user-namespace.ts';
+import { claim } from '../../harness/volumes.ts';
 
 requireRoot();
 const timeout = 300_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
@@ -37,12 +38,7 @@ const volumeMounts = [
 ];
 await node.apply(
   { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'password' }, stringData: { password: 'sesame' } },
-  {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { name: 'data' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-  },
+  claim('data'),
   demo('web', {
     volumes,
     securityContext: { runAsUser: 1000, fsGroup: 2000 },

@@ -20,14 +20,7 @@ const [disk, mountPoint] = ['disk', 'mnt'].map((name) => join(node.directory, na
 for (const directory of [disk, mountPoint]) mkdirSync(directory);
 const mountDisk = () => run('mount', '--bind', disk, mountPoint);
 
-const storageClass = {
-  apiVersion: 'storage.k8s.io/v1',
-  kind: 'StorageClass',
-  metadata: { name: 'disk' },
-  provisioner: 'balsa.io/local-path',
-  volumeBindingMode: 'WaitForFirstConsumer',
-  parameters: { path: mountPoint },
-};
+const storageClass = localPathClass('disk', { path: mountPoint });
 
 function workload(name: string, storageClassName: string, volumeType = 'hostPath', subPath = ''): object[] {
   const container = {

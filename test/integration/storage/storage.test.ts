@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { builtPrograms, createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { claim } from '../../harness/volumes.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
 requireRoot();
@@ -65,12 +66,7 @@ await t.test('a StatefulSet whose pods have volumes of their own', async (t) => 
 
 const writer = (name: string, volumeMounts: object[] = [{ name: 'data', mountPath: '/data' }]): string =>
   [
-    {
-      apiVersion: 'v1',
-      kind: 'PersistentVolumeClaim',
-      metadata: { name },
-      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-    },
+    claim(name),
     {
       apiVersion: 'v1',
       kind: 'Pod',

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { decodeJwt, SignJWT } from 'jose';
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { sharedKeys } from '../../../daemon/cluster/backup/label.ts';
 import { readTokenFile } from '../../../daemon/cluster/join/token-file.ts';
 import { readPair, writePair } from '../../../daemon/cluster/pki/pki.ts';
@@ -68,18 +69,14 @@ await server.apply(
     metadata: { name: 'legacy', annotations: { 'kubernetes.io/service-account.name': 'default' } },
     type: 'kubernetes.io/service-account-token',
   },
-  ...[server, agent].map(({ name }) => ({
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name },
-    spec: {
+  ...[server, agent].map(({ name }) =>
+    pod(name, {
       nodeName: name,
-      containers: [
-        { name: 'main', image: 'balsa.local/demo:v1', volumeMounts: [{ name: 'legacy', mountPath: '/legacy' }] },
-      ],
+      image: 'balsa.local/demo:v1',
+      container: { volumeMounts: [{ name: 'legacy', mountPath: '/legacy' }] },
       volumes: [{ name: 'legacy', secret: { secretName: 'legacy' } }],
-    },
-  })),
+    }),
+  ),
 );
 await kubectl('wait --for=condition=Ready pods --all --timeout=100s');
 
