@@ -24,7 +24,6 @@ export const alternativeNames = (...names: readonly Buffer[]): Buffer =>
   sequence(der(6, hex('551d11')), der(4, sequence(...names)));
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-export const requestKey = privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
 
 /** An entry of `subject` is an attribute, or a list of them that forms one multi-valued RDN. */
 export function requestDer(subject: readonly (Buffer | Buffer[])[], extensions: readonly Buffer[] = []): Buffer {

@@ -42,7 +42,3 @@ export const readCases = (): Case[] =>
     .sort()
     .flatMap((file) => read(`pods/${file}`) as (Pod & { test?: Plan })[])
     .map(({ test, ...pod }) => ({ ...test, name: pod.metadata.name!, pod }));
-
-/** Every PodSpec of the cases, and every patch to one: the fields that are compared. */
-export const comparedSpecs = (): Partial<PodSpec>[] =>
-  readCases().flatMap(({ pod, change }) => [pod.spec, ...(change?.patches ?? []).flatMap(({ spec }) => spec ?? [])]);
