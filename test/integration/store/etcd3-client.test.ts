@@ -1,24 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Etcd3, EtcdLockFailedError, Range } from 'etcd3';
 import t from 'tap';
-import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
-import { startDebianEtcd } from '../../harness/debian-etcd.ts';
+import { startBesideEtcd } from './beside-etcd.ts';
 
 // What programs do with the npm client `etcd3`, with Balsa's store and with Debian's etcd: both must give the same results.
 
 t.setTimeout(180_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-etcd3-'));
-const etcd = await startDebianEtcd();
-const balsa = await startEmbeddedStore({
-  dataDir: directory,
-  nodeName: 'one',
-  clientListen: { host: '127.0.0.1', port: 0 },
-  autoCompaction: 0,
-  logger: createLogger('test', 'error'),
-});
+const { balsa, etcd } = await startBesideEtcd(t);
 const hosts = new Map(
   [`127.0.0.1:${balsa.clientAddress?.port}`, etcd.endpoint].map((endpoint) => [
     new Etcd3({ hosts: `http://${endpoint}` }),
@@ -26,11 +13,8 @@ const hosts = new Map(
   ]),
 );
 const clients = [...hosts.keys()];
-t.teardown(async () => {
+t.teardown(() => {
   for (const client of clients) client.close();
-  await balsa.stop();
-  await etcd.stop();
-  rmSync(directory, { recursive: true });
 });
 
 const scenarios: Record<string, (client: Etcd3) => Promise<unknown>> = {

@@ -1,6 +1,4 @@
-import { execFile, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
@@ -8,26 +6,15 @@ import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import { restoreStore } from '../../../daemon/store/snapshot/restore.ts';
 import { snapshotStatus } from '../../../daemon/store/snapshot/snapshot-file.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
+import { startBesideEtcd } from './beside-etcd.ts';
 
 // Debian's etcdctl 3.4 with the same commands against Balsa's store and against Debian's etcd: it must say the same.
 
 t.setTimeout(600_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-etcdctl-'));
-const etcd = await startDebianEtcd();
-const balsa = await startEmbeddedStore({
-  dataDir: join(directory, 'data'),
-  nodeName: 'one',
-  clientListen: { host: '127.0.0.1', port: 0 },
-  autoCompaction: 0,
-  logger: createLogger('test', 'error'),
-});
-t.teardown(async () => {
-  await balsa.stop();
-  await etcd.stop();
-  rmSync(directory, { recursive: true });
-});
+const { balsa, etcd, directory } = await startBesideEtcd(t);
 
 /** One of the two, and what its answers have named: `$lease` in a command is what that side has called it. */
 interface Side {
@@ -57,26 +44,13 @@ interface Outcome {
   readonly stderr: string;
 }
 
-function run(side: Side, command: string, input: string): Promise<Outcome> {
+async function run(side: Side, command: string, input: string): Promise<Outcome> {
   const args = command
     .split(' ')
-    .map((word) => word.replace(/\$(\w+)/g, (_, name: string) => side.names.get(name) ?? ''));
-  return new Promise((resolve) => {
-    const child = execFile(
-      'etcdctl',
-      args.map((word) => (word === "''" ? '' : word)),
-      { env: environmentOf(side), timeout: 60_000 },
-      (error, stdout, stderr) =>
-        resolve({
-          code: error === null ? 0 : Number(error.code),
-          stdout,
-          stderr: stderr.trim().split('\n').at(-1) ?? '',
-        }),
-    );
-    // A command that fails early reads nothing.
-    child.stdin?.on('error', () => {});
-    child.stdin?.end(input);
-  });
+    .map((word) => word.replace(/\$(\w+)/g, (_, name: string) => side.names.get(name) ?? ''))
+    .map((word) => (word === "''" ? '' : word));
+  const result = await runCommand('etcdctl', args, { input, env: environmentOf(side), timeout: 60_000 });
+  return { ...result, stderr: result.stderr.trim().split('\n').at(-1) ?? '' };
 }
 
 /** What may differ: who answers, and how long it took. */

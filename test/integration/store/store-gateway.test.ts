@@ -1,40 +1,22 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
-import { startDebianEtcd } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
+import { startBesideEtcd } from './beside-etcd.ts';
 
 // etcd's API in JSON over HTTP/1.1: the same requests to Balsa's store and to Debian's etcd, the same answers.
 
 t.setTimeout(180_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-gateway-'));
 const now = new Date();
 const authority = await createCa('etcd-ca', now);
 const names = ['127.0.0.1'];
 const pair = await issue(authority, { commonName: 'one', names, usages: ['server', 'client'], days: 1 }, now);
 const tls = { cert: pair.cert, key: pair.key, ca: authority.cert };
-const etcd = await startDebianEtcd();
-const balsa = await startEmbeddedStore({
-  dataDir: directory,
-  nodeName: 'one',
-  clientListen: { host: '127.0.0.1', port: 0, tls },
-  autoCompaction: 0,
-  logger: createLogger('test', 'error'),
-});
+const { balsa, etcd } = await startBesideEtcd(t, tls);
 const agent = new Agent({ ...tls, keepAlive: true });
-t.teardown(async () => {
-  agent.destroy();
-  await balsa.stop();
-  await etcd.stop();
-  rmSync(directory, { recursive: true });
-});
+t.teardown(() => agent.destroy());
 
 type Post = (path: string, body: string, signal?: AbortSignal) => Promise<IncomingMessage>;
 const postTo =

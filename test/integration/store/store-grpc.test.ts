@@ -1,6 +1,4 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createFileRegistry, fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
@@ -9,31 +7,21 @@ import t, { type Test } from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
-import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
+import { freePorts, startDebianCluster } from '../../harness/debian-etcd.ts';
+import { startBesideEtcd } from './beside-etcd.ts';
 
 // etcd's API as a library speaks it, at its edges: the same messages to Balsa's store and to Debian's etcd, the same answers and errors.
 
 t.setTimeout(300_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-grpc-'));
-const etcd = await startDebianEtcd();
-const balsa = await startEmbeddedStore({
-  dataDir: directory,
-  nodeName: 'one',
-  clientListen: { host: '127.0.0.1', port: 0 },
-  autoCompaction: 0,
-  logger: createLogger('test', 'error'),
-});
+const { balsa, etcd, directory } = await startBesideEtcd(t);
 const connect = (endpoint: string) =>
   new Client(endpoint, credentials.createInsecure(), {
     'grpc.max_send_message_length': -1,
     'grpc.max_receive_message_length': -1,
   });
 const sides = [connect(`127.0.0.1:${balsa.clientAddress?.port}`), connect(etcd.endpoint)] as const;
-t.teardown(async () => {
+t.teardown(() => {
   for (const side of sides) side.close();
-  await balsa.stop();
-  await etcd.stop();
-  rmSync(directory, { recursive: true });
 });
 
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(etcdDescriptors, 'base64')));
