@@ -1,8 +1,8 @@
 // CRI-O or Docker in place of containerd. The rigs `crio` and `docker` choose one, and give each test a host of its own.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { lacksCapSysResource, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { renderCrioDropIn } from '../../daemon/kubelet/crio-config.ts';
 import { type LocalImage, loadLocalImages, pauseImage } from '../../daemon/kubelet/images/local-images.ts';
@@ -11,6 +11,7 @@ import { traitsOf } from '../../daemon/kubelet/runtime-traits.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { eventuallySucceeds } from '../../daemon/lib/testing/eventually.ts';
 import { type ServerProcess, startServer } from '../bench/common/processes.ts';
+import { write } from './files.ts';
 import type { Namespace } from './namespace.ts';
 
 export interface RuntimePlace {
@@ -119,11 +120,6 @@ export const runtimeName: string = otherRuntime?.name ?? 'containerd';
 
 const timeoutMs = 120_000 * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 const run = (...[program, ...args]: string[]): void => void execFileSync(program!, args, { stdio: 'pipe' });
-
-function write(path: string, content: string, mode = 0o644): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content, { mode });
-}
 
 /** Without CAP_SYS_RESOURCE runc can neither lower an OOM score nor grant that capability. Only containerd allows for that. */
 function runcWrapper(): string {

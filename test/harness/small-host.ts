@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCgroup2 } from '../../daemon/kubelet/containerd-config.ts';
+import { unlessGone } from './files.ts';
 import { destroyCgroups, inCgroups, makeCgroups } from './own-cgroups.ts';
 
 const names = hasCgroup2()
@@ -21,16 +22,6 @@ const names = hasCgroup2()
       events: 'memory.oom_control',
       total: 'total_',
     };
-
-/** Returns undefined if the process or cgroup has gone. */
-function unlessGone<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (['ENOENT', 'ENODEV', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw error;
-  }
-}
 
 const read = (...path: string[]): string => unlessGone(() => readFileSync(join(...path), 'utf8')) ?? '';
 const field = (text: string, name: string): number => Number(new RegExp(`^${name}\\s+(\\d+)`, 'm').exec(text)?.[1]);

@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { unlessGone } from '../../harness/files.ts';
 
 export function residentMebibytes(pid: number): number {
   const kibibytes = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
@@ -11,12 +12,7 @@ export function residentMebibytes(pid: number): number {
 
 /** Returns /proc/PID/`name`, or undefined if the process has ended. */
 export function procFile(pid: number, name: string): string | undefined {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, 'utf8');
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw error;
-  }
+  return unlessGone(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'));
 }
 
 /** Returns the fields of /proc/PID/stat that follow the command's name. */

@@ -1,11 +1,11 @@
 // Two servers and an agent that are given the files of k3s. The first is installed, and then k3s-uninstall.sh has its way.
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { cpSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { loadConfig } from '../../../daemon/config/config.ts';
+import { write } from '../../harness/files.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { createTestNodes, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
@@ -31,11 +31,6 @@ plugins: [{ name: PodSecurity, path: psa.yaml }]`,
 kind: PodSecurityConfiguration
 defaults: { enforce: restricted }`,
 };
-
-function write(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, text);
-}
 
 if (onOwnHost(t, import.meta.url, 600_000)) {
   const [first, second, agent] = createTestNodes(t, 3) as [TestNode, TestNode, TestNode];

@@ -1,10 +1,11 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import t from 'tap';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { fetched } from '../../harness/fetched-programs.ts';
+import { write } from '../../harness/files.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -23,11 +24,6 @@ const { namespace, directory } = node;
 const [plain, secure] = [`${namespace.address}:5000`, `${namespace.address}:5443`];
 const [certificate, key] = [join(directory, 'registry.crt'), join(directory, 'registry.key')];
 const places = { data: join(node.dataDir, 'containerd/certs.d'), etc: join(directory, 'etc/certs.d') };
-
-function write(path: string, content: string | Buffer): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content);
-}
 
 /** It ends with the node's namespace. */
 function startRegistry(name: string, http: object, auth?: object): void {

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
 import { runCommand } from '../../harness/commands.ts';
+import { unlessGone } from '../../harness/files.ts';
 import { type Cluster, type Host, historyMaxBytes } from './cluster.ts';
 import { heapBytes } from './heap.ts';
 
@@ -29,16 +30,6 @@ function tally(names: readonly string[]): Amounts {
     counts.set(kind, (counts.get(kind) ?? 0) + 1);
   }
   return counts;
-}
-
-/** Returns nothing for a process or a descriptor that has gone meanwhile. */
-function unlessGone(read: () => string): string[] {
-  try {
-    return [read()];
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes(error.code)) return [];
-    throw error;
-  }
 }
 
 /** Runs `find`, which goes on after a file has vanished, in the node's mounts. */
@@ -112,7 +103,7 @@ export const measures: Record<string, Measure> = {
   },
   processes: {
     read: ({ node }) =>
-      tally(node.ownProcesses().flatMap((pid) => unlessGone(() => readFileSync(`/proc/${pid}/comm`, 'utf8')))),
+      tally(node.ownProcesses().flatMap((pid) => unlessGone(() => readFileSync(`/proc/${pid}/comm`, 'utf8')) ?? [])),
   },
   'runtime objects': {
     fromStart: true,
@@ -164,7 +155,7 @@ export const measures: Record<string, Measure> = {
     allowance: 4,
     read({ node }) {
       const directory = `/proc/${node.pid}/fd`;
-      const open = readdirSync(directory).flatMap((fd) => unlessGone(() => readlinkSync(join(directory, fd))));
+      const open = readdirSync(directory).flatMap((fd) => unlessGone(() => readlinkSync(join(directory, fd))) ?? []);
       // RocksDB holds up to 512 of its tables open, from its first flush on.
       return tally(
         open.filter((target) => !target.endsWith('.sst')).map((target) => target.replace(node.directory, '')),

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { unlessGone } from '../../harness/files.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Findings } from './findings.ts';
 
@@ -12,23 +13,14 @@ const maxGrowthMiB = 300;
 /** For one process at any time, which catches slow growth. */
 const maxSizeMiB = 1024;
 
-function unlessEnded<T>(read: () => T, otherwise: T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return otherwise;
-    throw error;
-  }
-}
-
 const childrenOf = (pid: number): number[] =>
-  unlessEnded(() => readdirSync(`/proc/${pid}/task`), [])
-    .flatMap((task) => unlessEnded(() => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8'), '').split(' '))
+  (unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? [])
+    .flatMap((task) => (unlessGone(() => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8')) ?? '').split(' '))
     .filter(Boolean)
     .map(Number);
 
 export function peakMiB(pid: number): number {
-  const status = unlessEnded(() => readFileSync(`/proc/${pid}/status`, 'utf8'), '');
+  const status = unlessGone(() => readFileSync(`/proc/${pid}/status`, 'utf8')) ?? '';
   return Math.round(Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1] ?? 0) / 1024);
 }
 
@@ -39,7 +31,7 @@ export function followMemory(nodes: readonly TestNode[], findings: Findings): (e
     for (const node of nodes)
       for (const pid of [node.pid, ...childrenOf(node.pid)]) {
         // This sets the peak to the present size.
-        if (isFirst) unlessEnded(() => writeFileSync(`/proc/${pid}/clear_refs`, '5'), undefined);
+        if (isFirst) unlessGone(() => writeFileSync(`/proc/${pid}/clear_refs`, '5'));
         const peak = peakMiB(pid);
         const name = pid === node.pid ? 'balsad' : basename(commandLineOf(pid)[0] ?? '');
         const known = processes.get(pid) ?? { name, from: isFirst ? peak : 0, peak };

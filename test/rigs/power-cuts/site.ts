@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { killProcesses } from '../../harness/commands.ts';
+import { write } from '../../harness/files.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { builtPrograms, createTestNodesOf, eventually, type Programs, type TestNode } from '../../harness/test-node.ts';
 import { Disk } from './disk.ts';
@@ -21,11 +22,6 @@ export const currentPrograms: Programs = {
   balsad: ['node', ...builtPrograms.balsad.slice(1)],
   balsactl: ['node', ...builtPrograms.balsactl.slice(1)],
 };
-
-function write(path: string, content: string | Buffer): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content);
-}
 
 const imageFiles = (name: string) =>
   ociArchive({

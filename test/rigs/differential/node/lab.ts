@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { chmodSync, mkdirSync, readlinkSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Node } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
@@ -8,6 +8,7 @@ import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import type { Scope } from '../../../bench/common/clean-up.ts';
 import { shieldHost, Testbed } from '../../../bench/common/testbed.ts';
 import { createCgroupRoot, startKubelet, startRuntime } from '../../../bench/node/kubelet.ts';
+import { write } from '../../../harness/files.ts';
 import { leaveHybridCgroups } from '../../../harness/hybrid-cgroups.ts';
 import type { TestNode } from '../../../harness/test-node.ts';
 import { readObjects } from './cases.ts';
@@ -46,11 +47,6 @@ const nodeFiles = {
   '/etc/resolv.conf': 'nameserver 10.77.0.1\nsearch node.example second.example.\noptions timeout:2\n',
   '/etc/hosts': '127.0.0.1 localhost\n10.77.0.1 switch\n',
 };
-
-function write(path: string, content: string): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content);
-}
 
 /** Gives this process's mount namespace the files that are the same for both kubelets, on every machine. */
 function prepareFiles(scope: Scope): void {
