@@ -1,4 +1,6 @@
 import t from 'tap';
+import { configmaps } from '../apimachinery/types/resources.ts';
+import { countTurns } from '../lib/testing/count-turns.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
@@ -87,4 +89,21 @@ t.test('a list that outlives its revision can go on with what is there now', asy
 t.test('a watch from a version of before a restore expires, so that its client lists again', async (t) => {
   const { body } = await http.get('/api/v1/configmaps?watch=true&timeoutSeconds=10&resourceVersion=5000000000');
   t.match(body, { type: 'ERROR', object: { code: 410, reason: 'Expired' } });
+});
+
+t.test('a continue token expires at a compaction even if its resource is unchanged', async (t) => {
+  const first = await http.get('/api/v1/namespaces?limit=1');
+  await http.post('/api/v1/namespaces/default/configmaps', cm('unrelated'));
+  await http.get('/api/v1/namespaces/default/configmaps'); // Waits until the caches have the write.
+  await store.compact((await store.status()).revision);
+  t.equal((await http.get(`/api/v1/namespaces?limit=1&continue=${first.body.metadata.continue}`)).code, 410);
+});
+
+t.test('the deletion of a collection yields the thread even if it writes nothing', async (t) => {
+  const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+  const namespace = 'kube-public';
+  for (let index = 0; index < 100; index++)
+    await client.create(configmaps, { metadata: { namespace, name: `c${index}` } });
+  const [, turns] = await countTurns(() => client.deleteCollection(configmaps, { namespace }, { dryRun: true }));
+  t.ok(turns >= 5, `${turns} turns`);
 });

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap';
 import { services } from '../apimachinery/types/resources.ts';
 import type { InformerOptions } from '../client/informer.ts';
+import { measuredClient } from '../client/measured-client.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
@@ -66,4 +67,10 @@ t.test('one that stops before the first list has not synced', async (t) => {
   await first.stop();
   await second.stop();
   t.same([first.informer.hasSynced(), second.informer.hasSynced()], [false, false]);
+});
+
+t.test('a measured client keeps the shared watch', async (t) => {
+  const client = new FakeClient();
+  const sharing = shareWatches(new Map([[services, client]]), logger);
+  t.ok(measuredClient(sharing(client), () => {}).sharedWatch?.(services, {}));
 });

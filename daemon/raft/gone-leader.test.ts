@@ -10,9 +10,9 @@ import type { PeerHandler } from './transport.ts';
 const electionTicks = 10;
 
 /** Member 1 of three, which has heard from 2 that it leads term 1. */
-function follower(): RaftNode {
+function follower(voters = [1, 2, 3]): RaftNode {
   const storage = new MemoryStorage();
-  storage.setConfig({ voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false });
+  storage.setConfig({ voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false });
   const node = new RaftNode({ id: 1, storage, electionTicks, heartbeatTicks: 1, random: (limit) => limit - 1 });
   node.step(message({ type: 'heartbeat', from: 2, to: 1, term: 1 }));
   return node;
@@ -165,4 +165,13 @@ t.test('that the process of a peer has ended is seen without a word to it', asyn
   t.match(await greeting, [{ from: 2 }]);
   await there.stop();
   t.equal(await gone, 2);
+});
+
+t.test('a removed voter may campaign once its leader is silent', async (t) => {
+  const node = follower([2, 3]);
+  node.raft.hupAsNonVoter();
+  t.equal(node.raft.role, 'follower', 'not while it hears the leader');
+  for (let tick = 0; tick < electionTicks; tick++) node.tick();
+  node.raft.hupAsNonVoter();
+  t.equal(node.raft.role, 'preCandidate');
 });

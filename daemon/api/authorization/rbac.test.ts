@@ -2,6 +2,7 @@ import t from 'tap';
 import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
 import { resourceRows } from '../resources/table.ts';
 import { ResourceCache } from '../watchcache/resource-cache.ts';
+import { controllerRoles } from './controller-roles.ts';
 import { RbacAuthorizer } from './rbac.ts';
 
 function cacheWith(resource: string, ...objects: object[]): ResourceCache {
@@ -40,4 +41,12 @@ t.test('a remembered decision holds for other names only if no rule names object
       t.equal(ask('secrets', name).allowed, name !== 'other', `"${name}" of ${names}`);
     t.equal(ask('pods', 'a'), ask('pods', 'b'), 'one decision for all pods');
   }
+});
+
+t.test('only the controllers that work on every resource have a role for every resource', async (t) => {
+  const broad = controllerRoles.filter(({ rules }) =>
+    rules.some(({ apiGroups, resources }) => apiGroups?.includes('*') && resources?.includes('*')),
+  );
+  const names = broad.map(({ name }) => name);
+  t.same(names, ['generic-garbage-collector', 'namespace-controller', 'resourcequota-controller']);
 });

@@ -316,3 +316,12 @@ await t.test('a SPDY peer cannot fill memory with pings or with one frame', asyn
   new SpdyConnection(stalled, Buffer.from('0000000100ffffff', 'hex'));
   t.ok(stalled.destroyed);
 });
+
+await t.test('the SPDY frame before an oversized one is delivered once', async (t) => {
+  const socket = new Duplex({ read() {}, write() {} });
+  const received: string[] = [];
+  new SpdyConnection(socket, Buffer.alloc(0)).open({}, { onData: (data) => received.push(`${data}`), onEnd() {} });
+  const [head, oversized] = ['0000000100000001', '0000000100ffffff'];
+  for (const chunk of [head, `61${oversized}`, '62']) socket.emit('data', Buffer.from(chunk, 'hex'));
+  t.same(received, ['a']);
+});

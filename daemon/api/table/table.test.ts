@@ -174,6 +174,8 @@ t.test('services, nodes, jobs, deployments, events', (t) => {
     }),
     { 'Last Seen': '10s', Object: 'pod/p', Source: 'kubelet, n', Message: 'ok', 'First Seen': '24h', Count: 2 },
   );
+  const untimedSeries = { involvedObject: {}, lastTimestamp: created, series: { count: 2 } };
+  t.equal(shown('events', untimedSeries)['Last Seen'], '<unknown>');
   t.end();
 });
 

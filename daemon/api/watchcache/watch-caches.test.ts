@@ -120,3 +120,16 @@ t.test('keys of two levels find their cache', async (t) => {
   t.equal(hub.cacheOf(serviceRow).get('n/s')?.name, 's');
   t.equal(hub.cacheOf(serviceRow).get('n/s')?.namespace, 'n');
 });
+
+t.test('a watch of the store that opens after a stop is cancelled', async (t) => {
+  const store = new MemoryStore();
+  const hub = new WatchCaches(store, [configMapRow], logger);
+  t.teardown(() => hub.stop());
+  let cancels = 0;
+  store.watch = async () => {
+    hub.stop();
+    return { cancel: () => void cancels++, requestProgress() {} };
+  };
+  await hub.start();
+  t.same({ cancels, ready: hub.ready }, { cancels: 1, ready: false });
+});

@@ -265,3 +265,16 @@ t.test('orphaning waits for an unavailable API, whose objects may be dependents'
   t.same(await c.names(configmaps), []);
   await c.stop();
 });
+
+t.test('orphaning skips a built-in resource that is not served', async (t) => {
+  const c = cluster();
+  c.client.seed(configmaps, map('owner'));
+  await c.start();
+  c.client.react(({ resource }) => {
+    if (resource === 'deployments') throw noSuchResource();
+  });
+  await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });
+  await c.advance(2);
+  t.same(await c.names(configmaps), []);
+  await c.stop();
+});

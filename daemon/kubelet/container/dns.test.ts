@@ -1,6 +1,8 @@
+import fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
 import { hostDns, podDns } from './dns.ts';
 
 t.test("the node's resolv.conf may be missing, but not unreadable", async (t) => {
@@ -24,4 +26,10 @@ t.test("dnsPolicy Default reaches a resolver on the node's loopback interface th
   t.same(podDns(pod('a', { hostNetwork: true }), cluster, host), host);
   t.same(podDns(inheriting, { ...cluster, resolvConf: '/chosen' }, host), host);
   t.same(podDns(inheriting, { ...cluster, servers: [] }, host), host);
+});
+
+t.test("the node's resolv.conf is read off the main thread, because its disk may hang", async (t) => {
+  const file = join(t.testdir({ 'resolv.conf': 'nameserver 192.0.2.1\n' }), 'resolv.conf');
+  beforeFileCall(t, fs, 'readFileSync', failWith('EWOULDBLOCK', file));
+  t.same((await hostDns(file)).servers, ['192.0.2.1']);
 });

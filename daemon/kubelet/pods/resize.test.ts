@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
+import { unappliedResizes } from './allocation.ts';
 
 const inProgress = ({ status }: Pod) => status?.conditions?.some(({ type }) => type === 'PodResizeInProgress');
 
@@ -93,3 +94,10 @@ t.test(
     t.equal(shares, 256n);
   },
 );
+
+t.test('a waiting container whose status has no resources is not being resized', async (t) => {
+  const spec = { containers: [{ name: 'c', resources: { requests: { cpu: '10m' } } }] };
+  const podIn = (state: object) => ({ spec, status: { containerStatuses: [{ name: 'c', state }] } }) as Pod;
+  t.same(unappliedResizes(podIn({ waiting: {} })), []);
+  t.equal(unappliedResizes(podIn({ running: {} })).length, 1);
+});

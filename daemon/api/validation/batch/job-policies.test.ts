@@ -1,5 +1,6 @@
 import t from 'tap';
-import { create, update } from '../testing/rules.ts';
+import type { Job } from '../../../apimachinery/types/batch-v1.ts';
+import { context, create, created, rowOf, update } from '../testing/rules.ts';
 import { countIndexes } from './job-policies.ts';
 
 const template = { spec: { containers: [{ name: 'c', image: 'nginx' }], restartPolicy: 'Never' } };
@@ -92,4 +93,12 @@ t.test('the time zone in a schedule', (t) => {
   t.same(update('cronjobs', old, cron('TZ=UTC 2 * * * *'), 'batch'), [], 'what has one may keep it');
   t.match(update('cronjobs', old, cron('TZ=UTC 2 * * * *', 'UTC'), 'batch'), [/cannot use both timeZone field and TZ/]);
   t.end();
+});
+
+t.test('a Job from before Kubernetes 1.27 can be updated without the prefixed labels', async (t) => {
+  const labels = { 'controller-uid': 'u1', 'job-name': 'x' };
+  const old = created('jobs', job({}), 'batch') as unknown as Job;
+  old.spec.selector = { matchLabels: labels };
+  old.spec.template.metadata = { labels };
+  t.same(rowOf('jobs', 'batch').validateUpdate!(old, old, context), []);
 });
