@@ -1,5 +1,6 @@
 import t from 'tap';
 import { LogTail, maxLineLength } from './logs.ts';
+import { viewOf } from './object-view.ts';
 import { maxLogLines } from './protocol.ts';
 
 t.test('lines do not depend on where chunks end', async (t) => {
@@ -21,4 +22,11 @@ t.test('a flood and an endless line are bounded', async (t) => {
   for (let chunk = 0; chunk < 50; chunk++) tail.add(Buffer.alloc(65536, 'x'));
   tail.add(Buffer.from('\nnext\n'));
   t.same(tail.take(), { lines: [`${'x'.repeat(maxLineLength)} […]`, 'next'], skipped: 0 });
+});
+
+t.test('a container that starts is a new instance to follow, although it had its id before', async (t) => {
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: {}, spec: { containers: [{ name: 'a' }] } };
+  const statusIn = (state) => ({ containerStatuses: [{ name: 'a', containerID: 'same', state }] });
+  const instanceIn = (state) => viewOf({ ...pod, status: statusIn(state) }, false).containers[0].instance;
+  t.not(instanceIn({ waiting: {} }), instanceIn({ running: {} }));
 });

@@ -77,3 +77,9 @@ t.test('an outage ends the undo, and an endless conflict only its step', async (
   const first = refusal(status.ABORTED, 'conflict');
   t.same(await undo(steps, [], { first }), { written: ['second'], errors: ['conflict'] });
 });
+
+t.test('a timeout or a full quota fails only its own step', async (t) => {
+  const steps = ['first', 'second'].map((name) => stepFor(objectOf('ConfigMap', name)));
+  for (const code of [status.DEADLINE_EXCEEDED, status.RESOURCE_EXHAUSTED])
+    t.same((await undo(steps, [], { first: refusal(code, 'refused') })).written, ['second'], status[code]);
+});

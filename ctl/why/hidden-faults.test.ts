@@ -168,3 +168,28 @@ t.test('a pod without labels is described in a whole sentence', async (t) => {
   const ghost = service('ghost', '10.96.0.8', 80, { app: 'ghost' });
   t.match(answer(ghost, { services: [ghost], pods: [podWith()] }), /pod\/web, with no labels\n/);
 });
+
+t.test('a free volume of another class is named when provisioning fails', async (t) => {
+  const claim = object('PersistentVolumeClaim', 'site', { spec: { storageClassName: 'fast' } });
+  const free = object('PersistentVolume', 'mine', { spec: { storageClassName: 'manual' } });
+  const events = () => [{ type: 'Warning', reason: 'ProvisioningFailed', message: 'no space' }];
+  t.match(answer(claim, { persistentvolumes: [free] }, { events }), /gets no volume.*mine is free.*"manual"/s);
+});
+
+t.test('the destination that a policy blocks is named', async (t) => {
+  const db = { ...podWith(), ...object('Pod', 'db', {}) };
+  const policy = object('NetworkPolicy', 'out', { spec: { podSelector: {}, policyTypes: ['Egress'] } });
+  t.match(answer(db, { networkpolicies: [policy] }, {}, podWith()), /blocks egress from pod\/web to pod\/db/);
+});
+
+t.test('without a fault, a logged error comes first, then its candidates, then other notes', async (t) => {
+  const ids = ['LoggedError', 'Candidates', 'NetworkPolicy'];
+  const causes = ids.map((id) => ({ id, severity: 'note', summary: id, objects: [], path: [nameOf(podWith())] }));
+  t.strictSame(ranked(causes.toReversed()), causes);
+});
+
+t.test('an offered uncordon carries its write, so that the server can try it', async (t) => {
+  const node = object('Node', 'n', { spec: { unschedulable: true }, status: podWith().status });
+  const [{ command }] = walkFrom(node, checkObject, thoroughFacts({}, { now }), {});
+  t.match(command, { line: 'balsactl node uncordon n', writes: [{ verb: 'merge' }] });
+});

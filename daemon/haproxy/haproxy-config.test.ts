@@ -1,6 +1,7 @@
 import t from 'tap';
 import { ingressRouting } from '../ingress/routing.ts';
 import { haproxyConfig } from './haproxy-config.ts';
+import { routeLookup } from './route-lookup.ts';
 
 t.test('metrics are served on loopback alone, and the runtime API only to root', async (t) => {
   const routing = { listeners: [{ port: 80 }], routes: [], boundaries: [], certificates: [], problems: [] };
@@ -40,4 +41,12 @@ t.test('one Ingress cannot multiply its annotations without a bound', async (t) 
   t.match(configOf(3, 2).files.get('haproxy.cfg'), /regsub/);
   t.throws(() => configOf(1, 900), /use fewer references/);
   t.throws(() => configOf(100, 8), /more than 8 MiB/);
+});
+
+t.test('a path that is too long for a map is matched by a rule', async (t) => {
+  const site = { host: 'a.test', port: 80, conditions: [], action: {} };
+  const routes = [10, 1024].map((length) => ({ ...site, path: { type: 'prefix', value: '/'.padEnd(length, 'a') } }));
+  const backends = { nameOf: ({ path }) => `length-${path.value.length}`, files: new Map(), backends: new Map() };
+  const { rules } = routeLookup({ listeners: [], routes, boundaries: [] }, backends);
+  t.strictSame(rules.join().match(/length-\d+/g), ['length-1024']);
 });

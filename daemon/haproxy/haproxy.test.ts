@@ -1,10 +1,12 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pino from 'pino';
 import t from 'tap';
 import { Haproxy } from './haproxy.ts';
 import { noRouting } from './routing.ts';
+import { runtimeChange } from './stats-socket.ts';
 
 const routing = { ...noRouting, listeners: [{ owner: {}, port: 80, tls: false }] };
 const settings = { trustedProxies: [], proxyProtocol: false };
@@ -46,4 +48,12 @@ t.test('a process is in the pid file before it has answered, and no longer when 
   await t.rejects(haproxy.apply(routing, environment), /HAProxy did not start/);
   t.equal(readFileSync(join(dataDir, 'seen'), 'utf8'), 'found\n');
   t.notOk(existsSync(pidFile));
+});
+
+t.test('a refusal on the stats socket is told by its severity, whatever its words', async (t) => {
+  const socket = `\0balsa-stats-${process.pid}`;
+  const server = createServer((peer) => peer.once('data', () => peer.end('[4]: IP changed\n\n[3]: Busy.\n\n')));
+  server.listen(socket);
+  t.teardown(() => server.close());
+  t.strictSame(await runtimeChange(socket, ['first', 'second']), ['[3]: Busy.']);
 });

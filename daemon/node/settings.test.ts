@@ -325,3 +325,12 @@ t.test('a new cluster serves the class traefik, and one with objects only when t
     await t.rejects(restored.set('ingress-default-certificate', 'wildcard'), /not the namespace\/name of a Secret/);
   });
 });
+
+t.test("an authentication file cannot name the cluster's configured issuer", async (t) => {
+  const url = 'https://issuer.example';
+  const { config } = createCluster(t).nodeWith('a', `--service-account-issuer=${url}`);
+  const jwt = [{ issuer: { url, audiences: ['a'] }, claimMappings: { username: { claim: 'sub', prefix: '' } } }];
+  const file = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AuthenticationConfiguration', jwt };
+  const texts = { authenticationConfig: JSON.stringify(file) };
+  t.throws(() => checkSettings({ config: { ...config, authenticationConfig: 'file' }, texts }), /is the issuer of/);
+});

@@ -148,3 +148,9 @@ t.test('each finding names its objects and the way out', async (t) => {
   t.match(text, /Will not work:\n.*\n {4}podsecuritypolicies.policy\n {4}way out: /);
   t.match(text, 'web\\u001b[2J \n');
 });
+
+t.test("a workload that configures k3s's containerd is reported", async (t) => {
+  const volumes = [{ hostPath: { path: '/var/lib/rancher/k3s/agent/etc/containerd' } }];
+  const { findings } = reportOn([deployment('gpu/toolkit', { volumes }), deployment('shop/web')]);
+  t.same(findings.find(({ id }) => id === 'gpu-operator')?.subjects, ['Deployment gpu/toolkit']);
+});

@@ -94,3 +94,15 @@ t.test('a manifest keeps its own namespace despite -n, with a warning', async (t
     'no warning for a kind without namespaces',
   );
 });
+
+t.test('a list of over 4 MiB is read, and a closed output ends balsactl quietly', async (t) => {
+  const data = { text: 'x'.repeat(900_000) };
+  for (const name of 'abcde')
+    await cluster.client.create(configmaps, { ...manifest('ConfigMap', name, 'kube-public'), data });
+  const words = [join(root, 'dist/balsactl.js'), ...'get configmaps -n kube-public -o json'.split(' ')];
+  const env = { ...compileCache, KUBECONFIG: cluster.kubeconfigPath };
+  const errors = new Promise((resolve) =>
+    execFile(process.execPath, words, { env }, (_error, _out, err) => resolve(err)).stdout.destroy(),
+  );
+  t.equal(await errors, '');
+});

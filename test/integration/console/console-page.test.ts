@@ -117,3 +117,21 @@ await t.test('a list says that it is loading, and shows nothing of the previous 
   await page.locator('.stack').getByText('Loading…').waitFor();
   t.equal(await page.getByText('There are none').count(), 0);
 });
+
+await t.test("the top bar, the workloads and an object's tabs are in sight on a phone", async (t) => {
+  const overflowOf = (selector) => page.locator(selector).evaluate((one) => one.scrollWidth - one.clientWidth);
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.getByLabel('Namespace').selectOption({ index: 0 });
+  update({
+    rows: [
+      ...rows.filter(({ id }) => id.includes('app-0001')),
+      row('Ingress/a/all', { targets: ['Service/a/app-0001'] }),
+    ],
+  });
+  await link('Workloads').click();
+  const { x, width } = await link(/^Deployment app-0001/).boundingBox();
+  t.ok(x >= 0 && x + width <= 360, `the workload spans ${x} to ${x + width}`);
+  t.equal(await overflowOf('.top'), 0, 'the top bar');
+  await page.evaluate(() => location.assign('#/object/Pod/a/app-0001-0000'));
+  t.equal(await overflowOf('.tabs'), 0, 'the tabs');
+});
