@@ -1,4 +1,4 @@
-# Written by: npm run rig -- released-commands 0.1.0
+# What changed in this release. Written by: npm run rig -- released-commands 0.1.0
 results:
   balsactl apply -f app.yaml: exit 0, prints persistentvolumeclaim/data created; deployment.apps/web created
   balsactl apply -n kube-public -f two-namespaces.yaml: exit 0, prints configmap/app created; configmap/dashboard created
