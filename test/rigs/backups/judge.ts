@@ -26,7 +26,7 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
   const repository = join(node.directory, 'repository');
   createRepository(repository, 'secret');
   writeFileSync(config, JSON.stringify({ repository, password: 'secret', schedule: '1000d', keep: 'all' }));
-  await node.start(90_000, ['--disable=ingress', `--backup-config=${config}`]);
+  await node.start(undefined, ['--disable=ingress', `--backup-config=${config}`]);
   await node.apply(localPathClass('disk', { path }), ...bankObjects('bank', 'disk'));
   await inVolume(node, 'bank', 'test -e ready');
   let count = 0;
