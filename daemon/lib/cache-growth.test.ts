@@ -9,6 +9,7 @@ process.execArgv.push('--max-old-space-size=256');
 await import('./heap-size.ts');
 process.execArgv.pop();
 const { Evaluation } = await import('../api/admission/policy/evaluation.ts');
+const { BatchLog, bytesOf } = await import('../api/network-view/batch-log.ts');
 const { TestingHttp } = await import('../api/testing/http.ts');
 const { startTestingServer } = await import('../api/testing/server.ts');
 const { EventCorrelator } = await import('../client/event-correlator.ts');
@@ -17,7 +18,6 @@ const { WatchedObjects } = await import('../kubelet/watched-objects.ts');
 const { systemClock } = await import('./clock.ts');
 const { RecentLines } = await import('./recent-log-lines.ts');
 
-// In the background, beside other tests.
 t.setTimeout(3_600_000);
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc');
@@ -119,4 +119,11 @@ t.test('log lines', async (t) => {
   const lines = new RecentLines();
   await growsLessThan(t, 3, 200, (index) => lines.add(text(index, 100_000)));
   t.same(lines.last(1), [text(199, 100_000)]);
+});
+
+t.test("the network view's log of changes", async (t) => {
+  const log = new BatchLog(0);
+  for (let revision = 1; revision <= 100; revision++) log.append({ revision, frames: [Buffer.alloc(2 ** 16)] });
+  const keptMiB = bytesOf(log.since(log.floor)) / 2 ** 20;
+  t.ok(keptMiB <= 2, `keeps ${keptMiB.toFixed(1)} MiB`);
 });
