@@ -145,6 +145,13 @@ t.test("a scheduled pod is nominated to its node's successor", async (t) => {
   );
 });
 
+t.test("a cordoned node's pod is bound to the successor, and not also nominated", async (t) => {
+  const node = object('v1', 'Node', 'old', { spec: { unschedulable: true } });
+  const pod = object('v1', 'Pod', 'shop/web', { spec: { nodeName: 'old' } });
+  const [{ object: moved }] = plan([node, pod], { nodes: new Map([['old', 'new']]) }).planned;
+  t.strictSame([moved.spec.nodeName, moved.status.nominatedNodeName], ['new', undefined]);
+});
+
 t.test('only a webhook that could block its own start gets an exemption', async (t) => {
   const hook = (name, resources, fields = {}) => ({
     name,
