@@ -12,5 +12,7 @@ export function spawnTest(
 ): void {
   const given = process.env['NODE_OPTIONS'];
   const restore = given === undefined ? ['-u', 'NODE_OPTIONS'] : [`NODE_OPTIONS=${given}`];
-  t.spawn('env', [...restore, ...command], { ...options, env: { ...process.env, ...options.env } }, name);
+  // The runner's namespaces are the parent's. Children that run side by side each need their own.
+  const env = { ...process.env, ...options.env, BALSA_TEST_ISOLATED: '' };
+  t.spawn('env', [...restore, ...command], { ...options, env }, name);
 }
