@@ -1,9 +1,11 @@
 // The wiring of the scheduled backups. It is loaded only where --backup-config is set.
+
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
 import { withClusterSnapshot } from '../cluster/backup/repository-snapshots.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
+import { kubeletSettings } from '../config/kubelet-settings.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { BackupController } from '../local-path/leader/backups/backup-controller.ts';
@@ -12,6 +14,7 @@ import { resticActions } from '../local-path/leader/backups/repository-actions.t
 import { type BackupRunWatch, watchBackupRuns } from '../local-path/leader/backups/run-watch.ts';
 import { backupOriginOf } from '../local-path/rules/backup-ownership.ts';
 import { scheduleUser } from '../restic/backups.ts';
+import { keepCacheAbove } from '../restic/cache.ts';
 import { staleLockMs } from '../restic/run-restic.ts';
 import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
@@ -41,6 +44,7 @@ export async function startVolumeBackups(
         });
   const actions = resticActions({
     ...{ repository, origin, saveSnapshot, dataDir: config.dataDir, client, clock, logger },
+    evictionThresholds: kubeletSettings(config).eviction.thresholds,
     serverNames: () => serverNamesOf({ running }),
     verifySnapshot: (snapshot, signal) =>
       withClusterSnapshot(repository, snapshot, async () => {}, { directory: config.dataDir, signal }),
@@ -55,6 +59,8 @@ export function startBackupRunWatch(
   { api }: NodeNeeds<'api'>,
   { config, state, logger }: NodeContext<'isLeader'>,
 ): BackupRunWatch {
+  // This component runs on every server that has a repository.
+  keepCacheAbove(kubeletSettings(config).eviction.thresholds);
   const { schedule, readOnly } = backupConfigOf(config)!;
   if (readOnly) return { problem: () => undefined, stop: async () => {} };
   return watchBackupRuns({

@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { withCache } from './cache.ts';
+import { keepCacheAbove, withCache } from './cache.ts';
 import { ResticError } from './errors.ts';
 
 t.test('a cache that a power cut or a kill may have damaged is not used again', async (t) => {
@@ -27,4 +27,11 @@ t.test('a cache is shared only once restic has created it', async (t) => {
     await writeFile(join(directory, 'id/version'), '1');
     t.equal(await given(), directory);
   });
+});
+
+t.test('no cache is used near an eviction threshold', async (t) => {
+  const dataDir = t.testdir();
+  t.teardown(() => keepCacheAbove([]));
+  keepCacheAbove([{ signal: 'nodefs.available', amount: { percent: 99.99 } }]);
+  t.equal(await withCache(dataDir, async (directory) => directory), undefined);
 });

@@ -1,9 +1,13 @@
 import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { amountOf, type EvictionThreshold } from '../config/kubelet-settings.ts';
 import { isResticError } from './errors.ts';
 
 /** restic keeps the repository's index and directory listings there, and fetches again what is missing. */
 const maxCacheBytes = 1 << 30;
+
+/** A repository's cache has up to 256 directories for each of three kinds of file. */
+const cacheInodes = 2000;
 
 const cacheDirectoryOf = (dataDir: string): string => join(dataDir, 'restic-cache');
 
@@ -11,6 +15,18 @@ let users = 0;
 /** restic syncs nothing in its cache, and fails for good on a file that a power cut or a kill has left empty. */
 let isTrusted = false;
 let trimmed: Promise<unknown> = Promise.resolve();
+
+let evictionThresholds: readonly EvictionThreshold[] = [];
+
+/** From now on, this process runs restic without a cache if a full one could get the node's pods evicted. */
+export function keepCacheAbove(thresholds: readonly EvictionThreshold[]): void {
+  evictionThresholds = thresholds;
+}
+
+function evictedBelow(signal: EvictionThreshold['signal'], capacity: number): number {
+  const applying = evictionThresholds.filter((threshold) => threshold.signal === signal);
+  return Math.max(0, ...applying.map(({ amount }) => amountOf(amount, capacity)));
+}
 
 async function bytesBelow(directory: string): Promise<number> {
   let bytes = 0;
@@ -28,8 +44,9 @@ export async function trimCache(directory: string, maxBytes = maxCacheBytes): Pr
 /** restic fails if it cannot write its cache. */
 async function hasRoom(directory: string): Promise<boolean> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  const { bavail, bsize } = await statfs(directory);
-  return bavail * bsize > maxCacheBytes;
+  const { bavail, blocks, bsize, ffree, files } = await statfs(directory);
+  const hasInodes = files === 0 || ffree - evictedBelow('nodefs.inodesFree', files) > cacheInodes;
+  return hasInodes && bavail * bsize - evictedBelow('nodefs.available', blocks * bsize) > maxCacheBytes;
 }
 
 /** restic does not write a new cache's `version` atomically, and another restic fails on reading it empty. */

@@ -1,10 +1,12 @@
 // The weekly proof that a backup gives its data back: the leader restores one into its data directory, and removes it again.
-import { mkdir, statfs } from 'node:fs/promises';
+
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Repository } from '../../../config/backup-config.ts';
+import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
+import { DiskReserve, NotEnoughSpace } from '../../../kubelet/node/disk-reserve.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { groupBy } from '../../../lib/group-by.ts';
-import { repeat } from '../../../lib/periodic.ts';
 import { runProgram } from '../../../lib/run-program.ts';
 import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
 import { restoreDirectory, restoreSupport } from '../../../restic/restore.ts';
@@ -15,6 +17,7 @@ export interface RestoreTestOptions {
   readonly repository: Repository;
   readonly origin: () => Promise<Pruning['origin']>;
   readonly dataDir: string;
+  readonly evictionThresholds?: readonly EvictionThreshold[];
   /** Fetches a snapshot of the cluster into the data directory, and checks its digest. */
   verifySnapshot(snapshot: Backup, signal: AbortSignal): Promise<unknown>;
 }
@@ -26,20 +29,12 @@ export interface RestoreTestResult {
   readonly skipped?: string | undefined;
 }
 
-/**
- * The test leaves these shares of the disk free, because the kubelet evicts pods when less than 15% of the space or 5%
- * of the inodes is free.
- */
-const reservedShare = 0.16;
-const reservedInodeShare = 0.06;
-const spacePollMs = 250;
 const removalTimeoutMs = 3_600_000;
 const noSpace = "no volume's backup fits into the free space of the leader's data directory";
 
-/** Returns the bytes that the test may use. The result is negative if space or inodes run short. */
-async function spareBytesIn(directory: string): Promise<number> {
-  const { bavail, blocks, bsize, ffree, files } = await statfs(directory);
-  return ffree < reservedInodeShare * files ? -1 : (bavail - reservedShare * blocks) * bsize;
+function reserveOf({ dataDir, evictionThresholds: thresholds = [] }: RestoreTestOptions, signal: AbortSignal) {
+  const fileSystems = { node: dataDir, images: dataDir };
+  return DiskReserve.at(dataDir, { fileSystems, thresholds, files: 'temporary', signal });
 }
 
 /**
@@ -48,25 +43,21 @@ async function spareBytesIn(directory: string): Promise<number> {
  */
 async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, directory: string, given: AbortSignal) {
   const { dataDir } = options;
-  const [full, ended] = [new AbortController(), new AbortController()];
-  const signal = AbortSignal.any([given, full.signal]);
-  const watching = repeat(spacePollMs, ended.signal, async () => {
-    if ((await spareBytesIn(dataDir)) < 0) full.abort();
-  }).catch((error: unknown) => ended.signal.aborted || full.abort(error));
-  try {
+  const reserve = await reserveOf(options, given);
+  const restore = async (signal: AbortSignal): Promise<void> => {
     const repository = await repositoryOfBackup(options.repository, backup, { signal, dataDir });
     const restoring = { signal, dataDir, verifies: true, needsNoLock: true, isLowPriority: true, onProgress: () => {} };
     await restoreDirectory(repository, storedBackupOf(backup), directory, restoring);
+  };
+  try {
+    await reserve.book({ bytes: Number(backup.usedBytes) || 0, inodes: 0 }, () => reserve.whileSpaceLasts(restore));
     return true;
   } catch (cause) {
-    if (full.signal.aborted && !given.aborted) return false;
     given.throwIfAborted();
+    if (cause instanceof NotEnoughSpace) return false;
     throw new Error(`backup ${shortId(backup)} of ${backup.namespace}/${backup.claim}: ${errorMessage(cause)}`, {
       cause,
     });
-  } finally {
-    ended.abort();
-    await watching;
   }
 }
 
@@ -91,7 +82,8 @@ async function restoreVolume(
     );
     if (safe.length === 0)
       return { skipped: "a volume's backup needs a leader that runs as root, and an agent's needs Linux 5.10 there" };
-    const spareBytes = await spareBytesIn(directory);
+    const reserve = await reserveOf(options, signal);
+    const spareBytes = await reserve.spareBytes();
     const fitting = safe.filter(({ usedBytes = 0 }) => Number(usedBytes) < spareBytes);
     const backup = fitting[turn % fitting.length];
     return backup !== undefined && (await restoreWithinSpace(options, backup, directory, signal))
@@ -120,7 +112,8 @@ export async function testRestore(
   const result = await restoreVolume(options, latest, turn, signal);
   const snapshot = backups.find(({ kind }) => kind === 'cluster');
   if (result.restored !== undefined || snapshot === undefined) return result;
-  if (Number(snapshot.usedBytes) > (await spareBytesIn(dataDir)))
+  const reserve = await reserveOf(options, signal);
+  if (Number(snapshot.usedBytes) > (await reserve.spareBytes()))
     return { skipped: "no backup fits into the free space of the leader's data directory" };
   await verifySnapshot(snapshot, signal);
   return { ...result, restored: { backup: shortId(snapshot) } };

@@ -2,6 +2,7 @@ import type { Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { backUpDirectory } from '../../../restic/back-up.ts';
 import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
+import { keepCacheAbove } from '../../../restic/cache.ts';
 import { knowsIncarnation, placeAfter } from '../../../restic/descent.ts';
 import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
 import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
@@ -129,6 +130,7 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
 
 /** Backs the volume up into the repository of the job's input. */
 export function backUp(context: JobContext): Promise<BackupResult> {
+  keepCacheAbove(context.kubelet.settings.eviction.thresholds);
   const seat = joinGroup(context);
   return backUpVolume(context, seat).finally(() => seat?.leave());
 }

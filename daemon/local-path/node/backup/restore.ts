@@ -1,15 +1,17 @@
+import { NotEnoughSpace } from '../../../kubelet/node/disk-reserve.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
 import { repeat } from '../../../lib/periodic.ts';
+import { keepCacheAbove } from '../../../restic/cache.ts';
 import type { RestoreInput } from '../../../restic/job-messages.ts';
 import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';
 import { findRestic } from '../../../restic/versions.ts';
-import { fillsNewVolume, isInPlace } from '../../rules/operation.ts';
+import { isInPlace } from '../../rules/operation.ts';
 import { enforcesSize } from '../../rules/size.ts';
-import { spaceAtTarget } from '../copy/free-space.ts';
+import { requireEnforcedSize, reserveAtTarget } from '../copy/free-space.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import type { JobContext } from '../jobs/job.ts';
-import { closeStaging, openStaging } from '../jobs/staging.ts';
+import { closeStaging, openStaging, stagingOf } from '../jobs/staging.ts';
 
 /** Empties the staging directory first, because restic would treat the leftovers of an interrupted attempt as the user's files. */
 async function openEmptyStaging(context: JobContext, neededBytes: number): Promise<string> {
@@ -23,17 +25,19 @@ async function openEmptyStaging(context: JobContext, neededBytes: number): Promi
 export async function restore(context: JobContext): Promise<string[]> {
   const { operation, dataDir, signal, report } = context;
   const { repository, backup } = context.input as RestoreInput;
+  keepCacheAbove(context.kubelet.settings.eviction.thresholds);
   const restic = await findRestic(signal);
   const neededBytes = await bytesToRestore(repository, backup, { signal, dataDir });
+  const reserve = await reserveAtTarget(context);
+  await requireEnforcedSize(context, reserve);
   const incoming = await openEmptyStaging(context, neededBytes);
   const freeBytes = async (): Promise<number> => {
     const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
     return bavail * bsize;
   };
   const roomBytes = await freeBytes();
-  // No free space is kept in reserve for a volume of enforced size, or for a new volume, whose node the scheduler chose.
-  const keepsReserve = !enforcesSize(context.volume) && !fillsNewVolume(operation);
-  const usableBytes = Math.max(0, roomBytes - (keepsReserve ? (await spaceAtTarget(context)).keptBytes : 0));
+  const hasOwnSpace = enforcesSize(context.volume);
+  const usableBytes = hasOwnSpace ? roomBytes : Math.max(0, await reserve.spareBytes());
   if (neededBytes > usableBytes) {
     const hint = neededBytes > Number(backup.usedBytes) ? `, because restic ${restic.version} writes holes out` : '';
     const wayOut = isInPlace(operation)
@@ -54,8 +58,15 @@ export async function restore(context: JobContext): Promise<string[]> {
   ]);
   const warnings: string[] = [];
   const onWarning = (text: string): void => void warnings.push(text);
+  const write = (signal: AbortSignal) =>
+    restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress, onWarning });
   try {
-    await restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress, onWarning });
+    // A backup does not record its number of inodes, so a lack of them shows only during the restore.
+    await reserve.book({ bytes: hasOwnSpace ? 0 : neededBytes, inodes: 0 }, () => reserve.whileSpaceLasts(write));
+  } catch (error) {
+    // A new volume's restore is retried rather than undone, and must not hold the space until then.
+    if (error instanceof NotEnoughSpace) await removeDirectory(stagingOf(operation).incoming, signal);
+    throw error;
   } finally {
     restored.abort();
     await estimating;

@@ -8,7 +8,8 @@ import type { JobContext } from '../jobs/job.ts';
 import { withReadOnlyMount } from '../reading/read-volume.ts';
 import { usersOf } from '../reading/volume-users.ts';
 import { requireFreeSpace } from './free-space.ts';
-import { holeBytesIn, isSparse, requireRsync, tracksChanges } from './source-facts.ts';
+import { holeBytesIn, isSparse, requireRsync } from './source-facts.ts';
+import { timestampsAt } from './timestamps.ts';
 
 /** Rejects if the target would lack files that the pods have, or writes that they make. */
 async function requireMovable(context: JobContext): Promise<void> {
@@ -34,7 +35,8 @@ export async function surveySource(context: JobContext): Promise<CopySource> {
   };
   const measured = measures ? (await withReadOnlyMount(context, { steady: false }, measure)).value : undefined;
   if (operation.type === 'Move') await requireMovable(context);
-  return { tracksChanges: await tracksChanges(path, isolatedFiles(path, { signal })), ...measured };
+  const timestamps = await timestampsAt(path, isolatedFiles(path, { signal }));
+  return { tracksChanges: timestamps === 'exact', ...measured };
 }
 
 /** Checks the target of a copy. Returns the bytes that an earlier attempt has already copied. */

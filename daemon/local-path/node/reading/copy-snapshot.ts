@@ -1,17 +1,19 @@
 // Makes a point-in-time copy of a volume on a file system without snapshots. rsync copies the volume to a directory
 // beside it while the pods run. The pods are frozen only for the last pass, which copies the latest changes.
-import { join } from 'node:path';
+
+import { dirname, join } from 'node:path';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { checkRsync, Interrupted, rsyncExits, runCopyProgram, shell, succeeded } from '../copy/copy-program.ts';
-import { requireOnDisk, whileSpaceLasts } from '../copy/free-space.ts';
+import { reserveIn } from '../copy/free-space.ts';
 import { listLive, listStopped } from '../copy/listing.ts';
 import { commonOptions, confined, run, scopes } from '../copy/receiver.ts';
 import { wrapped } from '../copy/sender.ts';
 import * as scripts from '../copy/staged-copy.ts';
-import { countLocalPath } from '../disk/measure.ts';
+import { measureLocalPath } from '../disk/measure.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { freezeLimitSeconds } from './freezer.ts';
-import { allEnded, reserveBytesAt, watchFreeSpace } from './point-in-time-copy.ts';
+import { outsideWriterNote } from './outside-writers.ts';
+import { allEnded, type PointInTimeOptions } from './point-in-time-copy.ts';
 import { blocksLinks, mountPathOf, wrapperFor } from './private-mount.ts';
 import { type Method, type SnapshotSource, snapshotIn } from './snapshots.ts';
 
@@ -20,11 +22,11 @@ const shortPassMs = 300;
 const maxLivePasses = 6;
 const maxInterruptions = 3;
 
-/**
- * The disk space that is reserved for the initial copies now running on this node, so that two of them do not count on
- * the same free space.
- */
-let promisedBytes = 0;
+/** The listings of a pass take about this much disk space for each file. */
+const listedBytesPerFile = 1024;
+/** No disk compares more than this within a freeze, so a larger volume is not copied in vain. */
+const maxComparedBytes = 4 * 2 ** 30;
+const tooLargeToCompare = `its file system's timestamps do not show every write, and comparing all files would freeze its pods for more than ${freezeLimitSeconds} s`;
 
 /**
  * Runs one rsync pass, and returns how long rsync ran. A `First` pass copies into an empty directory, so it compares no
@@ -77,33 +79,57 @@ async function livePasses(context: JobContext, place: SnapshotSource, first: 'Fi
     );
 }
 
-export function copySnapshot(context: JobContext, place: SnapshotSource): Method {
-  const { directory, scratch, signal } = place;
-  const copyLive = async (first: 'First' | 'Live', signal: AbortSignal): Promise<void> => {
-    const full = new AbortController();
-    const endWatch = watchFreeSpace(context, place, () => full.abort(new Error('its copy would have filled the disk')));
-    await whileSpaceLasts({ ...context, signal: AbortSignal.any([signal, full.signal]) }, (signal) =>
-      livePasses(context, place, first, signal),
-    ).finally(endWatch);
+/** Makes the copy equal to the volume by the files' checksums. Returns whether any file or its content differed. */
+async function compareAll(context: JobContext, place: SnapshotSource, tolerated: number[], signal: AbortSignal) {
+  const mountPath = mountPathOf(context.operation.source);
+  const wrap = wrapperFor({ directory: place.directory }, mountPath);
+  // Without --inplace, a file whose hard links the volume has parted is not written through its other name.
+  const options = [...commonOptions.filter((option) => option !== '--inplace'), ...scopes.all, '--delete'];
+  // This format prints a line for each file that is copied or deleted.
+  const rsync = shell(confined, snapshotIn(place.scratch), ...options, '--out-format=%i', `${mountPath}/`, './');
+  const exit = await runCopyProgram(wrapped(wrap, rsync), signal);
+  checkRsync(exit, tolerated);
+  return /^[>*]/m.test(exit.stdout);
+}
+
+/** Tries the comparison while the pods run, so that they are not frozen in vain. The freeze has to hold two. */
+async function rehearseComparison(context: JobContext, place: SnapshotSource, signal: AbortSignal): Promise<void> {
+  const timeout = AbortSignal.timeout((freezeLimitSeconds * 1000) / 2);
+  try {
+    await compareAll(context, place, [rsyncExits.vanished, rsyncExits.partial], AbortSignal.any([signal, timeout]));
+  } catch (error) {
+    throw timeout.aborted ? new Error(tooLargeToCompare) : error;
+  }
+}
+
+/** The last pass where timestamps cannot be trusted. A second comparison shows writers that are not frozen. */
+async function takeByChecksums(context: JobContext, place: SnapshotSource, signal: AbortSignal): Promise<void> {
+  await compareAll(context, place, [], signal);
+  if (await compareAll(context, place, [], signal)) throw new Error(outsideWriterNote);
+}
+
+export function copySnapshot(context: JobContext, { place, guard, timestamps }: PointInTimeOptions): Method {
+  const { directory, scratch } = place;
+  const needsChecksums = timestamps !== 'exact';
+  const makeCopy = async (signal: AbortSignal): Promise<void> => {
+    const mountPath = mountPathOf(context.operation.source);
+    if (!(await blocksLinks(wrapperFor({ directory }, mountPath), mountPath, signal)))
+      throw new Error('a copy needs nosymfollow, and so Linux 5.10');
+    const { usedBytes, inodesUsed } = await measureLocalPath(directory, { signal, isLowPriority: true });
+    if (needsChecksums && usedBytes > maxComparedBytes) throw new Error(tooLargeToCompare);
+
+    const reserve = await reserveIn({ ...context, signal }, dirname(scratch), 'temporary');
+    await reserve.book({ bytes: usedBytes + inodesUsed * listedBytesPerFile, inodes: inodesUsed }, async () => {
+      await isolatedFiles(scratch, { signal }).mkdir(snapshotIn(scratch), { mode: 0o700 });
+      await livePasses(context, place, 'First', signal);
+    });
+    if (needsChecksums) await rehearseComparison(context, place, signal);
   };
   return {
     freezes: 'pods',
-    async check() {
-      const mountPath = mountPathOf(context.operation.source);
-      if (!(await blocksLinks(wrapperFor({ directory }, mountPath), mountPath, signal)))
-        throw new Error('a copy needs nosymfollow, and so Linux 5.10');
-      const usedBytes = await countLocalPath(directory, 'bytes', { signal, isLowPriority: true });
-      promisedBytes += usedBytes;
-      try {
-        await requireOnDisk(context, promisedBytes + 2 * (await reserveBytesAt(place)));
-        await isolatedFiles(scratch, { signal }).mkdir(snapshotIn(scratch), { mode: 0o700 });
-        await copyLive('First', signal);
-      } finally {
-        promisedBytes -= usedBytes;
-      }
-    },
-    catchUp: (signal) => copyLive('Live', signal),
-    take: (signal) => pass(context, place, 'Last', signal),
+    check: () => guard.use(place.signal, makeCopy),
+    catchUp: (signal) => guard.use(signal, (signal) => livePasses(context, place, 'Live', signal)),
+    take: (signal) => (needsChecksums ? takeByChecksums(context, place, signal) : pass(context, place, 'Last', signal)),
     snapshot: { directory: snapshotIn(scratch) },
   };
 }

@@ -1,59 +1,33 @@
-// Takes a point-in-time copy of a volume, and keeps that copy from filling the disk.
+// Takes a point-in-time copy of a volume.
+
 import { dirname } from 'node:path';
 import { endsWithin, unlessAborted } from '../../../lib/bounded-wait.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
-import { every } from '../../../lib/periodic.ts';
+import type { Timestamps } from '../copy/timestamps.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { type Freeze, freezeLimitSeconds, freezeOfPods, thaw, whileFrozen } from './freezer.ts';
 import { lock } from './locks.ts';
+import { hasChangedSince, outsideWriterNote } from './outside-writers.ts';
 import type { DirectoryWatch } from './pod-freezes.ts';
 import { runBriefly } from './private-mount.ts';
-import { type Method, removeScratch, type SnapshotSource } from './snapshots.ts';
+import type { ScratchGuard } from './scratch-guard.ts';
+import type { Method, SnapshotSource } from './snapshots.ts';
 import type { UndoRecord } from './undo-record.ts';
 import { usersOf, type VolumeUser } from './volume-users.ts';
 
 const startTimeoutMs = 10_000;
-const freeSpaceIntervalMs = 1000;
 
 export interface PointInTimeOptions {
   readonly place: SnapshotSource;
+  readonly timestamps: Timestamps;
+  readonly guard: ScratchGuard;
   readonly record: UndoRecord;
   readonly watch: DirectoryWatch;
   readonly notes: string[];
 }
 
 export const noSnapshot = (cause: unknown): string => `no snapshot of the volume was taken: ${errorMessage(cause)}`;
-
-/**
- * Returns the free space that a snapshot must leave to the pods: 2% of the disk, but at most 512 MiB. A snapshot grows
- * as the pods overwrite their files.
- */
-export async function reserveBytesAt({ scratch, signal }: SnapshotSource): Promise<number> {
-  const { blocks, bsize } = await isolatedFiles(scratch, { signal }).statfs(scratch);
-  return Math.min(blocks * bsize * 0.02, 512 * 2 ** 20);
-}
-
-async function hasRoom(place: SnapshotSource, reserves: number): Promise<boolean> {
-  const { bavail, bsize } = await isolatedFiles(place.scratch, place).statfs(place.scratch);
-  return bavail * bsize >= reserves * (await reserveBytesAt(place));
-}
-
-/**
- * Calls `onFull` when the disk's free space falls below the reserve, so that the caller removes its snapshot. Returns a
- * function that ends the watch.
- */
-export function watchFreeSpace(
-  { kubelet: { logger } }: JobContext,
-  place: SnapshotSource,
-  onFull: () => void,
-): () => void {
-  const timer = every(freeSpaceIntervalMs, { logger }, async () => {
-    // An unresponsive disk is ignored here. The program that reads the volume reports it.
-    if (!(await hasRoom(place, 1).catch(() => true))) onFull();
-  });
-  return () => void timer.stop();
-}
 
 const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
   isolatedFiles(path, { signal }).mkdir(path, { recursive: true, mode: 0o700 });
@@ -63,7 +37,7 @@ const makeDirectory = (path: string, signal: AbortSignal): Promise<unknown> =>
  * preparations fail, it returns none, and adds the reason to `notes`.
  */
 export async function preparePointInTimeCopy(
-  { place, record, notes }: PointInTimeOptions,
+  { place, guard, record, notes }: PointInTimeOptions,
   methods: Method[],
 ): Promise<Method[]> {
   const { directory, scratch, signal } = place;
@@ -72,7 +46,7 @@ export async function preparePointInTimeCopy(
     await makeDirectory(dirname(scratch), signal);
     await record.owe({ scratch });
     await makeDirectory(scratch, signal);
-    if (!(await hasRoom(place, 2))) throw new Error('its disk is nearly full');
+    await guard.start();
     await firstThatPasses(methods, signal);
     // Dirty pages are flushed now, so that the freeze is shorter.
     await runBriefly(['sync', '-f', directory], { signal });
@@ -80,7 +54,7 @@ export async function preparePointInTimeCopy(
   } catch (error) {
     signal.throwIfAborted();
     notes.push(noSnapshot(error));
-    if (record.debts.scratch !== undefined) await removeScratch(scratch, signal);
+    if (record.debts.scratch !== undefined) await guard.remove();
     return [];
   }
 }
@@ -114,10 +88,18 @@ async function withFreeze(freeze: Freeze, record: UndoRecord, signal: AbortSigna
   });
 }
 
-const takeOne = ({ options: { place, record }, method }: Prepared, signal: AbortSignal): Promise<unknown> =>
-  method.freezes === 'pods'
-    ? method.take(signal)
-    : withFreeze({ kind: 'file-system', paths: [place.directory] }, record, signal, method.take);
+function takeOne({ options: { place, guard, record }, method }: Prepared, signal: AbortSignal): Promise<unknown> {
+  const take: Method['take'] = (signal) => guard.use(signal, method.take);
+  if (method.freezes === 'pods') return take(signal);
+  return withFreeze({ kind: 'file-system', paths: [place.directory] }, record, signal, take);
+}
+
+/** A copy that is made file by file is of one moment only if nothing wrote to the volume meanwhile. */
+async function requireUnchanged({ options, method }: Prepared, sinceMs: number, signal: AbortSignal): Promise<void> {
+  const isFileByFile = method.fileList !== undefined || (method.freezes === 'pods' && method.catchUp !== undefined);
+  if (!isFileByFile || options.timestamps !== 'exact') return;
+  if (await hasChangedSince(options.place.directory, sinceMs, signal)) throw new Error(outsideWriterNote);
+}
 
 /** Like `Promise.all`, but waits for all tasks to end before it rejects with the first error. */
 export async function allEnded(tasks: readonly (Promise<unknown> | undefined)[]): Promise<void> {
@@ -147,7 +129,11 @@ export async function takeFrozen(volumes: readonly Prepared[], record: UndoRecor
     if (!(await unlessAborted(endsWithin(startTimeoutMs, closed, { ref: false }), signal)))
       throw new Error('a container is still starting');
     const uids = (await usersOfAll(volumes)).map(({ uid }) => uid);
-    const takeAll: Method['take'] = (signal) => allEnded(volumes.map((each) => takeOne(each, signal)));
+    const takeAll: Method['take'] = async (signal) => {
+      const frozenAtMs = Date.now();
+      await allEnded(volumes.map((each) => takeOne(each, signal)));
+      await allEnded(volumes.map((each) => requireUnchanged(each, frozenAtMs, signal)));
+    };
     const freezesPods = volumes.length > 1 || method.freezes === 'pods';
     await kubelet.freezes.during(uids, () =>
       freezesPods ? withFreeze(freezeOfPods(uids, kubelet.cgroups), record, signal, takeAll) : takeAll(signal),
@@ -168,18 +154,19 @@ export async function takePointInTimeCopy(
   [method, ...others]: readonly Method[],
 ): Promise<Method | undefined> {
   if (method === undefined) return undefined;
-  const { place, notes } = options;
+  const { place, guard, notes } = options;
   try {
     await takeFrozen([{ context, options, method }], options.record, context.signal);
     return method;
   } catch (error) {
     place.signal.throwIfAborted();
     try {
-      await removeScratch(place.scratch, place.signal);
+      await guard.remove();
       // The next method is tried only if a program has failed, which gives the error a `cause`. btrfs, for example, refuses to
       // snapshot a subvolume that has a swap file. A freeze that has exceeded its time limit is not repeated.
       if (others.length === 0 || (error as Error).cause === undefined) throw error;
       await makeDirectory(place.scratch, place.signal);
+      await guard.start();
       await firstThatPasses(others, place.signal);
     } catch {
       place.signal.throwIfAborted();

@@ -1,9 +1,11 @@
 // Gives a backup or a copy a read-only mount of a volume, and tells how consistent its files are.
 // docs/internals/volume-operations.md has the design.
+
 import { randomBytes } from 'node:crypto';
 import { mountsBelow } from '../../../kubelet/mount-table.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { generationOf, missingMessage } from '../../rules/volume.ts';
+import { timestampsAt } from '../copy/timestamps.ts';
 import { inspectVolume, whyMissing } from '../disk/identity.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { withHooks } from './backup-hooks.ts';
@@ -12,15 +14,16 @@ import { copySnapshot } from './copy-snapshot.ts';
 import { type GroupSeat, NotTogether } from './group-copy.ts';
 import { hookOf } from './hook-annotations.ts';
 import { cleanUp, releasePods } from './leftovers.ts';
+import { hasChangedSince, outsideWriterNote } from './outside-writers.ts';
 import {
   noSnapshot,
   type PointInTimeOptions,
   preparePointInTimeCopy,
   takePointInTimeCopy,
-  watchFreeSpace,
 } from './point-in-time-copy.ts';
 import { blocksLinks, type MountSource, mountPathOf, runBriefly, type Wrap, wrapperFor } from './private-mount.ts';
-import { hasOwnFileSystem, type Method, methodsFor, placeOf, removeScratch } from './snapshots.ts';
+import { diskIsFull, ScratchGuard } from './scratch-guard.ts';
+import { hasOwnFileSystem, type Method, methodsFor, placeOf } from './snapshots.ts';
 import { UndoRecord } from './undo-record.ts';
 import { usersOf, type VolumeUser } from './volume-users.ts';
 
@@ -58,8 +61,6 @@ export interface ReadResult<T> {
 type Use<T> = (mount: ReadOnlyMount) => Promise<T>;
 type Reading<T> = Omit<ReadResult<T>, 'notes'>;
 
-const diskIsFull = new Error('it would have filled the disk');
-
 /**
  * Refuses a clone if pods write to the volume and symbolic links cannot be blocked, because any user can read a clone.
  * A backup still goes ahead.
@@ -75,7 +76,7 @@ function refuseClone({ operation }: JobContext): void {
  */
 async function show<T>(
   context: JobContext,
-  { notes }: PointInTimeOptions,
+  { notes, timestamps }: PointInTimeOptions,
   { source, fileList, expected }: { source: MountSource; fileList?: string | undefined; expected: Consistency },
   use: Use<T>,
 ): Promise<{ value: T; backup: string | undefined; followsLinks: boolean }> {
@@ -87,13 +88,16 @@ async function show<T>(
     refuseClone(context);
     notes.push('this node has no nosymfollow, so a link that a pod made meanwhile may have been followed');
   }
+  // A live backup promises no moment, so a write that shows late may wait for the next backup.
+  const showsChanges = timestamps === 'exact' || (timestamps === 'delayed' && expected === 'Live');
   let backup: string | undefined;
   const value = await use({
     path,
     wrap,
     signal,
     expected,
-    comparisonWith: (previous) => comparisonWith(context, { path, wrap, fileList }, previous),
+    comparisonWith: async (previous) =>
+      showsChanges ? comparisonWith(context, { path, wrap, fileList }, previous) : 'Content',
     recordAs(name) {
       backup = name;
     },
@@ -102,10 +106,7 @@ async function show<T>(
 }
 
 async function readSnapshot<T>(context: JobContext, options: PointInTimeOptions, method: Method, use: Use<T>) {
-  const full = new AbortController();
-  const signal = AbortSignal.any([context.signal, full.signal]);
-  const endWatch = watchFreeSpace(context, options.place, () => full.abort(diskIsFull));
-  try {
+  return options.guard.use(context.signal, async (signal) => {
     const { snapshot: source, fileList } = method;
     const { value, backup } = await show(
       { ...context, signal },
@@ -115,11 +116,7 @@ async function readSnapshot<T>(context: JobContext, options: PointInTimeOptions,
     );
     if (backup !== undefined) await rememberBackup(context, { backup }, fileList);
     return { value, consistency: 'Instant' } as const;
-  } catch (error) {
-    throw full.signal.aborted ? diskIsFull : error;
-  } finally {
-    endWatch();
-  }
+  });
 }
 
 const containerIds = (users: readonly VolumeUser[]): string =>
@@ -133,7 +130,7 @@ async function readInPlace<T>(
   { users, isQuiesced, steady }: { users: readonly VolumeUser[]; isQuiesced: boolean; steady: boolean },
   use: Use<T>,
 ): Promise<Reading<T>> {
-  const { place, watch } = options;
+  const { place, watch, timestamps, notes } = options;
   const { directory, signal } = place;
   const fromMs = Date.now();
   const mappedBefore = steady ? await mappedInodes(context, users) : [];
@@ -151,6 +148,11 @@ async function readInPlace<T>(
   }
   const hasHeld = !watch.hasSeenStart && containerIds(after) === containerIds(users);
   if (followsLinks && !hasHeld) refuseClone(context);
+  const checksWriters = steady && hasHeld && expected === 'Stopped' && timestamps !== 'delayed';
+  if (checksWriters && (await hasChangedSince(directory, fromMs, signal))) {
+    notes.push(outsideWriterNote);
+    return { value, consistency: 'Live' };
+  }
   return { value, consistency: hasHeld ? expected : 'Live' };
 }
 
@@ -171,14 +173,15 @@ async function readSteadily<T>(context: JobContext, options: PointInTimeOptions,
  * does not use it, because a clone is itself a copy. Nor does a volume outside a group that has its own file system and
  * a privileged pre hook, because the hook may freeze that file system.
  */
-async function methodsOf(context: JobContext, { place }: PointInTimeOptions, users: VolumeUser[], wanted: ReadOptions) {
+async function methodsOf(context: JobContext, options: PointInTimeOptions, users: VolumeUser[], wanted: ReadOptions) {
+  const { place } = options;
   const mayFsfreeze = users.some(({ pod }) => hookOf(pod, 'pre')?.isPrivileged);
   const isCopied =
     context.operation.type === 'Backup' &&
     hasWriter(users) &&
     !wanted.acceptsLive &&
     !(mayFsfreeze && wanted.seat === undefined && (await hasOwnFileSystem(place, context.dataDir)));
-  return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, place)] : [])];
+  return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, options)] : [])];
 }
 
 /**
@@ -204,7 +207,7 @@ async function readPrepared<T>(context: JobContext, options: PointInTimeOptions,
     if (!(error instanceof NotTogether)) throw error;
     options.notes.push(`it was not taken at the same moment as the other claims of its pods: ${error.message}`);
     if (!error.wasTried || method === undefined) return readApart(context, options, methods, use);
-    await removeScratch(options.place.scratch, context.signal);
+    await options.guard.remove();
     return readApart(context, options, [], use);
   }
   return method === undefined ? readSteadily(context, options, [], use) : readSnapshot(context, options, method, use);
@@ -216,7 +219,7 @@ async function read<T>(context: JobContext, options: PointInTimeOptions, wanted:
   } catch (error) {
     if (error !== diskIsFull) throw error;
     options.notes.push(noSnapshot(error));
-    await removeScratch(options.place.scratch, context.signal);
+    await options.guard.remove();
     return (wanted.seat === undefined ? readSteadily : readApart)(context, options, [], use);
   }
 }
@@ -249,15 +252,18 @@ export async function withReadOnlyMount<T>(
   const notes = (await mountsBelow(place.directory, isolatedFiles(source.path, { signal })))
     .filter((point) => point !== place.directory)
     .map((point) => `what is mounted on ${point} is left out`);
+  const timestamps = await timestampsAt(place.directory, isolatedFiles(source.path, { signal }));
+  const guard = new ScratchGuard(context, place.scratch);
   const record = UndoRecord.open(dataDir, name);
   const watch = kubelet.freezes.watch(source.path);
-  const options = { place, record, watch, notes };
+  const options = { place, timestamps, guard, record, watch, notes };
   try {
     const reading = steady
       ? await read(context, options, wanted, use)
       : await readInPlace(context, options, { users: await usersOf(context, source), isQuiesced: false, steady }, use);
     return { ...reading, notes: [...new Set(notes)] };
   } finally {
+    guard.stop();
     watch.end();
     await cleanUp(context, record);
   }
