@@ -1,7 +1,7 @@
 // Writes the operation of a local-path volume. Each write carries the resourceVersion that was read, so no concurrent
 // change is lost.
 import { randomBytes } from 'node:crypto';
-import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
@@ -15,7 +15,7 @@ import {
   outcomesOf,
   type VolumeOperation,
 } from './operation.ts';
-import { stepsOf } from './step-table.ts';
+import { ruleOf, stepsOf } from './step-table.ts';
 import { acceptRequestFor, type LocalPath, localPathOf } from './volume.ts';
 
 /** The number of outcomes kept: enough for a polling client to find its own, even if scheduled backups follow. */
@@ -84,6 +84,16 @@ export async function changeVolume(
   }
 }
 
+/** Sends the operation `id` to `Undo`, if the volume has that operation and it can still be cancelled. */
+export async function failUnlessInstalled(client: ApiClient, name: string, id: string, error: string): Promise<void> {
+  const fail = (volume: PersistentVolume): PersistentVolume | undefined => {
+    const operation = operationOf(volume);
+    if (operation?.id !== id || !ruleOf(operation).isCancellable) return undefined;
+    return withOperation(volume, failed(operation, error));
+  };
+  await unlessNotFound(changeVolume(client, name, fail));
+}
+
 export type OperationSpec = Pick<
   VolumeOperation,
   'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery'
@@ -99,11 +109,12 @@ export type OperationSpec = Pick<
 
 const isSame = (
   operation: VolumeOperation,
-  { type, backup, source = operation.source, target = source }: OperationSpec,
+  { type, backup, group, source = operation.source, target = source }: OperationSpec,
 ): boolean =>
   operation.type === type &&
   operation.step !== 'Undo' &&
   operation.backup === backup &&
+  (type !== 'Restore' || group === undefined || operation.group?.join() === group.join()) &&
   operation.source.node === source.node &&
   operation.target.node === target.node;
 

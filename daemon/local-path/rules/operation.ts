@@ -55,7 +55,7 @@ export interface VolumeOperation {
   readonly oldDirectory?: OldDirectory;
   /** True if an administrator has given up on the import's data. The import then ends with an empty volume. */
   readonly isGivenUp?: boolean;
-  /** The volumes that move or are backed up together, because a pod uses several of them. */
+  /** The volumes that are moved, backed up or restored together, because a pod uses several of them. */
   readonly group?: readonly string[];
   /** True if the backup stops the volume's pods, and keeps new pods waiting until it ends. */
   readonly stopsPods?: boolean;

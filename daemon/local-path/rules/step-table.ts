@@ -96,8 +96,19 @@ export const stepTable = {
   Sync: { ...undoable, jobs: { 'survey-source': 'source', send: 'source', receive: 'target' }, holdsPods: always },
   /** The new files are renamed to the volume's path, and get the next generation. */
   Install: { ...undoable, jobs: { install: 'target', 'adopt-copy': 'target' }, holdsPods: always },
-  /** Waits for the other volumes of the pods, and then points the PersistentVolume at the new files. */
-  Commit: { ...undoable, jobs: {}, holdsPods: always, commits: true, isCancellable: false, survivesRestore: true },
+  /**
+   * Waits for the other volumes of the pods, and then points the PersistentVolume at the new files. The step has no
+   * timeout, because another volume of the group may have committed already.
+   */
+  Commit: {
+    ...undoable,
+    jobs: {},
+    timeoutMs: Number.POSITIVE_INFINITY,
+    holdsPods: always,
+    commits: true,
+    isCancellable: false,
+    survivesRestore: true,
+  },
   /** The target checks the new files. Then the old files are removed. */
   CleanUp: {
     ...final,

@@ -242,3 +242,56 @@ await t.test("a restore stops a broken application's pod, whatever its budget sa
   await requestOperation(client, 'broken', { type: 'Restore', orderedBy: 'test', backup: 'backup' });
   t.equal((await outcome('broken', 60_000)).error, undefined);
 });
+
+/** Requests the restore of three volumes as a group. The first volume has a pod. */
+async function restoreGroup(id: string): Promise<string[]> {
+  const group = [1, 2, 3].map((number) => `${id}-${number}`);
+  for (const name of group) await boundVolume(name);
+  await user(group[0], true);
+  for (const name of group) await requestOperation(client, name, { type: 'Restore', orderedBy: 'test', id, group });
+  return group;
+}
+
+const amend = (name: string, fields: object) =>
+  changeVolume(client, name, (now) => withOperation(now, { ...operationOf(now), ...fields }));
+const areCommitted = (group: string[]) => Promise.all(group.map(async (name) => generationOf(await read(name)) === 2));
+
+await t.test('a group stops no pod while one volume is being filled, and a cancellation ends all', async (t) => {
+  const group = await restoreGroup('slow');
+  const { outcome } = await lead(t, (call, volume) => (`${volume} ${call}` === 'slow-3 a:Fill' ? running : undefined));
+  await at('slow-1', 'Stop');
+  await at('slow-2', 'Stop');
+  await amend('slow-2', { step: 'Undo', error: 'enough' });
+  for (const name of group) t.match((await outcome(name, 100)).error, /enough/);
+  await t.resolves(client.get(pods, { namespace: 'default', name: 'slow-1' }));
+});
+
+for (const job of ['Fill', 'fence', 'install'])
+  for (const index of [0, 2])
+    for (const state of ['Done', 'Failed'])
+      await t.test(`a group ends alike if the next leader finds ${job} of volume ${index} ${state}`, async (t) => {
+        const group = await restoreGroup(`${job}-${index}-${state}`.toLowerCase());
+        const isJob = (call: string, volume: string): boolean => call === `a:${job}` && volume === group[index];
+        let hasBegun = false;
+        const first = await lead(t, (call, volume) => {
+          hasBegun ||= isJob(call, volume);
+          return isJob(call, volume) ? running : undefined;
+        });
+        await eventually('the job', () => hasBegun);
+        await at(group[1], job === 'Fill' ? 'Stop' : 'Commit');
+        await first.stop();
+        t.ok(blockingOperationOf(await read(group[1])), 'a volume that is ahead keeps new pods waiting');
+
+        const next = await lead(t, (call, volume) => (isJob(call, volume) ? { state } : undefined));
+        for (const name of group) await next.outcome(name, 100);
+        t.same(await areCommitted(group), Array(3).fill(state === 'Done'));
+      });
+
+await t.test("once a group's first volume has committed, the deletion of one claim undoes no other", async (t) => {
+  const group = await restoreGroup('decided');
+  for (const name of group) await amend(name, { step: 'Commit' });
+  await amend(group[0], { step: 'CleanUp' });
+  await amend(group[1], { step: 'Undo', error: 'its claim was deleted' });
+  const { outcome } = await lead(t);
+  t.equal((await outcome(group[2], 100)).error, undefined);
+});
