@@ -29,24 +29,34 @@ export const BackUpDialog = (props: StartProps): JSX.Element => (
   </Confirm>
 );
 
-function DryRun({ value, error }: Loaded<RestoreReview>): JSX.Element {
-  if (error !== undefined) return <Failure text={error} />;
-  if (value === undefined) return <Loading />;
+function Consequences({ pods, unrestoredClaims }: Omit<RestoreReview, 'sameMoment'>): JSX.Element {
   return (
-    <>
-      <p>
-        <b>All present files are replaced.</b> Undo cannot bring them back.{' '}
-        {value.pods.length === 0 ? 'No pod uses the claim.' : `These pods restart: ${value.pods.join(', ')}.`}
-      </p>
-      {value.sameMoment.map((other) => (
-        <p key={other.id} class="notice" role="note">
-          Its pods also have the claim {other.claim}, whose backup <code>{shortIdOf(other)}</code> is of the same
-          moment. A database needs both restored.
-        </p>
-      ))}
-    </>
+    <p>
+      <b>All present files are replaced.</b> Undo cannot bring them back.{' '}
+      {pods.length === 0 ? 'No pod uses the claim.' : `These pods restart: ${pods.join(', ')}.`}
+      {unrestoredClaims.length > 0 && ` Their other claims keep their present files: ${unrestoredClaims.join(', ')}.`}
+    </p>
   );
 }
+
+function DryRun({ value, error }: Loaded<RestoreReview>): JSX.Element {
+  if (error !== undefined) return <Failure text={error} />;
+  return value === undefined ? <Loading /> : <Consequences {...value} />;
+}
+
+const BackupFacts = ({ backup }: { backup: BackupView }): JSX.Element => (
+  <>
+    <p>
+      Backup <code>{shortIdOf(backup)}</code> is {formatAge(backup.time)} old, and has {formatMemory(backup.usedBytes)}.{' '}
+      {originText(backup)}
+    </p>
+    {isLive(backup) && (
+      <p class="notice" role="note">
+        {liveWarning}
+      </p>
+    )}
+  </>
+);
 
 interface RestoreProps extends StartProps {
   readonly backup: BackupView;
@@ -54,7 +64,7 @@ interface RestoreProps extends StartProps {
   readonly uid: string | undefined;
 }
 
-export function RestoreDialog({ backup, uid, ...props }: RestoreProps): JSX.Element {
+function ClaimRestoreDialog({ backup, uid, ...props }: RestoreProps): JSX.Element {
   const { target } = props;
   const exists = uid !== undefined;
   const [inPlace, setInPlace] = useState(exists);
@@ -62,6 +72,7 @@ export function RestoreDialog({ backup, uid, ...props }: RestoreProps): JSX.Elem
   const [into, setInto] = useState(exists ? '' : target.name);
   const request = { ...target, backup: backup.id, uid: uid ?? '' };
   const review = useCall('reviewRestore', request);
+  const isOfGroup = backup.groupSize > 1 || (review.value?.sameMoment.length ?? 0) > 0;
   const restore = (): Promise<StartedOperations> =>
     inPlace ? callServer('restoreInPlace', request) : callServer('restoreInto', { ...target, backup: backup.id, into });
   return (
@@ -72,13 +83,10 @@ export function RestoreDialog({ backup, uid, ...props }: RestoreProps): JSX.Elem
       disabled={inPlace ? review.value === undefined || typed !== target.name : into === ''}
       run={() => start(restore(), props)}
     >
-      <p>
-        Backup <code>{shortIdOf(backup)}</code> is {formatAge(backup.time)} old, and has{' '}
-        {formatMemory(backup.usedBytes)}. {originText(backup)}
-      </p>
-      {isLive(backup) && (
+      <BackupFacts backup={backup} />
+      {isOfGroup && (
         <p class="notice" role="note">
-          {liveWarning}
+          This claim was backed up together with other claims. Restoring it alone can damage a database.
         </p>
       )}
       <fieldset aria-label="Destination">
@@ -104,4 +112,51 @@ export function RestoreDialog({ backup, uid, ...props }: RestoreProps): JSX.Elem
       {!inPlace && <TextField label="Name of the new claim" value={into} onInput={setInto} />}
     </Confirm>
   );
+}
+
+function GroupRestoreDialog({ backup, onAlone, ...props }: RestoreProps & { onAlone(): void }): JSX.Element {
+  const { target } = props;
+  const [typed, setTyped] = useState('');
+  const request = { ...target, backup: backup.id };
+  const { value: review, error } = useCall('reviewGroupRestore', request);
+  const uids = review?.members.map(({ uid }) => uid) ?? [];
+  return (
+    <Confirm
+      {...props}
+      verb="Restore"
+      look="danger"
+      disabled={review === undefined || typed !== target.name}
+      run={() => start(callServer('restoreGroup', { ...request, uids }), props)}
+    >
+      <BackupFacts backup={backup} />
+      <Failure text={error} />
+      {review === undefined && error === undefined && <Loading />}
+      {review !== undefined && (
+        <>
+          <p>These claims were backed up together, and are restored together:</p>
+          <ul>
+            {review.members.map((member) => (
+              <li key={member.backup.id}>
+                <b>{member.backup.claim}</b> from <code>{shortIdOf(member.backup)}</code>.{' '}
+                {member.uid === '' ? 'The claim is deleted, and is created again.' : originText(member.backup)}
+              </li>
+            ))}
+          </ul>
+          {uids.some(Boolean) && <Consequences {...review} />}
+          <TextField label={`Type ${target.name} to confirm`} value={typed} onInput={setTyped} />
+        </>
+      )}
+      <p>
+        <button type="button" onClick={onAlone}>
+          Only this claim, or into a new one
+        </button>
+      </p>
+    </Confirm>
+  );
+}
+
+/** Offers the backup's whole group first, if it has one. */
+export function RestoreDialog(props: RestoreProps): JSX.Element {
+  const [isAlone, setAlone] = useState(props.backup.groupSize <= 1);
+  return isAlone ? <ClaimRestoreDialog {...props} /> : <GroupRestoreDialog {...props} onAlone={() => setAlone(true)} />;
 }

@@ -39,6 +39,12 @@ export function addVolumeBackups(program: Command, volume: Command): void {
     )
     .option('--backup <id>', "which backup (default: the claim's latest)")
     .option('--into <name>', 'create this claim, and leave the other as it is')
+    .addOption(
+      new Option('--group', 'also restore the claims that were backed up with it: all of them, or none').conflicts([
+        'into',
+        'fromNode',
+      ]),
+    )
     .option('--force', 'also stop pods that no controller would create again')
     .addOption(
       new Option('--from-node <node>', 'restore all volumes of this node, which is gone for good').conflicts([

@@ -13,6 +13,7 @@ import { call } from '../client/call.ts';
 import { rawJson } from '../client/raw.ts';
 import type { BackupClients } from '../volumes/backup.ts';
 import { describeStep } from '../volumes/follow.ts';
+import { callRestore } from '../volumes/restore-requests.ts';
 import { codeOf, isNotFound } from './failure.ts';
 import type { Located } from './parameters.ts';
 import type { BackupList, BackupView, OperationView, RestoreReview, StartedOperations } from './protocol.ts';
@@ -29,11 +30,12 @@ export interface InPlaceRestore {
 
 const isBadRequest = (error: unknown): boolean => codeOf(error) === status.INVALID_ARGUMENT;
 
-function backupView({ id, claim, time, usedBytes, consistency, origin, operation }: VolumeBackup): BackupView {
-  return { id, claim, time: Date.parse(time), usedBytes: Number(usedBytes), consistency, origin, operation };
+export function backupView(backup: VolumeBackup): BackupView {
+  const { id, claim, time, usedBytes, consistency, origin, operation, groupSize } = backup;
+  return { id, claim, time: Date.parse(time), usedBytes: Number(usedBytes), consistency, origin, operation, groupSize };
 }
 
-function operationView(operation: VolumeOperation): OperationView {
+export function operationView(operation: VolumeOperation): OperationView {
   const { id, claim, type, step, error, message } = operation;
   const [doneBytes, totalBytes] = [Number(operation.doneBytes), Number(operation.totalBytes)];
   return { id, claim, type, step: step && describeStep(operation), doneBytes, totalBytes, error, message };
@@ -81,7 +83,7 @@ function restore(
   { namespace, name }: Located,
   request: { backup: string; into: string; dryRun: boolean },
 ): Promise<RestoreBackupResponse> {
-  return call((done) => backups.restore({ namespace, claim: name, force: false, ...request }, done));
+  return callRestore(backups, { namespace, claim: name, ...request });
 }
 
 /**
@@ -100,9 +102,9 @@ export async function reviewRestore(
   { backup, uid }: InPlaceRestore,
 ): Promise<RestoreReview> {
   await requireSameClaim(clients, claim, uid);
-  const { pods, others } = await restore(clients, claim, { backup, into: '', dryRun: true });
+  const { pods, unrestoredClaims, others } = await restore(clients, claim, { backup, into: '', dryRun: true });
   const sameMoment = others.filter(({ relation }) => relation === 'same moment');
-  return { pods, sameMoment: sameMoment.map((other) => backupView(other.backup!)) };
+  return { pods, unrestoredClaims, sameMoment: sameMoment.map((other) => backupView(other.backup!)) };
 }
 
 export async function restoreInPlace(

@@ -19,6 +19,7 @@ import { deleteObject } from './delete.ts';
 import { diagnose } from './diagnosis.ts';
 import { listKinds } from './discovery.ts';
 import { reviewEdit, saveEdit } from './edit.ts';
+import { restoreGroup, reviewGroupRestore } from './group-restore.ts';
 import type { Parameters } from './http-server.ts';
 import { type Located, locate, nonEmptyTextIn, textIn, wholeNumberIn } from './parameters.ts';
 import type { Calls, Edit, RevisionView } from './protocol.ts';
@@ -110,6 +111,8 @@ export function callsOf(clients: ConsoleClients & { readonly nodes: NodesClient 
     backUp: onClaim((claim) => createBackup(clients, claim)),
     reviewRestore: onClaim((claim, parameters) => reviewRestore(clients, claim, inPlaceRestoreIn(parameters))),
     restoreInPlace: onClaim((claim, parameters) => restoreInPlace(clients, claim, inPlaceRestoreIn(parameters))),
+    reviewGroupRestore: onClaim((claim, parameters) => reviewGroupRestore(clients, claim, parameters)),
+    restoreGroup: onClaim((claim, parameters) => restoreGroup(clients, claim, parameters)),
     restoreInto: onClaim((claim, parameters) =>
       restoreIntoNewClaim(clients, claim, {
         backup: nonEmptyTextIn(parameters, 'backup'),

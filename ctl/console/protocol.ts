@@ -275,6 +275,8 @@ export interface RevisionView {
 
 /** A backup of a claim's volume. */
 export interface BackupView {
+  /** How many claims were backed up together, including this one. */
+  readonly groupSize: number;
   readonly id: string;
   readonly claim: string;
   /** Milliseconds since 1970. */
@@ -321,6 +323,14 @@ export interface RestoreReview {
   readonly pods: readonly string[];
   /** The backups of those pods' other claims that were taken with this one. */
   readonly sameMoment: readonly BackupView[];
+  /** Those pods' other claims, which keep their present files. */
+  readonly unrestoredClaims: readonly string[];
+}
+
+/** The dry run of the restore of all claims that were backed up together. */
+export interface GroupRestoreReview extends Omit<RestoreReview, 'sameMoment'> {
+  /** `uid` is the claim's, and is empty if the claim is deleted. */
+  readonly members: readonly { readonly backup: BackupView; readonly uid: string }[];
 }
 
 /** Each call is a POST of JSON to `/calls/<name>`. */
@@ -348,6 +358,8 @@ export interface Calls {
   backUp: { request: Target; reply: StartedOperations };
   reviewRestore: { request: Target & { backup: string; uid: string }; reply: RestoreReview };
   restoreInPlace: { request: Target & { backup: string; uid: string }; reply: StartedOperations };
+  reviewGroupRestore: { request: Target & { backup: string }; reply: GroupRestoreReview };
+  restoreGroup: { request: Target & { backup: string; uids: readonly string[] }; reply: StartedOperations };
   restoreInto: { request: Target & { backup: string; into: string }; reply: StartedOperations };
   volumeOperation: { request: Target & { id: string }; reply: OperationView };
 }

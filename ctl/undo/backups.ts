@@ -2,6 +2,7 @@
 import { credentials, status } from '@grpc/grpc-js';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
+import { lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,
@@ -56,7 +57,9 @@ export async function lastBackupOf(backups: UndoBackups | undefined, claim: Pers
   const { volumeName } = claim.spec;
   const hadVolume = claim.status?.phase === 'Bound' || volumeName === `pvc-${claim.metadata.uid}`;
   const ofVolume = all.filter(({ volume, origin }) => volume === volumeName && (hadVolume || !isForeign(origin)));
-  return newestOwn(ofVolume) ?? all.find(({ id }) => source.length >= minIdLength && id.startsWith(source));
+  const newest = newestOwn(ofVolume);
+  if (newest !== undefined) return lastOfCompleteGroup(all, newest);
+  return all.find(({ id }) => source.length >= minIdLength && id.startsWith(source));
 }
 
 /** Without `backup`, a claim that was filled from one asks for an empty volume. */

@@ -44,8 +44,10 @@ function lineOf(operation: VolumeOperation): string {
   return done > 0 ? `${stateOf(operation)}, ${formatBytes(done)}` : stateOf(operation);
 }
 
-const read = (client: VolumesClient, { namespace, claim, id }: VolumeOperation): Promise<VolumeOperation> =>
-  retrying(() => call((done) => client.getOperation({ namespace, claim, id }, done)));
+export const readOperation = (
+  client: VolumesClient,
+  { namespace, claim, id }: VolumeOperation,
+): Promise<VolumeOperation> => retrying(() => call((done) => client.getOperation({ namespace, claim, id }, done)));
 
 /** Shows an operation's progress on standard error, and returns the operation when it has finished or failed. */
 export async function follow(client: VolumesClient, ordered: VolumeOperation): Promise<VolumeOperation> {
@@ -64,7 +66,7 @@ export async function follow(client: VolumesClient, ordered: VolumeOperation): P
         [shown, shownAt] = [stateOf(operation), performance.now()];
       }
       await sleep(pollIntervalMs);
-      operation = await read(client, operation);
+      operation = await readOperation(client, operation);
     }
     return operation;
   } finally {

@@ -15,6 +15,7 @@ import {
   localPathOf,
   localPathRootOf,
 } from '../../daemon/local-path/rules/volume.ts';
+import { lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
@@ -25,6 +26,7 @@ import { type OutputFlags, serialize } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import { ageOf, backupsOf, newestOwn, shortIdOf } from './backups.ts';
 import { follow } from './follow.ts';
+import { groupWarningFor, say } from './restore-advice.ts';
 import { writeOperation } from './second-copies.ts';
 import { listVolumes } from './volume-rows.ts';
 
@@ -40,6 +42,8 @@ interface LostVolume {
   readonly claim: string;
   readonly target: LocalPath;
   readonly backup: VolumeBackup | undefined;
+  /** Says that the backup is not the latest, or does not match the other claims of its pods. */
+  readonly warning: string | undefined;
 }
 
 /** Where a volume goes on a node whose default directory of volumes is `root`. */
@@ -82,21 +86,30 @@ function isIdle(volume: PersistentVolume): boolean {
 
 async function lostVolumes(control: ControlClient, { backups }: BackupClients, from: string, node: Node) {
   const { name: to = '' } = node.metadata;
-  const volumes = (await listVolumes(control)).filter(
-    (volume) =>
-      localPathOf(volume)?.node === from &&
-      volume.status?.phase === 'Bound' &&
-      (from !== to || isMissing(volume) || operationOf(volume)?.isRecovery),
+  const onNode = (await listVolumes(control)).filter(
+    (volume) => localPathOf(volume)?.node === from && volume.status?.phase === 'Bound',
   );
+  const volumes = onNode.filter((volume) => from !== to || isMissing(volume) || operationOf(volume)?.isRecovery);
   if (volumes.length === 0)
     throw new Error(`node ${from} has no ${from === to ? 'Missing' : 'bound'} volume: see balsactl volume list`);
   const classes = await list<StorageClass>(control, { resource: 'storageclasses' });
   const all = await backupsOf(backups, '', '');
+  // If only some volumes of a node are missing, its other volumes keep their present files.
+  const kept = onNode.filter((volume) => !volumes.includes(volume)).map(({ metadata }) => metadata.name ?? '');
   return volumes.map((volume): LostVolume => {
     const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
     const own = all.filter((backup) => backup.volume === volume.metadata.name && backup.origin === '');
-    const backup = newestOwn(own, from);
-    return { volume, namespace, claim, backup, target: placeOn(to, localPathRootOf(node) ?? '', volume, classes) };
+    const newest = newestOwn(own, from);
+    const backup = newest && lastOfCompleteGroup(all, newest);
+    const warning = newest && groupWarningFor(all, newest, kept);
+    return {
+      volume,
+      namespace,
+      claim,
+      backup,
+      warning,
+      target: placeOn(to, localPathRootOf(node) ?? '', volume, classes),
+    };
   });
 }
 
@@ -144,6 +157,7 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
   const node = await checkNodes(control, flags);
   const lost = await lostVolumes(control, clients, fromNode, node);
   (flags.output ? process.stderr : process.stdout).write(formatLost(lost));
+  for (const { namespace, claim, warning } of lost) if (warning) say(`warning: ${namespace}/${claim}: ${warning}`);
   const restorable = lost.filter(({ backup }) => backup !== undefined);
   if (restorable.length === 0) throw new Error(`no volume of node ${fromNode} has a backup: nothing was changed`);
   requireFreeSpace(node, restorable);

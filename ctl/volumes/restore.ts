@@ -1,70 +1,89 @@
-import type { RestoreBackupResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
-import { call } from '../client/call.ts';
-import { formatBytes } from '../output/columns.ts';
+import { groupRestoreCommand } from '../../daemon/restic/backup-groups.ts';
+import type { BackupsClient, RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { messageOf } from '../client/errors.ts';
 import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
-import { escapeControls } from '../output/terminal.ts';
 import type { BackupClients } from './backup.ts';
-import { ageOf, shortIdOf } from './backups.ts';
-import { follow } from './follow.ts';
+import {
+  describe,
+  describePods,
+  partnersIn,
+  say,
+  sayAlternatives,
+  sayHowToCopyPartners,
+  warnOfUnrestoredClaims,
+} from './restore-advice.ts';
+import { restoreGroup } from './restore-group.ts';
+import { followRestore } from './restore-outcome.ts';
+import { callRestore, reviewGroup } from './restore-requests.ts';
 
 export interface RestoreFlags extends OutputFlags {
   readonly namespace?: string;
   readonly backup?: string;
   readonly into?: string;
+  readonly group?: boolean;
   readonly force?: boolean;
   readonly yes?: boolean;
 }
 
-function describe(backup: VolumeBackup): string {
-  const { claim, usedBytes, consistency, origin } = backup;
-  const facts = [`${ageOf(backup)} old`, formatBytes(Number(usedBytes)), consistency, origin].filter(Boolean);
-  return escapeControls(`backup ${shortIdOf(backup)} of ${claim} (${facts.join(', ')})`);
-}
+const isOfGroup = (review: RestoreBackupResponse): boolean =>
+  review.backup!.groupSize > 1 || partnersIn(review).length > 0;
 
-const adviceOn: Readonly<Record<string, (other: string, command: string) => string>> = {
-  'earlier claim': (other, command) =>
-    `The claim's own backups come first. An earlier claim of that name has ${other}. To take that: ${command}`,
-  consistent: (other, command) =>
-    `The latest backup comes first, but a database may be damaged in it. The last consistent one is ${other}. To take that: ${command}`,
-  'same moment': (other, command) =>
-    `Its pods have another claim, whose ${other} is of the same moment. A database needs both: ${command}`,
-};
-
-function printOthers({ others }: RestoreBackupResponse): void {
-  for (const { backup, relation } of others) {
-    const { claim, namespace } = backup!;
-    const command = escapeControls(`balsactl volume restore ${claim} -n ${namespace} --backup ${shortIdOf(backup!)}`);
-    const advice = adviceOn[relation]?.(describe(backup!), command);
-    if (advice !== undefined) process.stderr.write(`${advice}\n`);
+/** Warns that a claim is about to be restored without its group. Returns the group's review, if it can be restored. */
+async function warnOfGroup(client: BackupsClient, review: RestoreBackupResponse, force: boolean) {
+  const { namespace, claim, id } = review.backup!;
+  const partners = partnersIn(review);
+  const names = partners.map((partner) => partner.claim).join(', ') || 'other claims';
+  say(`warning: ${claim} was backed up together with ${names}. Restoring ${claim} alone can damage a database.`);
+  try {
+    return await reviewGroup(client, { namespace, groupOf: claim, backup: id, force });
+  } catch (error) {
+    say(`They cannot be restored together: ${messageOf(error)}`);
+    return undefined;
   }
 }
 
 /** `balsactl volume restore`. */
-export async function restore({ backups, volumes }: BackupClients, claim: string, flags: RestoreFlags): Promise<void> {
-  const { namespace = 'default', into = '', force = false } = flags;
-  const order = (backup: string, dryRun: boolean) =>
-    call<RestoreBackupResponse>((done) => backups.restore({ namespace, claim, backup, into, force, dryRun }, done));
-  const subject = `${namespace}/${into || claim}`;
-  let id = flags.backup ?? '';
-  if (into === '' && !flags.yes) {
-    const tried = await order(id, true);
-    const { backup, pods } = tried;
-    const stop = pods.length === 0 ? '' : `, and stops ${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
-    process.stderr.write(`This replaces all files of ${subject} with ${describe(backup!)}${stop}.\n`);
-    printOthers(tried);
+export async function restore(clients: BackupClients, claim: string, flags: RestoreFlags): Promise<void> {
+  const { backups, volumes } = clients;
+  const { namespace = 'default', backup = '', into = '', force = false } = flags;
+  if (flags.group) {
+    const group = await reviewGroup(backups, { namespace, groupOf: claim, backup, force });
+    sayAlternatives(group);
+    return restoreGroup(clients, group, flags);
+  }
+
+  const request = { namespace, claim, backup, into, force };
+  const review = await callRestore(backups, { ...request, dryRun: true });
+  const chosen = review.backup!;
+  const isOwnClaim = (into || claim) === chosen.claim;
+  const isCopy = into !== '' && !isOwnClaim;
+  const asks = into === '' && !flags.yes;
+  sayAlternatives(review, isCopy);
+
+  if (isCopy) sayHowToCopyPartners(review);
+  else if (!isOwnClaim || !isOfGroup(review)) warnOfUnrestoredClaims(review);
+  else {
+    const group = await warnOfGroup(backups, review, force);
+    if (group !== undefined && asks && process.stdin.isTTY && !flags.output) {
+      say(`To restore only ${claim} all the same, answer no, and add --yes.`);
+      return restoreGroup(clients, group, flags);
+    }
+    if (group !== undefined) {
+      const command = groupRestoreCommand(partnersIn(review)[0] ?? chosen);
+      say(`To restore them together: ${command}${force ? ' --force' : ''}`);
+    }
+  }
+
+  if (asks) {
+    const stop = review.pods.length === 0 ? '' : `, and stops ${describePods(review.pods)}`;
+    say(`This replaces all files of ${namespace}/${claim} with ${describe(chosen)}${stop}.`);
     if (!process.stdin.isTTY) throw new Error('nothing was changed: add --yes, or --into <name> for a new claim');
     await confirm('Restore?');
-    id = backup!.id;
+    request.backup = chosen.id;
   }
-  const ordered = await order(id, false);
-  const { backup, operation } = ordered;
-  if (into !== '' || flags.yes) printOthers(ordered);
-  const { error = '', message = '' } = operation === undefined ? {} : await follow(volumes, operation);
-  if (error !== '') throw new Error(`the restore of ${subject} failed: ${error}${message && `; ${message}`}`);
-  const text =
-    operation === undefined
-      ? `${subject} was created, and gets ${describe(backup!)} when its first pod is scheduled`
-      : `${subject} was restored from ${describe(backup!)}${message && `; ${escapeControls(message)}`}`;
-  tell(flags, text, { namespace, claim: into || claim, backup, restored: operation !== undefined });
+
+  const { hasFailed, text, result } = await followRestore(volumes, await callRestore(backups, request), into || claim);
+  if (hasFailed) throw new Error(text);
+  tell(flags, text, result);
 }

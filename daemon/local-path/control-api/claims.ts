@@ -42,7 +42,11 @@ export async function isAllowed(
 export async function requireAllowed(client: ApiClient, caller: Identity, wanted: ResourceAttributes): Promise<void> {
   if (await isAllowed(client, caller, wanted)) return;
   const where = wanted.namespace ? ` in the namespace "${wanted.namespace}"` : '';
-  throw apiError('Forbidden', `User "${caller.name}" cannot ${wanted.verb} resource "${wanted.resource}"${where}`);
+  const which = wanted.name ? ` (${wanted.name})` : '';
+  throw apiError(
+    'Forbidden',
+    `User "${caller.name}" cannot ${wanted.verb} resource "${wanted.resource}"${where}${which}`,
+  );
 }
 
 /** Reads a claim and its local-path volume, if the caller may `verb` the claim. */

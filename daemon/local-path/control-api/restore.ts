@@ -1,27 +1,27 @@
 // Checks and requests the restore of a backup: in place, on another node, or into a new claim.
 
-import type {
-  GrantBackupRequest,
-  RestoreBackupRequest,
+import {
+  type GrantBackupRequest,
+  type OtherBackup,
+  type RestoreBackupRequest,
   RestoreBackupResponse,
 } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { undoManager } from '../../apimachinery/balsa/history.ts';
-import { podsUsing, whyPodStays } from '../../apimachinery/claim-users.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
   nodes,
   persistentvolumeclaims,
   persistentvolumes,
-  pods,
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { RestCaller } from '../../cluster/control/rest-caller.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { groupRestoreCommand, groupSizeOf } from '../../restic/backup-groups.ts';
 import { type Backup, shortId } from '../../restic/backups.ts';
 import { grantBackup } from '../rules/backup-ownership.ts';
 import { decodeClaimMetadata } from '../rules/claim-metadata.ts';
@@ -35,6 +35,8 @@ import { type BackupServer, backupReply, isForeign, type VisibleBackup } from '.
 import { chooseBackup } from './choose-backup.ts';
 import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
+import { restoreGroup } from './restore-group.ts';
+import { checkPods } from './restore-pods.ts';
 
 export interface VolumeRestoreRequest extends ClaimName, Pick<OperationSpec, 'force' | 'isRecovery' | 'generation'> {
   /** Must come from `chooseBackup`, or from `visibleBackups` for this caller. */
@@ -50,14 +52,17 @@ export interface VolumeRestoreRequest extends ClaimName, Pick<OperationSpec, 'fo
 /** How long the reply waits for the provisioner. */
 const provisionTimeoutMs = 10_000;
 
+const isOfOwnGroup = (backup: Backup, claim: string): boolean => backup.claim === claim && groupSizeOf(backup) > 1;
+
 /** Requests the restore of a claim's own volume. Returns no operation for a dry run. */
 export async function requestRestore(
   client: ApiClient,
   caller: Identity,
   request: VolumeRestoreRequest,
-): Promise<Omit<RestoreBackupResponse, 'others'>> {
+): Promise<Omit<RestoreBackupResponse, 'others' | 'members'>> {
   const { namespace, claim, backup, dryRun, ...rest } = request;
-  const ifUnbound = `to have its first pod start on the backup, delete the claim, and repeat this command with --into ${claim}`;
+  const flag = isOfOwnGroup(backup, claim) ? '--group' : `--into ${claim}`;
+  const ifUnbound = `to have its first pod start on the backup, delete the claim, and repeat this command with ${flag}`;
   const { volume, local } = await localClaim(client, caller, 'delete', request, ifUnbound);
   const { target = local, force } = request;
   await requireAllowed(client, caller, { verb: 'delete', resource: 'pods', namespace });
@@ -66,11 +71,9 @@ export async function requestRestore(
   const order: OperationSpec = { ...rest, type: 'Restore', backup: backup.id, orderedBy: caller.name };
   operationFor(volume, order);
   await requireReadyNode(client, target.node);
-  const users = podsUsing((await client.list(pods, { namespace })).items, claim);
-  const [stays] = force ? [] : users.flatMap((pod) => whyPodStays(pod) ?? []);
-  if (stays !== undefined) throw apiError('BadRequest', stays);
+  const affected = await checkPods(client, namespace, [claim], force);
   const operation = dryRun ? undefined : replyFor(request, await requestOperation(client, local.volume, order));
-  return { backup: backupReply(backup), operation, pods: users.map(({ metadata }) => metadata.name ?? '') };
+  return { backup: backupReply(backup), operation, ...affected };
 }
 
 /**
@@ -97,6 +100,17 @@ async function nodeFor(client: ApiClient, backup: Backup, directory: string | un
   if (node === undefined || whyNodeTakesNoVolume(node) !== undefined) return undefined;
   const free = freeBytesOf(node, directory ?? localPathRootOf(node) ?? '') ?? Infinity;
   return Number(backup.usedBytes) > free ? undefined : backup.node;
+}
+
+/** The node that the other claims of a backup's group are on. They may have moved since, and a pod needs all on one node. */
+async function nodeOfGroup(client: ApiClient, others: readonly OtherBackup[]): Promise<string | undefined> {
+  for (const { backup } of others.filter(({ relation }) => relation === 'same moment')) {
+    const key = { namespace: backup!.namespace, name: backup!.claim };
+    const claim = await unlessNotFound(client.get(persistentvolumeclaims, key));
+    const node = claim?.metadata.annotations?.[selectedNode];
+    if (node !== undefined) return node;
+  }
+  return undefined;
 }
 
 /**
@@ -197,22 +211,26 @@ export async function restoreBackup(
   caller: RestCaller,
   given: RestoreBackupRequest,
 ): Promise<RestoreBackupResponse> {
+  if (given.groupOf !== '') return restoreGroup(server, caller.identity, given);
+
   const { client } = server;
   const request = { ...given, namespace: given.namespace || 'default' };
   const { namespace, claim, into, force, dryRun } = request;
   if (claim === '') throw apiError('BadRequest', 'name a claim');
   const { backup, others } = await chooseBackup(server, caller.identity, request, request.backup);
-  if (into !== '')
-    return {
-      backup: backupReply(backup),
-      operation: await restoreInto(client, caller, backup, request),
-      pods: [],
-      others,
-    };
-  if ((await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: claim }))) === undefined)
-    throw apiError(
-      'NotFound',
-      `there is no claim ${namespace}/${claim}: balsactl volume restore ${claim} --into ${claim} creates it`,
-    );
-  return { ...(await requestRestore(client, caller.identity, { namespace, claim, backup, force, dryRun })), others };
+  if (into !== '') {
+    const node = into === backup.claim ? await nodeOfGroup(client, others) : undefined;
+    const operation = await restoreInto(client, caller, { ...backup, node: node ?? backup.node }, request);
+    return RestoreBackupResponse.create({ backup: backupReply(backup), operation, others });
+  }
+
+  if ((await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: claim }))) === undefined) {
+    const named = request.backup && ` --backup ${shortId(backup)}`;
+    const advice = isOfOwnGroup(backup, claim)
+      ? `To create it, and restore the claims that were backed up with it: ${groupRestoreCommand(backup)}`
+      : `To create it: balsactl volume restore ${claim} -n ${namespace}${named} --into ${claim}`;
+    throw apiError('NotFound', `there is no claim ${namespace}/${claim}. ${advice}`);
+  }
+  const requested = await requestRestore(client, caller.identity, { namespace, claim, backup, force, dryRun });
+  return RestoreBackupResponse.create({ ...requested, others });
 }

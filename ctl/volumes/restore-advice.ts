@@ -1,0 +1,81 @@
+// What `balsactl volume restore` says before it changes anything.
+import { groupRestoreCommand, isGroupComplete, lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
+import type { RestoreBackupResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { formatBytes } from '../output/columns.ts';
+import { escapeControls } from '../output/terminal.ts';
+import { ageOf, shortIdOf } from './backups.ts';
+
+export const say = (line: string): void => void process.stderr.write(`${escapeControls(line)}\n`);
+
+export function describe(backup: VolumeBackup): string {
+  const { claim, usedBytes, consistency, origin } = backup;
+  const facts = [`${ageOf(backup)} old`, formatBytes(Number(usedBytes)), consistency, origin].filter(Boolean);
+  return escapeControls(`backup ${shortIdOf(backup)} of ${claim} (${facts.join(', ')})`);
+}
+
+export const describePods = (pods: readonly string[]): string =>
+  `${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
+
+/** The backups of the other claims in the chosen backup's group. */
+export const partnersIn = ({ others }: RestoreBackupResponse): VolumeBackup[] =>
+  others.filter(({ relation }) => relation === 'same moment').map(({ backup }) => backup!);
+
+/** A user who has asked for a copy (`into`) is never given a command that replaces files. */
+function commandFor(backup: VolumeBackup, into: string): string {
+  const { claim, namespace, groupSize } = backup;
+  if (into === '' && groupSize > 1) return groupRestoreCommand(backup);
+  return `balsactl volume restore ${claim} -n ${namespace} --backup ${shortIdOf(backup)}${into && ` --into ${into}`}`;
+}
+
+const adviceOn: Readonly<Record<string, (other: string, command: string) => string>> = {
+  'earlier claim': (other, command) =>
+    `The claim's own backups come first. An earlier claim of that name has ${other}. To take that: ${command}`,
+  consistent: (other, command) =>
+    `The latest backup comes first, but a database may be damaged in it. The last consistent one is ${other}. To take that: ${command}`,
+};
+
+const copyNameOf = (backup: VolumeBackup): string => `${backup.claim}-${shortIdOf(backup)}`;
+
+/** Names the other backups that the user may have meant. */
+export function sayAlternatives({ others }: RestoreBackupResponse, isCopy = false): void {
+  for (const { backup, relation } of others) {
+    const advice = adviceOn[relation]?.(describe(backup!), commandFor(backup!, isCopy ? copyNameOf(backup!) : ''));
+    if (advice !== undefined) say(advice);
+  }
+}
+
+export function sayHowToCopyPartners(review: RestoreBackupResponse): void {
+  for (const partner of partnersIn(review)) {
+    const command = commandFor(partner, copyNameOf(partner));
+    say(`A copy of a database also needs ${describe(partner)}, which is of the same moment: ${command}`);
+  }
+}
+
+export function warnOfUnrestoredClaims({ unrestoredClaims }: RestoreBackupResponse): void {
+  if (unrestoredClaims.length === 0) return;
+  say(
+    `warning: the pods also use ${unrestoredClaims.join(', ')}, which this backup does not cover. If the claims must match, keep the workload scaled to 0 until you have restored each.`,
+  );
+}
+
+/**
+ * For `--from-node`, says why a volume does not get its `newest` backup, or why its files will not match those of its
+ * pods' other claims. `keptVolumes` are the node's volumes that are not restored.
+ */
+export function groupWarningFor(
+  backups: readonly VolumeBackup[],
+  newest: VolumeBackup,
+  keptVolumes: readonly string[],
+): string | undefined {
+  const backup = lastOfCompleteGroup(backups, newest);
+  if (!isGroupComplete(backups, backup))
+    return 'another claim of its pods has no backup of the same moment, so a database may be damaged';
+
+  const group = backups.filter(({ operation }) => backup.groupSize > 1 && operation === backup.operation);
+  const kept = group.filter(({ volume }) => keptVolumes.includes(volume)).map(({ claim }) => claim);
+  if (kept.length > 0)
+    return `restoring it without ${kept.join(', ')} can damage a database. To restore them together: ${groupRestoreCommand(backup)}`;
+
+  if (backup === newest) return undefined;
+  return `the later ${describe(newest)} is skipped, because another claim of its pods has no backup of that moment`;
+}
