@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { readPair } from '../../../daemon/cluster/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
@@ -28,6 +29,7 @@ import {
   volumeOf,
   writeOddFiles,
 } from '../../harness/volumes.ts';
+import { restoreCommandsIn } from '../../rigs/backups/printed-commands.ts';
 
 /** Backups and restores of a volume with the real restic, as the administrator and as a namespace's user. */
 requireRoot();
@@ -223,4 +225,54 @@ await t.test("a backup on XFS is of one instant, between the pod's hooks", async
   const { id, consistency } = await volume('backup', 'hooked');
   const saved = restic('dump', '--no-lock', id, '/run/balsa-volumes/default/hooked/log');
   t.same([consistency, saved, await inVolume(node, 'hooked', 'cat log')], ['Instant', 'pre\n', 'pre\npost\n']);
+});
+
+await t.test('the claims of a pod are restored together', async (t) => {
+  const volumes = [{ name: 'wal', persistentVolumeClaim: { claimName: 'wal' } }];
+  const command = ['sh', '-c', 'trap exit TERM; echo $(cat /data/n /wal/n) >/dev/shm/found; sleep 86400 & wait'];
+  const container = { command, volumeMounts: [{ name: 'wal', mountPath: '/wal' }] };
+  const deployment = deploymentWithClaim('table', { volumes, container });
+  const write = (number: number) => inVolume(node, 'table', `echo ${number} | tee n /wal/n`);
+  const foundAtStart = async () => (await inVolume(node, 'table', 'grep . /dev/shm/found')).trim();
+  const backUp = async () => /wal: backup (\w{8})/.exec(await node.balsactlOutput('volume', 'backup', 'wal'))[1];
+  const follow = ({ stderr }) => node.balsactlOutput(...restoreCommandsIn(stderr).at(-1), '--yes');
+  await node.apply(claim('table'), claim('wal'), deployment);
+  await write(1);
+  await backUp();
+
+  await t.test('a script that names one claim replaces only that, after a warning', async (t) => {
+    await write(2);
+    const alone = await node.balsactl('volume', 'restore', 'table', '--yes');
+    t.match(alone, { code: 0, stderr: /^warning: table was backed up together with wal.*\n.* --group\n.*copying/ });
+    t.equal(await foundAtStart(), '1 2');
+  });
+
+  await t.test('a terminal is offered the group', async (t) => {
+    await write(3);
+    const line = [...node.programs.balsactl, `--kubeconfig=${node.kubeconfig}`, 'volume restore table'].join(' ');
+    const answered = await runCommand(...node.namespace.enter(['script', '-qec', line, '/dev/null']), { input: 'y\n' });
+    t.match(answered, { code: 0, stdout: /Restore these 2 claims together\?/ });
+    t.equal(await foundAtStart(), '1 1');
+  });
+
+  await t.test(
+    'an incomplete group is refused, and the last complete one also brings a deleted claim back',
+    async (t) => {
+      await write(4);
+      const id = await backUp();
+      const snapshots = join(repository, 'snapshots');
+      rmSync(
+        join(
+          snapshots,
+          readdirSync(snapshots).find((name) => name.startsWith(id)),
+        ),
+      );
+      await node.kubectl(['delete', 'deployment/table', 'pvc/wal']);
+      await node.apply(deployment);
+      const refused = await node.balsactl('volume', 'restore', 'table', '--group', '--yes');
+      t.match(refused, { code: 1, stderr: /2 claims together, but the repository has only 1/ });
+      await follow(refused);
+      t.equal(await foundAtStart(), '1 1');
+    },
+  );
 });

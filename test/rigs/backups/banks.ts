@@ -1,13 +1,8 @@
 // A PostgreSQL and a SQLite that transfer money between accounts, and the checks of their restored files.
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { runCommand } from '../../harness/commands.ts';
+import { existsSync } from 'node:fs';
 import { fetched } from '../../harness/fetched-programs.ts';
-import { eventually } from '../../harness/test-node.ts';
-import { claim, deploymentWithClaim } from '../../harness/volumes.ts';
+import type { TestNode } from '../../harness/test-node.ts';
+import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
 
 const [postgres, sqlite] = [fetched.postgresql(), fetched.sqlite()];
 const accounts = 20_000;
@@ -27,15 +22,25 @@ const transfer = `update accounts set balance = balance - 1 where id = ${next} *
 const audit = `select count(*), max(n), (select sum(balance) from accounts where id >= ${half}), (select sum(balance) from accounts)
   from transfers`;
 
-const script = `cd /data; export PATH=${postgres}/bin:${sqlite}/bin:$PATH PGHOST=127.0.0.1 PGDATA=/data/pgdata
-initdb --no-sync --no-locale --data-checksums --wal-segsize=1 --waldir=/wal/pg_wal
-pg_ctl start -o '-c unix_socket_directories= -c shared_buffers=16MB -c log_checkpoints=off'
-psql -c "$TABLES" -c 'create extension amcheck'
-sqlite3 lite.db 'pragma journal_mode=wal' "$TABLES"
+const environment = `export PATH=${postgres}/bin:${sqlite}/bin:$PATH PGHOST=127.0.0.1 PGDATA=/data/pgdata`;
+
+/** Each new pod checks the files that it finds, and reports to /dev/shm, before it transfers anything. */
+const script = `cd /data; ${environment}
+start() { pg_ctl start -s -l /dev/shm/log -o '-c unix_socket_directories= -c shared_buffers=16MB -c log_checkpoints=off'; }
+if test -e pgdata; then
+  rm -f pgdata/postmaster.pid
+  { start && pg_amcheck --heapallindexed postgres && psql -Atc "$AUDIT" || grep -E 'PANIC|FATAL' /dev/shm/log || true; } >/dev/shm/postgres 2>&1
+  sqlite3 lite.db 'pragma integrity_check(3)' "$AUDIT" 2>&1 | grep -vx ok >/dev/shm/sqlite
+else
+  initdb --no-sync --no-locale --data-checksums --wal-segsize=1 --waldir=/wal/pg_wal
+  start
+  psql -c "$TABLES" -c 'create extension amcheck'
+  sqlite3 lite.db 'pragma journal_mode=wal' "$TABLES"
+fi
 psql -c "do \\$\\$ begin loop $TRANSFER commit; perform pg_sleep(0.01); end loop; end \\$\\$" &
 while sleep 2; do psql -qc checkpoint; done &
 while usleep 10000; do echo "begin; $TRANSFER commit;"; done | sqlite3 -cmd 'pragma wal_autocheckpoint=100' lite.db &
-sleep 1; touch ready; wait`;
+sleep 1; touch /dev/shm/ready; sleep 86400`;
 
 /** A Deployment that runs both. Its claim `<name>` has their files, and `<name>-wal` has PostgreSQL's WAL. */
 export function bankObjects(name: string, storageClassName: string): object[] {
@@ -43,7 +48,7 @@ export function bankObjects(name: string, storageClassName: string): object[] {
   const hostPaths = [postgres, sqlite, '/lib', '/lib64'].filter((path) => existsSync(path));
   const container = {
     command: ['sh', '-ec', script],
-    env: Object.entries({ TABLES: tables, TRANSFER: transfer }).map(([name, value]) => ({ name, value })),
+    env: Object.entries({ TABLES: tables, TRANSFER: transfer, AUDIT: audit }).map(([name, value]) => ({ name, value })),
     volumeMounts: [
       { name: 'wal', mountPath: '/wal' },
       { name: 'users', mountPath: '/etc/passwd', subPath: 'passwd' },
@@ -64,57 +69,29 @@ export function bankObjects(name: string, storageClassName: string): object[] {
   ];
 }
 
-/** Returns the number of transfers. */
-function balanced(row: string): number {
-  const [count, last, received, total] = row.trim().split('|').map(Number);
-  if (!(count > 0) || count !== last) throw new Error(`${count} of ${last} transfers are there`);
-  if (received !== count || total !== 0)
-    throw new Error(`${count} transfers gave ${received}, and the sum is ${total}`);
+export const untilStarted = (node: TestNode, name: string): Promise<string> =>
+  inVolume(node, name, 'test -e /dev/shm/ready');
+
+/** How many transfers PostgreSQL and SQLite have now. */
+export async function countTransfers(node: TestNode, name: string) {
+  const count = `'select count(*) from transfers'`;
+  const output = await inVolume(node, name, `${environment}; psql -Atc ${count}; sqlite3 lite.db ${count}`);
+  const [postgres, sqlite] = output.split('\n').map(Number);
+  return { postgres, sqlite };
+}
+
+/** Returns the number of transfers that a database had when the pod started, or what was wrong with it. */
+export async function transfersAtStart(
+  node: TestNode,
+  name: string,
+  database: 'postgres' | 'sqlite',
+): Promise<number | string> {
+  await untilStarted(node, name);
+  const report = (await inVolume(node, name, `cat /dev/shm/${database}`)).trim();
+  if (!/^[-\d|]+$/.test(report)) return report.slice(0, 400);
+
+  const [count, last, received, total] = report.split('|').map(Number);
+  if (!(count > 0) || count !== last) return `${count} of ${last} transfers are there`;
+  if (received !== count || total !== 0) return `${count} transfers gave ${received}, and the sum is ${total}`;
   return count;
-}
-
-async function output(program: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runCommand(program, args, { timeout: 120_000 });
-  if (code !== 0) throw new Error(`${stdout}${stderr}`.slice(0, 300));
-  return stdout;
-}
-
-export async function checkSqlite(data: string): Promise<number> {
-  const query = (sql: string): Promise<string> => output(`${sqlite}/bin/sqlite3`, join(data, 'lite.db'), sql);
-  const problems = await query('pragma integrity_check(3)');
-  if (problems !== 'ok\n') throw new Error(problems);
-  return balanced(await query(audit));
-}
-
-/** Starts PostgreSQL on the restored directories, without a network. It refuses root, so root gets another ID. */
-export async function checkPostgres(data: string, wal: string): Promise<number> {
-  const [directory, sockets] = [join(data, 'pgdata'), mkdtempSync(join(tmpdir(), 'balsa-pg-'))];
-  execFileSync(
-    'sh',
-    ['-ec', 'rm postmaster.pid; ln -sfn "$1" pg_wal; chown -R 0:0 . "$1"', 'sh', join(wal, 'pg_wal')],
-    {
-      cwd: directory,
-    },
-  );
-  const settings = ['listen_addresses=', `unix_socket_directories=${sockets}`, 'fsync=off'].flatMap((each) => [
-    '-c',
-    each,
-  ]);
-  const asUser = ['--net', '--ipc', '--map-user=999', '--map-group=999'];
-  const server = spawn('unshare', [...asUser, `${postgres}/bin/postgres`, '-D', directory, ...settings]);
-  const exit = once(server, 'close');
-  let log = '';
-  server.stderr.on('data', (chunk) => (log += chunk));
-  const client = (program: string, ...args: string[]): Promise<string> =>
-    output(`${postgres}/bin/${program}`, `--host=${sockets}`, '--username=postgres', ...args);
-  try {
-    await eventually('PostgreSQL has started or ended', () => server.exitCode !== null || client('pg_isready'));
-    if (server.exitCode !== null) throw new Error(log.match(/(PANIC|FATAL): +(?!the database system).*/)?.[0] ?? log);
-    await client('pg_amcheck', '--heapallindexed', 'postgres');
-    return balanced(await client('psql', '--no-psqlrc', '-At', '-c', audit));
-  } finally {
-    server.kill('SIGQUIT');
-    await exit;
-    rmSync(sockets, { recursive: true });
-  }
 }

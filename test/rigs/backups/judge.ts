@@ -1,11 +1,12 @@
-// Backs up two busy databases on a real node, restores each backup, and lets the databases judge their files.
+// Backs up two busy databases on a real node, and restores each backup by the printed commands while the Deployment
+// stays scaled up. The databases of the next pod judge their files.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNodesOf, type Programs } from '../../harness/test-node.ts';
-import { type FileSystemType, inVolume, localPathClass, mountFileSystem, volumeOf } from '../../harness/volumes.ts';
-import { bankObjects, checkPostgres, checkSqlite } from './banks.ts';
+import { type FileSystemType, localPathClass, mountFileSystem } from '../../harness/volumes.ts';
+import { bankObjects, countTransfers, transfersAtStart, untilStarted } from './banks.ts';
+import { restoreAsPrinted } from './printed-commands.ts';
 
 type Scope = { teardown(handler: () => unknown): void };
 
@@ -28,26 +29,33 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
   writeFileSync(config, JSON.stringify({ repository, password: 'secret', schedule: '1000d', keep: 'all' }));
   await node.start(undefined, ['--disable=ingress', `--backup-config=${config}`]);
   await node.apply(localPathClass('disk', { path }), ...bankObjects('bank', 'disk'));
-  await inVolume(node, 'bank', 'test -e ready');
+  await untilStarted(node, 'bank');
   let count = 0;
 
   return async (): Promise<Verdict> => {
+    const before = await countTransfers(node, 'bank');
     const lines = await node.balsactlOutput('volume', 'backup', 'bank', 'bank-wal', '-o', 'json');
     const backups = lines
       .trim()
       .split(/\n(?=\{)/)
       .map((line) => JSON.parse(line));
-    const copies = backups.map(({ claim }) => `${claim}-${count}`);
-    count++;
-    const restore = async ({ claim, id }, index: number): Promise<string> => {
-      await node.balsactlOutput('volume', 'restore', claim, `--backup=${id}`, `--into=${copies[index]}`);
-      return (await volumeOf(node, copies[index])).path;
+    const after = await countTransfers(node, 'bank');
+
+    const user = {
+      readsFirst: count % 2 === 1,
+      balsactl: (args: readonly string[]) => node.balsactl(...args),
+      betweenCommands: () => untilStarted(node, 'bank'),
     };
-    const [data, wal] = await Promise.all(backups.map(restore));
-    const [postgres, sqlite] = await Promise.all(
-      [checkPostgres(data, wal), checkSqlite(data)].map((check) => check.catch(errorMessage)),
-    );
-    await node.kubectl(['delete', 'pvc', ...copies, '--wait=false']);
+    const named = backups[Math.floor(count++ / 2) % 2];
+    const { code, stderr } = await restoreAsPrinted(user, named.claim, named.id);
+    if (code !== 0) throw new Error(`a printed command has failed: ${stderr}`);
+
+    const check = async (database: 'postgres' | 'sqlite'): Promise<number | string> => {
+      const found = await transfersAtStart(node, 'bank', database);
+      if (typeof found === 'string' || (found >= before[database] && found <= after[database])) return found;
+      return `it has ${found} transfers, and had ${before[database]} to ${after[database]} during the backup`;
+    };
+    const [postgres, sqlite] = [await check('postgres'), await check('sqlite')];
     const consistency = [...new Set(backups.map((backup) => backup.consistency))].join('+');
     const warnings = backups.map(({ message }) => message).filter((message) => message.includes('database'));
     return { consistency, warning: warnings.join('\n') || undefined, postgres, sqlite };

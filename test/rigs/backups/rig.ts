@@ -20,6 +20,8 @@ for (const fileSystem of fileSystems)
       console.log(
         `${fileSystem} ${number} (${consistency}) ${outcome}: ${JSON.stringify({ postgres, sqlite, warning })}`,
       );
+      // The next backup would be of a damaged database.
+      if (!isSound) break;
     }
   });
 console.log(`${counts.warned} warned of\n${counts.passed} passed, ${counts.failed} failed`);

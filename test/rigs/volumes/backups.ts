@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CommandResult } from '../../harness/test-node.ts';
+import { guideCommand } from '../backups/printed-commands.ts';
 import { assertHasRows, Database } from './database.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
@@ -49,8 +50,11 @@ export class Copy {
   }
 
   restore(signal?: AbortSignal): Promise<CommandResult> {
-    const flags = [`--backup=${this.#backup.id}`, `--into=${this.database.claim}`];
-    return this.#site.balsactl(['volume', 'restore', this.#original.claim, ...flags], signal);
+    const command = guideCommand('Restore into a new claim', {
+      db: this.#original.claim,
+      'db-copy': this.database.claim,
+    });
+    return this.#site.balsactl([...command, `--backup=${this.#backup.id}`], signal);
   }
 
   async checkAndRemove(): Promise<void> {

@@ -39,6 +39,8 @@ type DatabaseSite = Pick<Site, 'client' | 'machines' | 'retry' | 'server'>;
 export class Database {
   readonly name: string;
   readonly claim: string;
+  /** `claim`, and the claim of the WAL if that has its own. */
+  readonly claims: readonly string[];
   /** The rows that it has acknowledged, and that no restore has taken back. */
   acknowledged: number[] = [];
   /** When the last of those was acknowledged, and the longest time between two. */
@@ -53,14 +55,15 @@ export class Database {
   #twoNodes: string | undefined;
   #watch: NodeJS.Timeout | undefined;
 
-  constructor(site: DatabaseSite, name: string) {
+  constructor(site: DatabaseSite, name: string, { hasWalClaim = false } = {}) {
     this.#site = site;
     this.name = name;
     this.claim = `data-${name}-0`;
+    this.claims = hasWalClaim ? [this.claim, `wal-${name}-0`] : [this.claim];
   }
 
   async deploy(storageClassName?: string): Promise<void> {
-    const objects = postgresObjects(this.name, storageClassName);
+    const objects = postgresObjects(this.name, storageClassName, this.claims.length > 1);
     await this.#site.retry(`${this.name} is created`, () => this.#site.server.apply(...objects));
   }
 
@@ -89,22 +92,22 @@ export class Database {
     );
   }
 
-  claimObject(): Promise<PersistentVolumeClaim> {
-    return this.#site.client.get(persistentvolumeclaims, { namespace: 'default', name: this.claim });
+  claimObject(name = this.claim): Promise<PersistentVolumeClaim> {
+    return this.#site.client.get(persistentvolumeclaims, { namespace: 'default', name });
   }
 
-  volume(): Promise<PersistentVolume> {
+  volume(claim = this.claim): Promise<PersistentVolume> {
     const { client } = this.#site;
-    return this.#site.retry(`${this.claim} is bound`, async () => {
-      const { spec } = await this.claimObject();
+    return this.#site.retry(`${claim} is bound`, async () => {
+      const { spec } = await this.claimObject(claim);
       return spec.volumeName !== undefined && client.get(persistentvolumes, { name: spec.volumeName });
     });
   }
 
   /** Of its volume's last operation; undefined while that is in flight. */
   async outcome(): Promise<Outcome | undefined> {
-    const volume = await this.volume();
-    return operationOf(volume) === undefined ? outcomesOf(volume)[0] : undefined;
+    const volumes = await Promise.all(this.claims.map((claim) => this.volume(claim)));
+    return volumes.some(operationOf) ? undefined : outcomesOf(volumes[0])[0];
   }
 
   /** A process with the volume, for each machine that has one. */

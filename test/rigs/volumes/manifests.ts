@@ -24,7 +24,8 @@ const initdb = {
     'sh',
     '-ec',
     `dd if=/dev/zero of=/dev/null bs=200M count=1
-    test -e $PGDATA/PG_VERSION || ${postgresProgram('initdb')} --no-sync --no-locale --data-checksums --wal-segsize=1`,
+    test -e $PGDATA/PG_VERSION || ${postgresProgram('initdb')} --no-sync --no-locale --data-checksums --wal-segsize=1 \\
+      $(test ! -d /wal || echo --waldir=/wal/pg_wal)`,
   ],
   resources: { limits: { memory: '512Mi' } },
 };
@@ -39,13 +40,17 @@ const postgres = {
   resources: { limits: { memory: '160Mi' } },
 };
 
-/** A real PostgreSQL as charts run it: a StatefulSet, not as root, and with an fsGroup. Its claim is `data-<name>-0`. */
-export function postgresObjects(name: string, storageClassName?: string): object[] {
+/**
+ * A real PostgreSQL as charts run it: a StatefulSet, not as root, and with an fsGroup. Its claim is `data-<name>-0`,
+ * and with `hasWalClaim` it also has `wal-<name>-0`.
+ */
+export function postgresObjects(name: string, storageClassName?: string, hasWalClaim = false): object[] {
+  const volumeMounts = [...container.volumeMounts, ...(hasWalClaim ? [{ name: 'wal', mountPath: '/wal' }] : [])];
   const labels = { app: name };
   const pod = {
     securityContext: { runAsUser: 999, runAsGroup: 999, fsGroup: 999 },
-    initContainers: [initdb],
-    containers: [postgres],
+    initContainers: [{ ...initdb, volumeMounts }],
+    containers: [{ ...postgres, volumeMounts }],
     volumes: [
       { name: 'users', configMap: { name: 'users' } },
       ...hostPaths.map((path, index) => ({ name: `host-${index}`, hostPath: { path } })),
@@ -56,7 +61,7 @@ export function postgresObjects(name: string, storageClassName?: string): object
   const spec = {
     selector: { matchLabels: labels },
     template: { metadata: { labels }, spec: pod },
-    volumeClaimTemplates: [claim],
+    volumeClaimTemplates: hasWalClaim ? [claim, { ...claim, metadata: { name: 'wal' } }] : [claim],
   };
   const data = { passwd: 'postgres:x:999:999::/:/bin/sh\n' };
   return [

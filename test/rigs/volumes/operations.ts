@@ -5,6 +5,7 @@ import { bytesOf, enforcesSize } from '../../../daemon/local-path/rules/size.ts'
 import { stepsOf } from '../../../daemon/local-path/rules/step-table.ts';
 import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { CommandResult } from '../../harness/test-node.ts';
+import { restoreAsPrinted } from '../backups/printed-commands.ts';
 import type { Random } from '../simulation/random.ts';
 import { assertIsOfBackup, Copy, listBackups } from './backups.ts';
 import type { Database } from './database.ts';
@@ -59,6 +60,8 @@ const backUp: Operation['prepare'] = async (site, database, source) => {
       for (const { id } of added) known.add(id);
       for (const { id } of steady) {
         database.backup = { id, machine: source, ...rows };
+        // The backup of a database with two claims is judged by its restore in place.
+        if (database.claims.length > 1) continue;
         const copy = new Copy(site, database, database.backup);
         const { code, stderr } = await copy.restore();
         assert.equal(code, 0, `the backup ${id} is listed, and does not restore: ${stderr}`);
@@ -80,7 +83,12 @@ const restoreInPlace: Operation['prepare'] = async (site, database, source) => {
     database,
     source,
     target: source,
-    run: (signal) => site.balsactl(['volume', 'restore', claim, `--backup=${backup.id}`, '--yes'], signal),
+    run(signal) {
+      const balsactl = (args: readonly string[]) => site.balsactl(args, signal);
+      const hasStarted = () => site.server.kubectl(['logs', `${database.name}-0`, '--container=postgres']);
+      const betweenCommands = () => site.retry(`${database.name} has started again`, hasStarted);
+      return restoreAsPrinted({ readsFirst: true, balsactl, betweenCommands }, claim, backup.id);
+    },
     outcome: () => database.outcome(),
     async check(hasSucceeded) {
       if (!hasSucceeded) return false;

@@ -1,7 +1,8 @@
 // A trial, such as move:Install:cut-source-offline:100:plain, hits one step of a volume operation with a fault while
 // two databases take writes. They must keep every acknowledged row and pass pg_amcheck, and a volume's processes must
 // never run on two nodes. The seed chooses the file system, and one server or three. Any 31 consecutive seeds cover all
-// pairs of step and fault.
+// pairs of step and fault. Restores use the commands that the guide and balsactl print, and half of those in place are
+// of a third database, which has two claims.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ import { allTrials, parseTrial, runTrial } from './trial.ts';
 const options = optionsOf('volumes');
 const chosen = allTrials.filter((name) => options.only.test(name));
 const listed = options.trials;
-const isKnown = (text: string): boolean => allTrials.includes(text.replace(/:\d+:(plain|sized)$/, ''));
+const isKnown = (text: string): boolean => allTrials.includes(text.replace(/:\d+:(plain|sized|split)$/, ''));
 if (chosen.length === 0 || listed?.every(isKnown) === false) refuse(`the trials are ${allTrials.join(' ')}`);
 const stacks = { host: { ...process.env }, shipped: { ...process.env, ...(await shippedStack()) } };
 enterNamespaces(import.meta.url, '--net', ...ownProcesses);
@@ -42,6 +43,7 @@ function trialsOf(seed: number, random: Random): string[] {
     const percent = random.pick([0, 100, random.between(1, 99), random.between(1, 99)]);
     // A backup of a sized volume freezes its file system, and no process.
     const databases = name.endsWith('-frozen') ? ['plain'] : ['plain', 'sized'];
+    if (name.startsWith('restore:')) databases.push('split', 'split');
     const database = name.startsWith('grow:') ? 'sized' : random.pick(databases);
     return allTrials.includes(name) ? `${name}:${percent}:${database}` : name;
   });

@@ -45,7 +45,10 @@ export class Site {
   readonly machines: readonly Machine[];
   readonly server: TestNode;
   /** One on a directory of the default class, and one whose size is enforced. */
-  readonly databases = { plain: new Database(this, 'plain'), sized: new Database(this, 'sized') };
+  readonly databases: Record<string, Database> = {
+    plain: new Database(this, 'plain'),
+    sized: new Database(this, 'sized'),
+  };
   readonly log: SiteOptions['log'];
   client: HttpsClient;
   readonly #servers: readonly TestNode[];
@@ -90,9 +93,23 @@ export class Site {
     const enforced = localPathClass(enforcedClass, { enforceSize: 'true' }, { allowVolumeExpansion: true });
     await this.server.apply(enforced, await this.gate.listen(this.#address));
     await Promise.all([this.databases.plain.start(), this.databases.sized.start(enforcedClass)]);
+    for (const database of Object.values(this.databases)) await this.#prepareBackups(database);
+  }
+
+  /** `split` has its WAL on a second claim. It starts with its first trial. */
+  async database(name: string): Promise<Database> {
+    if (name === 'split' && this.databases.split === undefined) {
+      this.databases.split = new Database(this, name, { hasWalClaim: true });
+      await this.databases.split.start();
+      await this.#prepareBackups(this.databases.split);
+    }
+    return this.databases[name];
+  }
+
+  async #prepareBackups(database: Database): Promise<void> {
     const main = { location: this.repository, password: 'secret', env: {} };
-    for (const database of Object.values(this.databases)) {
-      const folder = folderOf(main, (await database.volume()).metadata.name);
+    for (const claim of database.claims) {
+      const folder = folderOf(main, (await database.volume(claim)).metadata.name);
       createRepository(join(this.repository, folder), main.password, await nodePasswordOf(main, folder, {}));
     }
     for (const machine of this.machines) machine.sync();

@@ -130,7 +130,7 @@ async function prepare(site: Site, database: Database, operation: string, random
 
 /** Throws at the first violation, and if the fault cannot be made to hit. */
 export async function runTrial(site: Site, trial: Trial, random: Random): Promise<void> {
-  const database = site.databases[trial.database];
+  const database = await site.database(trial.database);
   if (operations[trial.operation].type === 'Restore' && database.backup === undefined)
     await runUndisturbed(site, database, await prepare(site, database, 'backup', random));
   // While the only server is offline, no operation goes on without the source.
