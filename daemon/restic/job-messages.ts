@@ -20,6 +20,18 @@ export interface BackupInput extends RepositoryInput {
   readonly acceptsLive?: boolean;
 }
 
+/** Regular files, and the sum of their lengths. */
+export interface FileCount {
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** A directory with files of the application that are not in its volume, and what has mounted something else there. */
+export interface MissedPath {
+  readonly path: string;
+  readonly cause: 'image' | 'pod' | 'node';
+}
+
 export interface BackupResult {
   /** Short. */
   readonly id: string;
@@ -27,6 +39,10 @@ export interface BackupResult {
   readonly notes: readonly string[];
   /** compat(0.3.0): Absent from release 0.3.0, which backs each volume of a group up at a moment of its own. */
   readonly knowsGroups?: boolean;
+  /** Absent if the node has not counted. */
+  readonly count?: FileCount | undefined;
+  /** Absent if the node has not looked, as when no pod runs. */
+  readonly missed?: readonly MissedPath[] | undefined;
 }
 
 export interface RestoreInput extends RepositoryInput {

@@ -1,9 +1,11 @@
 // An old volume's directory on this machine. Programs read it only through a read-only mount, so not even access times change.
+
 import { readFile, realpath, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { shell } from '../../../daemon/local-path/node/copy/copy-program.ts';
-import { holeBytesIn, isSparse, tracksChanges } from '../../../daemon/local-path/node/copy/source-facts.ts';
+import { holeBytesIn, isSparse } from '../../../daemon/local-path/node/copy/source-facts.ts';
+import { timestampsAt } from '../../../daemon/local-path/node/copy/timestamps.ts';
 import {
   mountsDirectory,
   runBriefly,
@@ -76,7 +78,7 @@ export const usedBytesOf = async ({ wrap }: FoundDirectory): Promise<number> =>
   Number.parseInt(await inView(wrap, 'du -sxk "$1" 2>/dev/null || [ $? = 1 ]'), 10) * 1024;
 
 export async function survey(found: FoundDirectory, measures: boolean, signal: AbortSignal): Promise<CopySource> {
-  const facts = { tracksChanges: await tracksChanges(found.directory, { stat, statfs }) };
+  const facts = { tracksChanges: (await timestampsAt(found.directory, { stat, statfs })) === 'exact' };
   if (!measures) return facts;
   const size = { usedBytes: await usedBytesOf(found) };
   return { ...facts, size, isSparse: isSparse(size, await holeBytesIn(viewPath, signal, found.wrap)) };

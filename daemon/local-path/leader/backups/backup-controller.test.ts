@@ -30,6 +30,7 @@ import { stateKey } from './backup-state.ts';
 import { VolumeRepositoriesFailed } from './each-repository.ts';
 import { backupsInUse } from './prune.ts';
 import { missedRun } from './run-watch.ts';
+import { withContents } from './volume-record.ts';
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000];
 
@@ -515,6 +516,19 @@ t.test('status names a live copy and a claim that cannot be backed up, until the
   await annotate('nfs', { annotations: { 'balsa.io/backup': 'false' } });
   await lab.pass();
   t.same(backupStatuses(lab.controller.report()), []);
+});
+
+t.test('an emptied volume stays in status after further backups and a change of leader', async (t) => {
+  const lab = new Lab(t, { db: 'n1' });
+  await lab.start();
+  const lastFull = { id: '1a2b3c4d', operation: 'full' };
+  await changeVolume(lab.client, 'db', (volume) => withContents(volume, { lastFull }));
+  await lab.finishAll();
+  t.same(lab.events, ['db VolumeEmptied']);
+  await lab.pass(hour);
+  t.same(await lab.finishAll(), ['db']);
+  await lab.changeLeader();
+  t.match(backupStatuses(lab.controller.report()), [{ name: 'ns/db/contents', message: /--backup 1a2b3c4d/ }]);
 });
 
 const messageOf = (lab, row) => backupStatuses(lab.controller.report()).find(({ name }) => name === row)?.message;

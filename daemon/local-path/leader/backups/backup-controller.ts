@@ -132,6 +132,7 @@ export class BackupController {
     if (opener.isFirstAttempt) return pollMs;
     const { isRunning, ready, nextRetryMs } = await this.#volumes.plan(state, opener.hasFailed);
     this.#volumes.reportOverdue(state);
+    this.#volumes.reportContents(state);
     const waits = [
       nextRetryMs,
       opener.pauseMs || pollMs,

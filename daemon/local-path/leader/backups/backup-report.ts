@@ -1,10 +1,12 @@
 // The report on scheduled backups, for `balsactl status`, the console and the metrics.
+
 import { Gauge } from 'prom-client';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { formatTime } from '../../../apimachinery/time.ts';
 import type { ComponentStatus } from '../../../lib/components/component.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
+import { contentWarnings } from './backup-contents.ts';
 import { type BackupState, type TaskName, taskNames } from './backup-state.ts';
 import { repositoryIsClosed, type Verdict } from './volume-backups.ts';
 
@@ -82,6 +84,17 @@ function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentSt
   ];
 }
 
+/** Rows for backups that lack the application's data. That may be intended, so they do not make the cluster unhealthy. */
+function contentRows({ verdicts }: BackupReport): ComponentStatus[] {
+  const rows = verdicts.flatMap(({ claim, record }) => {
+    const messages = contentWarnings(record.contents ?? {}, claim).map(({ message }) => message);
+    return messages.length === 0 ? [] : [row(`${keyOf(claim)}/contents`, 'running', messages.join('; '))];
+  });
+  const leftOut = rows.length - maxClaimsShown;
+  const rest = leftOut > 0 ? [row('contents', 'running', `the backups of ${leftOut} more claims lack data`)] : [];
+  return [...rows.sort((a, b) => a.name.localeCompare(b.name)).slice(0, maxClaimsShown), ...rest];
+}
+
 function restoreTestRows({ state: { restore } }: BackupReport): ComponentStatus[] {
   const { lastRun, succeededAt, error } = restore ?? {};
   const { restored, skipped } = lastRun ?? {};
@@ -116,6 +129,7 @@ export function backupStatuses(report: BackupReport): ComponentStatus[] {
     ...Object.entries(errors).flatMap(([name, error]) => (error ? [row(name, 'unhealthy', error)] : [])),
     ...(savesSnapshots ? [] : [row('snapshot', 'running', onExternalEtcd)]),
     ...claimRows(report),
+    ...contentRows(report),
     ...warningRows(report),
     ...protectionRows(report),
     ...restoreTestRows(report),

@@ -1,5 +1,8 @@
 // The operation steps that back up a volume, and that restore a backup's files into a volume. restic runs on the volume's node.
+
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { formatTime } from '../../../apimachinery/time.ts';
+import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
 import { isReadOnlyMessage } from '../../../config/backup-config.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
@@ -12,11 +15,14 @@ import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '.
 import { claimMetadataNote, encodeClaimMetadata } from '../../rules/claim-metadata.ts';
 import type { SecretInput } from '../../rules/job.ts';
 import { fillsNewVolume } from '../../rules/operation.ts';
+import { changeVolume } from '../../rules/operation-writes.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext, StepResult } from '../operations/step-context.ts';
 import type { DataSteps } from '../operations/steps.ts';
 import { stopPodsForBackup } from '../operations/stop-pods.ts';
 import { type AgentBackupOptions, prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
+import { afterBackup, beforeRestore, contentWarnings } from './backup-contents.ts';
+import { contentsOf, withContents } from './volume-record.ts';
 
 export interface BackupStepOptions extends AgentBackupOptions {
   readonly store: StoreIdentity;
@@ -35,6 +41,26 @@ async function prepareServerBackup({ repository }: BackupStepOptions, context: S
   if (operation.stopsPods) await listBackups(repository, facts, { signal, takesLock: true });
   return (input: Omit<BackupInput, 'repository'>) =>
     context.runJob(operation.source.node, 'back-up', { ...input, repository, ...forServer }) as Promise<BackupResult>;
+}
+
+/** Records what the new backup holds, and returns the warnings about that. */
+async function recordContents(
+  { client, volume, operation }: StepContext,
+  result: BackupResult,
+  claim: PersistentVolumeClaim,
+): Promise<string[]> {
+  const backup = { operation: operation.id, finishedAt: formatTime(), isInGroup: operation.group !== undefined };
+  const contents = afterBackup(contentsOf(volume) ?? {}, result, backup, claim);
+  await changeVolume(client, operation.source.volume, (stored) => withContents(stored, contents));
+  return contentWarnings(contents, claim).map(({ message }) => message);
+}
+
+async function recordRestore({ client, volume, operation }: StepContext, backup: Backup): Promise<void> {
+  const before = contentsOf(volume);
+  if (before === undefined) return;
+
+  const contents = beforeRestore(before, operation.id, backup);
+  await changeVolume(client, operation.target.volume, (stored) => withContents(stored, contents));
 }
 
 async function backUp(options: BackupStepOptions, context: StepContext): Promise<StepResult> {
@@ -67,8 +93,10 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   const result = await runBackup({ facts, now: Date.now(), acceptsLive: asked === 'Live' });
   const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
   const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
+  const lacks = claim === undefined ? [] : await recordContents(context, result, claim);
   const parts = [
     `backup ${result.id} (${result.consistency})`,
+    ...lacks,
     warning,
     isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
     claim && asked === undefined && badConsistencyNote,
@@ -109,7 +137,9 @@ async function restoreOnServer({ repository, dataDir }: BackupStepOptions, conte
 
 async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
   const restore = (await options.isServer(context.operation.target.node)) ? restoreOnServer : restoreOnAgent;
-  return (await restore(options, context, await backupFor(options, context)))?.join('; ') || undefined;
+  const backup = await backupFor(options, context);
+  await recordRestore(context, backup);
+  return (await restore(options, context, backup))?.join('; ') || undefined;
 }
 
 /**

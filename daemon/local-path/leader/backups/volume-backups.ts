@@ -1,4 +1,5 @@
 // Requests each volume's backup in a backup run, and tracks the results.
+
 import { isApiError } from '../../../apimachinery/api-error.ts';
 import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
@@ -20,6 +21,7 @@ import { describeOperation, fillsNewVolume, operationOf, outcomesOf, runsVolumeJ
 import { changeVolume, requestOperation } from '../../rules/operation-writes.ts';
 import { claimsExcludedBy } from '../../rules/velero-excludes.ts';
 import { firstGeneration, isMissing, localPathOf, makeRequestOf } from '../../rules/volume.ts';
+import { contentWarnings } from './backup-contents.ts';
 import { type BackupState, overdueAt } from './backup-state.ts';
 import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volume-record.ts';
 
@@ -77,6 +79,8 @@ interface Memory {
   /** The failure of the last write to the volume. */
   refusal?: { readonly error: string; readonly retryAt: number } | undefined;
   isOverdue?: boolean;
+  /** The operation ID of the last backup whose contents have got their events. */
+  reportedBackup?: string | undefined;
 }
 
 export interface Plan {
@@ -197,6 +201,18 @@ export class VolumeBackups {
       if (overdue !== undefined && !memory.isOverdue)
         this.#options.events.event(claim, 'Warning', 'BackupOverdue', overdue);
       memory.isOverdue = overdue !== undefined;
+    }
+  }
+
+  /** Events expire, so each further backup repeats those whose cause lasts. */
+  reportContents(state: BackupState): void {
+    for (const { volume, claim, record } of this.#covered(state)) {
+      const memory = this.#memoryOf(volume);
+      if (memory.reportedBackup === record.success?.id) continue;
+
+      memory.reportedBackup = record.success?.id;
+      for (const { reason, message } of contentWarnings(record.contents ?? {}, claim))
+        this.#options.events.event(claim, 'Warning', reason, message);
     }
   }
 

@@ -4,6 +4,7 @@
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { type Outcome, outcomesOf } from '../../rules/operation.ts';
 import { newOperationId } from '../../rules/operation-writes.ts';
+import type { BackupContents } from './backup-contents.ts';
 
 const recordAnnotation = 'balsa.io/backups';
 
@@ -22,6 +23,7 @@ export interface VolumeRecord {
   readonly error?: string | undefined;
   /** Failed attempts in a row. */
   readonly failures?: number | undefined;
+  readonly contents?: BackupContents | undefined;
 }
 
 /** The ID of a scheduled backup names its backup run. */
@@ -58,15 +60,36 @@ export function recordOf(volume: PersistentVolume, repository: string): VolumeRe
   const stored = storedRecord(volume);
   const outcomes = outcomesOf(volume).filter(({ type }) => type === 'Backup');
   const counted = outcomes.findIndex(({ id }) => id === stored.outcome);
-  const record = { ...(stored.repository === repository ? stored : { outcome: stored.outcome }), repository };
+  // A backup that ends before the first record is written leaves contents without a repository.
+  const isCurrent = (stored.repository ?? repository) === repository;
+  const record = {
+    ...(isCurrent ? { ...stored, contents: contentsOf(volume) } : { outcome: stored.outcome }),
+    repository,
+  };
   return outcomes.slice(0, counted === -1 ? undefined : counted).reduceRight(withOutcome, record);
 }
 
 /** Returns the volume with `record` in its annotation, or undefined if the annotation would not change. */
 export function withRecord(volume: PersistentVolume, record: VolumeRecord): PersistentVolume | undefined {
-  const { repository, outcome, round, success, warning, error, failures } = record;
-  const text = JSON.stringify({ repository, outcome, round, success, warning, error, failures });
+  const { repository, outcome, round, success, warning, error, failures, contents } = record;
+  const text = JSON.stringify({ repository, outcome, round, success, warning, error, failures, contents });
   const { annotations } = volume.metadata;
   if (text === (annotations?.[recordAnnotation] ?? JSON.stringify({ repository }))) return undefined;
   return { ...volume, metadata: { ...volume.metadata, annotations: { ...annotations, [recordAnnotation]: text } } };
+}
+
+/** What the volume's backups hold, in the light of a restore that has ended since the record was written. */
+export function contentsOf(volume: PersistentVolume): BackupContents | undefined {
+  const { contents } = storedRecord(volume);
+  const { restore, missed } = contents ?? {};
+  if (missed !== undefined && !Array.isArray(missed)) return undefined;
+
+  const isRestored = outcomesOf(volume).some(({ id, error }) => id === restore?.operation && error === undefined);
+  return isRestored ? { latest: restore?.baseline, missed } : contents;
+}
+
+export function withContents(volume: PersistentVolume, contents: BackupContents): PersistentVolume {
+  const text = JSON.stringify({ ...storedRecord(volume), contents });
+  const annotations = { ...volume.metadata.annotations, [recordAnnotation]: text };
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
 }

@@ -12,6 +12,7 @@ import type { JobContext } from '../jobs/job.ts';
 import { type GroupSeat, joinGroup } from '../reading/group-copy.ts';
 import { lock } from '../reading/locks.ts';
 import { type Comparison, withReadOnlyMount } from '../reading/read-volume.ts';
+import { countFiles, findMissedPaths } from './contents.ts';
 
 const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
   Status: [],
@@ -99,6 +100,9 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
   const warnings: string[] = [];
   const size = enforcesSize(volume) && sizeToRestore(given.size, usedBytes ?? 0);
   if (size) warnings.push(`its files share blocks, so a restore needs ${size}: grow the claim first, or use --into`);
+  // The backup is good without these checks.
+  const noteFailure = (what: string) => (error: unknown) =>
+    void warnings.push(`cannot ${what}: ${errorMessage(error)}`);
   const { value, consistency, notes } = await withReadOnlyMount(
     context,
     { steady: true, acceptsLive, seat },
@@ -116,15 +120,18 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
       const reading = { ...options, signal: mount.signal, wrap, isLowPriority: true, onWarning };
       const id = await inTurn(mount.signal, () => backUpDirectory(repository, request, reading));
       mount.recordAs(id);
-      return { id, expected };
+      return { id, expected, count: await countFiles(mount).catch(noteFailure('count its files')) };
     },
   );
-  const { id, expected } = value;
+  const { id, expected, count } = value;
+  const missed = await findMissedPaths(context).catch(noteFailure('look for files outside the volume'));
   return {
     id: consistency === expected ? id : await retag(repository, id, { ...facts, consistency }, expected, options),
     consistency,
     notes: [...notes, ...warnings],
     knowsGroups: true,
+    count,
+    missed,
   };
 }
 
