@@ -7,7 +7,7 @@ import { type Cause, type CauseId, isFault, isSymptom, keyOfName, nameOf } from 
 import { quotes } from '../settings/log-errors.ts';
 import { identityOf, type Suppose, type Supposed } from '../what-if.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
-import { accountsBoundBy, isReadBy, mattersToPods, suspectsFor } from './suspects.ts';
+import { accountsBoundBy, failingSince, isReadBy, mattersToPods, suspectsFor } from './suspects.ts';
 import { differingParts, isSecretField } from './wording.ts';
 
 const maxSuppositions = 40;
@@ -21,7 +21,7 @@ const recentMs = 24 * 3_600_000;
  * `proven`: the checks find the cause with the change, and not without it.
  * `named`: the cause quotes what was changed.
  * `since`: the workload worked before the change, and has not worked with it.
- * `time`: the change came before, and that is all.
+ * `time`: the failing object uses what was changed, and the change came first.
  */
 export type Link = 'proven' | 'named' | 'since' | 'time';
 
@@ -39,12 +39,11 @@ export interface Evidence {
   /** The changes whose undo was simulated, each with the causes that then disappeared. */
   readonly proven: Map<Change, ReadonlySet<string>>;
   /** The pod that has a cause, if any, and the workload at the top of its owners. */
-  subjectOf(cause: Cause): { pod?: Pod; workload: KubernetesObject } | undefined;
+  subjectOf(cause: Cause): { object: KubernetesObject; pod?: Pod; workload: KubernetesObject } | undefined;
 }
 
-const newestFirst = (changes: readonly Change[]): Change[] => changes.toSorted((a, b) => b.revision - a.revision);
 export const allChanges = (timelines: Evidence['timelines']): Change[] =>
-  newestFirst([...timelines.values()].flatMap(({ changes }) => changes));
+  [...timelines.values()].flatMap(({ changes }) => changes).sort((a, b) => b.revision - a.revision);
 
 const wordsIn = (value: unknown): string[] =>
   (JSON.stringify(value ?? '') ?? '').slice(0, 4_000).match(/[\w./-]{2,}/g) ?? [];
@@ -76,10 +75,7 @@ export function names(cause: Cause, change: Change): boolean {
   const { type, fields, place } = change;
   if (type !== 'Deleted') return fields.some((field) => isNamedBy(cause, change, field));
   const hasKind = cause.summary.toLowerCase().includes(place.resource.kind.toLowerCase());
-  return (
-    hasKind &&
-    (quotes(cause.summary, place.name) || accountsBoundBy(change).some((name) => quotes(cause.summary, name)))
-  );
+  return hasKind && [place.name, ...accountsBoundBy(change)].some((name) => quotes(cause.summary, name));
 }
 
 /** A new object of these kinds can break a workload that already runs. */
@@ -105,15 +101,34 @@ async function proofs({ timelines, suppose, proven }: Evidence, since: number): 
   }
 }
 
+/** A container with these causes has not run, so its settings and rights play no part: only these fields do. */
+const decidingFields: Partial<Record<CauseId, RegExp>> = {
+  ImagePull: /image|docker|serviceAccount|containers(\[[^\]]*\])?$/i,
+  Unschedulable: /^spec\.(?!.*\.(env|image|args|command|annotations|\w+Probe))/,
+};
+
+/** The changes that came before a failure began and can have its effect, newest first. */
+function possibleChanges(cause: Cause, { timelines, subjectOf, now }: Evidence): Change[] {
+  const { object, pod, workload } = subjectOf(cause) ?? {};
+  const own = timelines.get(keyOfName(workload ? nameOf(workload) : cause.path.at(-1)!));
+  const began = failingSince(object ?? own?.states.at(-1)?.object, own, now);
+  // A later change of the template, such as a correction, has not reached the pod. Its creation time is in whole seconds.
+  const copied = pod && workload?.kind !== 'Pod' ? Date.parse(pod.metadata.creationTimestamp ?? '') + 1_000 : began;
+  const deciding = decidingFields[cause.id];
+  const earlier = allChanges(timelines).filter((one) => one.time < (own?.changes.includes(one) ? copied : began));
+  return deciding ? earlier.filter(({ fields }) => fields.some(({ path }) => deciding.test(path))) : earlier;
+}
+
 function ofWorkload(cause: Cause, evidence: Evidence): Blame | undefined {
   const { pod, workload } = evidence.subjectOf(cause) ?? {};
   const own = workload && evidence.timelines.get(keyOfName(nameOf(workload)));
   if (own === undefined) return undefined;
   const read = pod ? allChanges(evidence.timelines).filter((change) => isReadBy(change, pod)) : [];
   const { inEffect, untried } = suspectsFor(own, read, pod, evidence.now);
-  const suspects = newestFirst(untried);
+  const possible = possibleChanges(cause, evidence);
+  const suspects = possible.filter((change) => untried.includes(change));
   // A pod may be ready and still not work, so a change that the cause quotes counts however long ago it was.
-  const pool = suspects.length > 0 ? suspects : newestFirst(inEffect);
+  const pool = suspects.length > 0 ? suspects : possible.filter((change) => inEffect.includes(change));
   // If the workload has worked since a change, match only the summary: a log could mention the changed value by chance.
   const named = pool.filter((change) => names(suspects.length > 0 ? cause : { ...cause, evidence: [] }, change));
   if (named.length > 0) return { link: 'named', changes: named.slice(0, suspects.length > 0 ? maxCandidates : 1) };
@@ -126,11 +141,11 @@ function ofWorkload(cause: Cause, evidence: Evidence): Blame | undefined {
 export async function blame(causes: readonly Cause[], evidence: Evidence, since: number): Promise<Map<Cause, Blame>> {
   await proofs(evidence, since + 30_000);
   const proven = [...evidence.proven].sort(([a], [b]) => b.revision - a.revision);
-  const all = allChanges(evidence.timelines);
   const blamed = new Map<Cause, Blame>();
   for (const cause of causes) {
     const [change] = proven.find(([, gone]) => gone.has(identityOf(cause))) ?? [];
-    const deleted = all.filter((one) => one.type === 'Deleted' && names(cause, one));
+    const candidates = isSymptom(cause) ? possibleChanges(cause, evidence) : allChanges(evidence.timelines);
+    const deleted = candidates.filter((one) => one.type === 'Deleted' && names(cause, one));
     const found: Blame | undefined = change
       ? { link: 'proven', changes: [change] }
       : deleted.length > 0
@@ -143,23 +158,13 @@ export async function blame(causes: readonly Cause[], evidence: Evidence, since:
   return blamed;
 }
 
-/** Causes that a controller reports of an object, which the checks cannot repeat on an earlier state. */
-const reported: readonly CauseId[] = [
-  'Condition',
-  'WarningEvent',
-  'RouteRejected',
-  'LoadBalancerPending',
-  'Certificate',
-  'NameNotResolved',
-];
-
-/** Returns the recent changes that may be related to a cause, when no evidence points to one. */
-export function coincidences(cause: Cause, { timelines, now }: Evidence): Blame | undefined {
-  const isOwn = ({ place }: Change): boolean => keyOfName(nameAt(place)) === keyOfName(cause.path.at(-1)!);
-  const changes = allChanges(timelines)
-    .filter(({ type, time }) => type !== 'Created' && now - time < recentMs)
-    .filter((change) =>
-      isSymptom(cause) ? isOwn(change) || mattersToPods(change) : reported.includes(cause.id) && isOwn(change),
-    );
+/** Returns the recent changes of the failing object and of what it uses, when no evidence points to one. */
+export function coincidences(cause: Cause, evidence: Evidence): Blame | undefined {
+  if (!isSymptom(cause) && cause.id !== 'Condition') return undefined;
+  const { pod, workload } = evidence.subjectOf(cause) ?? {};
+  const own = (workload ? [nameOf(workload)] : cause.path).map(keyOfName);
+  const changes = possibleChanges(cause, evidence)
+    .filter((change) => mattersToPods(change) && evidence.now - change.time < recentMs)
+    .filter((change) => own.includes(keyOfName(nameAt(change.place))) || (pod && isReadBy(change, pod)));
   return changes.length > 0 ? { link: 'time', changes: changes.slice(0, maxCandidates) } : undefined;
 }

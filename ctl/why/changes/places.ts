@@ -69,5 +69,5 @@ export function subjectOf(cause: Cause, visited: readonly KubernetesObject[], fa
   const object = visited.find(
     (one) => one.kind === kind && one.metadata?.namespace === namespace && one.metadata?.name === name,
   );
-  return object && { pod: kind === 'Pod' ? (object as Pod) : undefined, workload: topOwner(object, facts) };
+  return object && { object, pod: kind === 'Pod' ? (object as Pod) : undefined, workload: topOwner(object, facts) };
 }

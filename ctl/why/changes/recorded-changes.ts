@@ -55,16 +55,8 @@ function changesOf(place: Place, previous: ObjectState | undefined, recorded: re
   let before = previous?.object && { ...previous, object: previous.object };
   for (const entry of recorded) {
     const { revision, manager, user, isTimeExact, object } = entry;
-    const common = {
-      place,
-      revision,
-      manager,
-      user,
-      isTimeExact,
-      time: Date.parse(entry.time ?? ''),
-      before,
-      fields: [],
-    };
+    const time = Date.parse(entry.time ?? '');
+    const common = { place, revision, manager, user, isTimeExact, time, before, fields: [] };
     const wasDeleted = changes.at(-1)?.type === 'Deleted';
     if (isLeaving(entry)) {
       if (!wasDeleted && before) changes.push({ ...common, type: 'Deleted' });

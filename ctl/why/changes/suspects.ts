@@ -12,6 +12,7 @@ import type { Change, Timeline } from './recorded-changes.ts';
 
 /** A container without a probe is ready for moments between its crashes, so a shorter time proves nothing. */
 const provenMs = 60_000;
+const failingConditions = ['Ready=False', 'PodScheduled=False', 'Progressing=False', 'Failed=True'];
 
 function isWorking(workload: KubernetesObject | undefined): boolean {
   if (workload?.kind === 'CronJob') {
@@ -36,27 +37,41 @@ function workingPeriods({ states }: Timeline, now: number): { from: number; to: 
   return periods;
 }
 
+/** The time by which an object was failing already, or Infinity if that is unknown. `own`: its workload's timeline. */
+export function failingSince(object: KubernetesObject | undefined, own: Timeline | undefined, now: number): number {
+  const { metadata, status } = (object ?? {}) as Partial<Pod>;
+  const failed = status?.conditions?.find((one) => failingConditions.includes(`${one.type}=${one.status}`));
+  // A condition's time is in whole seconds.
+  const reported = Date.parse(failed?.lastTransitionTime ?? '') + 1_000 || Infinity;
+  if (!own || !status?.containerStatuses?.some(({ restartCount }) => restartCount > 0)) return reported;
+
+  // Each restart in a crash loop renews the condition, so look for the end of the last lasting run, or of the first run.
+  const runs = workingPeriods(own, now).filter(({ to }) => to > Date.parse(metadata?.creationTimestamp ?? '') + 1_000);
+  return Math.min(reported, (runs.findLast(({ from, to }) => to - from > 10_000) ?? runs[0])?.to ?? Infinity);
+}
+
 export const mattersToPods = ({ type, fields }: Change): boolean =>
   type === 'Deleted' || fields.some(({ path }) => !/^metadata\.|^spec\.(revisionHistoryLimit|replicas)$/.test(path));
 
-/** The ServiceAccounts that a RoleBinding had before a change. */
-export const accountsBoundBy = ({ place, before }: Change): string[] =>
-  (place.resource.kind === 'RoleBinding' &&
-    (before?.object as RoleBinding | undefined)?.subjects?.map(({ name }) => name)) ||
-  [];
+/** The ServiceAccounts of its own namespace that a RoleBinding had before a change. */
+export function accountsBoundBy({ place, before }: Change): string[] {
+  const subjects = place.resource.kind === 'RoleBinding' ? (before?.object as RoleBinding | undefined)?.subjects : [];
+  const local = (subjects ?? []).filter(({ namespace }) => !namespace || namespace === place.namespace);
+  return local.filter(({ kind }) => kind === 'ServiceAccount').map(({ name }) => name);
+}
 
 export function isReadBy(change: Change, pod: Pod): boolean {
   const { resource, namespace, name } = change.place;
   if (namespace !== pod.metadata.namespace || resource.kind === 'Pod') return false;
-  return (
-    referencesOf(pod).includes(`${resource.resource} ${namespace}/${name}`) ||
-    accountsBoundBy(change).includes(pod.spec.serviceAccountName ?? '')
-  );
+  if (referencesOf(pod).includes(`${resource.resource} ${namespace}/${name}`)) return true;
+  const sources = pod.spec.volumes?.flatMap(({ projected }) => projected?.sources ?? []) ?? [];
+  const hasToken = sources.some(({ serviceAccountToken }) => serviceAccountToken);
+  return hasToken && accountsBoundBy(change).includes(pod.spec.serviceAccountName ?? '');
 }
 
 /**
  * `own`: the timeline of the pod's workload. `read`: the changes of the ConfigMaps, Secrets and claims that the pod refers to.
- * Returns the changes that the pod runs with and that came after the workload had worked; and of these, those that it has not worked with.
+ * Returns the changes that came after the workload had worked; and of these, those that it has not worked with.
  */
 export function suspectsFor(
   own: Timeline,
@@ -73,9 +88,7 @@ export function suspectsFor(
     const next = own.changes.find((one) => one.time > time && mattersToPods(one));
     return !isCronJob && periods.some(({ from, to }) => from > time && to === next?.time && to - from > 3_000);
   };
-  // A later change of the template, such as a correction, has not reached the pod. Its creation time is in whole seconds.
-  const ofTemplate = own.changes.filter(({ time }) => pod === undefined || time < created + 1_000);
-  const inEffect = [...ofTemplate, ...read].filter(
+  const inEffect = [...own.changes, ...read].filter(
     (change) => change.type !== 'Created' && mattersToPods(change) && periods.some(({ from }) => from < change.time),
   );
   // A program reads most settings when it starts, which may be long after the change.

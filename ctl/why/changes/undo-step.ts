@@ -27,28 +27,19 @@ export function concernsData({ id }: Cause, { place, fields, type, before }: Cha
   );
 }
 
-function advice(change: Change, later: number): string {
-  const { type, place, before, manager } = change;
-  const { isRecreated } = change;
+function advice({ type, place, before, manager, isRecreated }: Change, later: number): string {
+  if (type === 'Deleted') return 'restore it';
+
+  const { kind } = place.resource;
+  const steps = ['undo that change'];
+  if (later > 0) steps.push(`and with it ${count(later, 'later change')}`);
+  if (kind === 'ConfigMap' || kind === 'Secret') steps.push('and restart the pods that have read the new value');
+  if (kind === 'StatefulSet')
+    steps.push('then delete a pod that is not ready, because its StatefulSet does not replace it');
   const release = before?.object.metadata?.annotations?.[releaseNameAnnotation];
-  return [
-    type === 'Deleted'
-      ? 'restore it'
-      : `undo that change${later > 0 ? `, and with it ${count(later, 'later change')}` : ''}`,
-    /^(ConfigMap|Secret)$/.test(place.resource.kind) &&
-      type === 'Modified' &&
-      'and restart the pods that have read the new value',
-    place.resource.kind === 'StatefulSet' &&
-      type === 'Modified' &&
-      'then delete a pod that is not ready, because its StatefulSet does not replace it',
-    release &&
-      manager === 'helm' &&
-      type === 'Modified' &&
-      !isRecreated &&
-      `for this object alone, unlike helm rollback ${release} -n ${place.namespace}`,
-  ]
-    .filter(Boolean)
-    .join(', ');
+  if (release && manager === 'helm' && !isRecreated)
+    steps.push(`for this object alone, unlike helm rollback ${release} -n ${place.namespace}`);
+  return steps.join(', ');
 }
 
 /** Plans the undo, which includes a dry run. Returns why it cannot be offered, if so. `later`: the object's changes since. */

@@ -79,12 +79,7 @@ export function changeLines(change: Change, fields: readonly FieldChange[], now:
   ];
 }
 
-export const undoLine = (change: Change, ...flags: string[]): string =>
-  commandFor(
-    objectOf(change),
-    'balsactl undo',
-    shortName(objectOf(change)),
-    '--to',
-    String(change.before?.revision),
-    ...flags,
-  );
+export function undoLine(change: Change, ...flags: string[]): string {
+  const object = objectOf(change);
+  return commandFor(object, 'balsactl undo', shortName(object), '--to', String(change.before?.revision), ...flags);
+}

@@ -45,11 +45,21 @@ export const changed: Record<string, Setup> = {
     says: /args: \(not set\) -> \["--fast"\][\s\S]*balsactl undo deployment\/api/,
   },
   'coincidence-without-a-command': {
+    ask: 'deployment/web',
+    objects: [settings({ MODE: 'safe' })],
+    async next({ apply }) {
+      await apply(settings({ MODE: 'fast' }));
+      await apply(app('web', fromSettings, crashing));
+    },
+    causes: ['CrashLoop'],
+    says: /MODE: safe -> fast[\s\S]*may be a coincidence\n.*\n {4}balsactl logs/,
+  },
+  'no-blame-for-the-service-in-front': {
     ask: 'service/web',
     objects: [demoPod('web', crashing), service('web')],
     next: ({ apply }) => apply(service('web', { sessionAffinity: 'ClientIP' })),
     causes: ['CrashLoop'],
-    says: /sessionAffinity: None -> ClientIP[\s\S]*may be a coincidence\n.*\n {4}balsactl logs/,
+    says: /^(?![\s\S]*None -> ClientIP)[\s\S]*\n {4}balsactl logs/,
   },
 };
 
