@@ -22,6 +22,7 @@ interface GrpcFailure {
   readonly details: string;
 }
 
+/** Every command prints these hints, so they name only flags that every command has. */
 const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
   [status.NOT_FOUND]: { exit: exitCodes.notFound, hint: 'list the objects with: balsactl get <resource> -A' },
   [status.PERMISSION_DENIED]: {
@@ -38,10 +39,6 @@ const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
     hint: 'the server is busy or has lost its quorum: balsactl status',
   },
   [status.INVALID_ARGUMENT]: { exit: exitCodes.refused },
-  [status.ABORTED]: {
-    exit: exitCodes.refused,
-    hint: 'another field manager owns this: repeat with --force to take it over',
-  },
 };
 
 /** In the metadata of an error whose details have the cause and the way out already. */
@@ -70,9 +67,11 @@ export function explainFailure(error: unknown): number {
   }
   const row = rows[failure.code] ?? { exit: exitCodes.refused };
   process.stderr.write(`balsactl: ${failure.details}\n`);
-  const hasOwnRemedy =
-    isExplained(error) ||
-    ([status.NOT_FOUND, status.ABORTED].includes(failure.code) && commandText.test(failure.details));
+  const hasOwnRemedy = isExplained(error) || (failure.code === status.NOT_FOUND && commandText.test(failure.details));
   if (row.hint !== undefined && !hasOwnRemedy) process.stderr.write(`hint: ${row.hint}\n`);
+  if (failure.code === status.ABORTED && failure.details.includes('the object has been modified'))
+    process.stderr.write(
+      'hint: someone else changed it meanwhile: repeat the command to start from its present state\n',
+    );
   return row.exit;
 }

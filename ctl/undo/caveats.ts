@@ -47,7 +47,7 @@ const onUpdate: Readonly<Record<string, (old: ApiObject, wanted: ApiObject, pres
       : keeps(old, wanted, 'spec', 'claimRef', 'name'),
   PersistentVolumeClaim: (old, wanted) => {
     const kept = keeps(old, wanted, 'spec', 'volumeName');
-    const wayOut = `stop its pods, delete the claim with its present data, and undo it with --to ${old.metadata.resourceVersion}`;
+    const wayOut = `stop its pods, delete the claim with its present data, and run balsactl undo pvc/${old.metadata.name} -n ${old.metadata.namespace} --to ${old.metadata.resourceVersion}`;
     return kept && `${kept}. If that volume was retained and you want it back: ${wayOut}`;
   },
   Pod: (old, wanted) => keeps(old, wanted, 'spec', 'nodeName'),

@@ -179,7 +179,7 @@ t.test('every flag that a guide names on its own exists', async (t) => {
   t.strictSame(unknown, []);
 });
 
-const flagsOfDockerAndKubectl = ['--platform', '--docker-server', '--from-file'];
+const flagsOfDockerAndKubectl = ['--platform', '--docker-server', '--from-file', '--stop-timeout'];
 const hintProblems = hintChecker(
   [balsactl, balsad],
   [...installScript.options.flatMap(({ long }) => long ?? []), ...flagsOfDockerAndKubectl],
@@ -201,7 +201,7 @@ t.test('wrong hints are found', async (t) => {
 t.test('every message in the source names only commands and flags that exist', async (t) => {
   const files = ['daemon', 'ctl', 'console', 'sdk', 'bin', 'deploy']
     .flatMap((folder) => projectFiles(folder))
-    .filter((file) => /\.(tsx?|js|sh)$/.test(file) && !/\.test\.|\/testing\//.test(file));
+    .filter((file) => /\.(tsx?|js|sh)$|^(deploy|bin)\/[^.]+$/.test(file) && !/\.test\.|\/testing\//.test(file));
   t.ok(files.includes('daemon/config/help/habits.ts'));
   t.strictSame(
     files.flatMap((file) => hintProblems(read(file)).map((problem) => `${file}:${problem}`)),

@@ -73,7 +73,7 @@ async function whyNoSpace(copies: readonly Copy[], nodes: readonly Node[]): Prom
     for (const copy of here) neededBytes += await usedBytesOf(copy);
     if (neededBytes > freeBytes * (1 + freeSpaceTolerance))
       problems.push(
-        `not enough free space: the volumes need ${formatBytes(neededBytes)}, but ${directory} on node ${node.metadata.name} has ${formatBytes(freeBytes)}: free some space, or choose another disk with --volume-dir`,
+        `not enough free space: the volumes need ${formatBytes(neededBytes)}, but ${directory} on node ${node.metadata.name} has ${formatBytes(freeBytes)}: free some space, or choose another disk with balsactl migrate import --volume-dir`,
       );
   }
   return problems;
