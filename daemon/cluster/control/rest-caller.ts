@@ -67,7 +67,8 @@ export function createRestCallers(endpoint: RestEndpoint): { as(identity: Identi
   }
 
   const headersOf = (identity: Identity): Record<string, string | string[]> => ({
-    'user-agent': 'balsa-control',
+    // A deletion has no field manager, so the history names its user agent.
+    'user-agent': 'balsactl',
     'impersonate-user': identity.name,
     'impersonate-group': [...identity.groups],
   });
