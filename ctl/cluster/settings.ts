@@ -81,8 +81,13 @@ async function waitUntilApplied(
 }
 
 /** Stores the changes, and resolves to warnings once the servers run with them. */
-export async function changeSettings(program: Command, changes: SettingChange[]): Promise<string[]> {
+export async function changeSettings(
+  program: Command,
+  changes: SettingChange[],
+  onStored?: () => void,
+): Promise<string[]> {
   await withSettings(program, (client) => call((done) => client.change({ changes }, done)));
+  onStored?.();
   const flags = changes.flatMap(({ name }) => findOption(name) ?? []).map(flagOf);
   const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
   return waitUntilApplied(program, [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])], flags);

@@ -8,10 +8,17 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
 import { type JsonReader, lookupKind } from '../../daemon/cluster/control/resource-lookup.ts';
-import { type ApplyResponse, ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
+import {
+  type ApplyRequest,
+  type ApplyResponse,
+  ApplyResponse_Outcome,
+  type ControlClient,
+} from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { isNotFound } from '../client/errors.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
+import { checkLosses, warnOfLosses } from '../losses/report.ts';
+import { manifestLosses } from '../losses/update.ts';
 import { inNamespace, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { discoveryOf, impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
@@ -30,6 +37,7 @@ const outcomes: Record<ApplyResponse_Outcome, string> = {
   [ApplyResponse_Outcome.REFUSED]: 'refused',
 };
 
+const conflictPrefix = /^Apply failed with (?=\d+ conflict)/;
 const conflictHint = 'another client manages these fields: take them over with --force, or use kubectl apply';
 
 function filesOf(path: string): string[] {
@@ -94,6 +102,15 @@ async function placesOf(
   return places;
 }
 
+/** Names the fields that `--force` overwrites, and their managers: they are the conflicts of a dry run without it. */
+async function forcedFields(client: ControlClient, request: ApplyRequest): Promise<string[]> {
+  const losses: string[] = [];
+  const replies = client.apply({ ...request, dryRun: true, force: false }) as unknown as AsyncIterable<ApplyResponse>;
+  for await (const { object, error } of replies)
+    if (conflictPrefix.test(error)) losses.push(`${object}: --force overrides ${error.replace(conflictPrefix, '')}`);
+  return losses;
+}
+
 /** `balsactl apply -f <file|directory|->`: server-side apply; exit code 1 when a document was refused. */
 export function addApply(program: Command): void {
   program
@@ -114,6 +131,8 @@ export function addApply(program: Command): void {
           dryRun: flags.dryRun ?? false,
           force: flags.force ?? false,
         };
+        for (const object of objects) warnOfLosses(await manifestLosses(client, object, request.namespace));
+        if (request.force) warnOfLosses(await checkLosses(() => forcedFields(client, request)));
         // The server answers once for each object, in order.
         for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
           const { object, error, warning } = reply;
@@ -124,7 +143,7 @@ export function addApply(program: Command): void {
           if (isRefused && flags.output !== 'json') process.stderr.write(`${object} refused: ${error}\n`);
           else tell(flags, text, { object, outcome, error });
           if (warning) process.stderr.write(`Warning: ${object} ${warning}\n`);
-          if (/^Apply failed with \d+ conflict/.test(error)) process.stderr.write(`hint: ${conflictHint}\n`);
+          if (conflictPrefix.test(error)) process.stderr.write(`hint: ${conflictHint}\n`);
         }
       });
     });

@@ -4,6 +4,8 @@ import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import type { SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
 import { readAssignments } from '../cluster/assignments.ts';
 import { changeSettings, listOptions } from '../cluster/settings.ts';
+import { settingLosses } from '../losses/options.ts';
+import { checkLosses, warnOfLosses } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 
@@ -28,7 +30,9 @@ async function get(program: Command, name: string, flags: OutputFlags): Promise<
 }
 
 async function change(program: Command, changes: SettingChange[], flags: OutputFlags): Promise<void> {
-  const warnings = await changeSettings(program, changes);
+  const losses = await checkLosses(async () => settingLosses((await listOptions(program)).options, changes));
+  // A refused change loses nothing. A stored one does, even if the servers then fail to apply it.
+  const warnings = await changeSettings(program, changes, () => warnOfLosses(losses));
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const changed = [...new Set(changes.map(({ name }) => name))];
   tell(flags, `${changed.join(', ')}: changed for the cluster`, { changed, warnings });

@@ -2,6 +2,8 @@ import type { Command } from 'commander';
 import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { deletionLosses } from '../losses/deletion.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { forEachTarget, parseTargets } from '../objects/targets.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { discoveryOf, impliedPlaceOf, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
@@ -39,6 +41,7 @@ export function addDelete(program: Command): void {
             labelSelector: flags.selector ?? '',
             ...(flags.gracePeriod === undefined ? {} : { gracePeriodSeconds: BigInt(flags.gracePeriod) }),
           };
+          warnOfLosses(await deletionLosses(client, request));
           const { objects } = await call<DeleteResponse>((done) => client.delete(request, done));
           for (const object of objects) tell(flags, `${object} deleted${place}`, { object, outcome: 'deleted' });
           deleted += objects.length;

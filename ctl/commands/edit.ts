@@ -10,6 +10,8 @@ import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
+import { warnOfLosses } from '../losses/report.ts';
+import { updateLosses } from '../losses/update.ts';
 import { mergePatchBetween } from '../objects/merge-patch.ts';
 import { get, parseReference, patch, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell, toJson } from '../output/output.ts';
@@ -61,6 +63,7 @@ export function addEdit(program: Command): void {
               process.stdout.write(toJson({ object: typedName(before), outcome: 'unchanged' }, 0));
             return;
           }
+          warnOfLosses(await updateLosses(client, before, after ?? {}));
           // Refused if somebody else has changed it meanwhile.
           const resourceVersion = metadata.resourceVersion;
           const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };

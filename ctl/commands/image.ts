@@ -12,6 +12,7 @@ import { rawJson } from '../client/raw.ts';
 import { chooseUploadRoute, paced, type StartUpload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { checkLosses, warnOfLosses } from '../losses/report.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 import { showProgress } from '../output/progress.ts';
@@ -99,6 +100,26 @@ async function importFile(
   return answers;
 }
 
+const shortId = (id: string): string => id.replace(/^sha256:/, '').slice(0, 12);
+
+/** Returns each node's settled answer. A failed list matters only if the import then succeeds on that node. */
+async function imagesBeforeImport(
+  client: ImagesClient,
+  nodes: readonly string[],
+): Promise<Map<string, Promise<ImagesResponse>>> {
+  const lists = new Map(nodes.map((node) => [node, call<ImagesResponse>((done) => client.list({ node }, done))]));
+  await Promise.allSettled(lists.values());
+  return lists;
+}
+
+function replacedImage({ images }: ImagesResponse, { name, id, node }: ImageOnNode): string[] {
+  const old = images.find((image) => image.name === name && image.id !== id);
+  if (old === undefined) return [];
+  return [
+    `this replaces the image ${shortId(old.id)} as ${name} on ${node}. No undo brings it back: give each build a new tag`,
+  ];
+}
+
 function checkFiles(files: readonly string[], { name }: ImageFlags): void {
   if (name !== undefined && files.length > 1) throw new UsageError('--name needs a single archive');
   for (const file of files) {
@@ -136,9 +157,13 @@ export function addImage(program: Command): void {
       checkFiles(files, flags);
       return withNodes(program, flags, async (client, nodes) => {
         const startUpload = await chooseUploadRoute(program.opts<ConnectionFlags>(), client);
-        for (const file of files)
-          for (const one of await importFile(startUpload, nodes, file, flags.name ?? ''))
+        for (const file of files) {
+          const before = await imagesBeforeImport(client, nodes);
+          for (const one of await importFile(startUpload, nodes, file, flags.name ?? '')) {
             tell(flags, `${one.name} imported on ${one.node}`, one);
+            warnOfLosses(await checkLosses(async () => replacedImage(await before.get(one.node)!, one)));
+          }
+        }
       });
     });
 
@@ -149,7 +174,7 @@ export function addImage(program: Command): void {
       const rows = images.map(({ name, node, id, size, imported }) => [
         name || '<none>',
         node,
-        id.replace(/^sha256:/, '').slice(0, 12),
+        shortId(id),
         formatBytes(Number(size)),
         imported ? 'yes' : 'no',
       ]);

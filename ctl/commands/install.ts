@@ -44,6 +44,8 @@ import {
   variablesOf,
   writeOptions,
 } from '../installation/service-options.ts';
+import { serviceOptionLosses } from '../losses/options.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 
 const unit = 'balsad.service';
@@ -165,6 +167,7 @@ export function addInstall(program: Command): void {
       requireRoot();
       const options = join(flags.root, serviceOptionsFile);
       const { variables, copies } = planOptions(k3sWords, flags, options);
+      warnOfLosses(serviceOptionLosses(readOptions(options), variables));
       placeProgram(flags.root);
       copies.write(flags.root);
       const notes = copies.writeCarried(flags.root, (line) => process.stderr.write(`${line}\n`));

@@ -3,6 +3,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { get, parseReference, patch } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
@@ -27,6 +28,17 @@ const verbs = [
   { verb: 'annotate', field: 'annotations', done: 'annotated' },
 ] as const;
 
+/** An annotation's value is left out, because it can be long, or hold a whole Secret. */
+function replacedValues(
+  field: 'labels' | 'annotations',
+  present: Readonly<Record<string, string>>,
+  changes: Readonly<Record<string, string | null>>,
+): string[] {
+  return Object.entries(present)
+    .filter(([key, value]) => typeof changes[key] === 'string' && changes[key] !== value)
+    .map(([key, value]) => `this replaces the ${field === 'labels' ? `label ${key}=${value}` : `annotation ${key}`}`);
+}
+
 /** `balsactl label | annotate <resource>/<name> key=value ... key-`. */
 export function addLabel(program: Command): void {
   for (const { verb, field, done } of verbs)
@@ -50,6 +62,7 @@ export function addLabel(program: Command): void {
               throw new Error(`'${key}' already has a value (${present[key]}), and --overwrite is false`);
           const type = PatchRequest_Type.MERGE;
           const reply = await patch(client, reference, { type, patch: { metadata: { [field]: changes } } });
+          warnOfLosses(replacedValues(field, present, changes));
           const place = metadata?.namespace ? impliedPlace(flags) : '';
           const absent = Object.keys(changes).filter((key) => changes[key] === null && !Object.hasOwn(present, key));
           // kubectl says this only of labels.

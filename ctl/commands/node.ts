@@ -4,6 +4,8 @@ import { withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { drainLosses } from '../losses/pods.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { defaultDrainSeconds, drainNode, setUnschedulable } from '../nodes/maintenance.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { withVolumes } from '../volumes/follow.ts';
@@ -52,6 +54,7 @@ const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: 
 async function drain(program: Command, node: string, flags: DrainFlags): Promise<void> {
   if (!flags.moveVolumes && (flags.to !== undefined || flags.force))
     throw new UsageError('--to and --force need --move-volumes');
+  warnOfLosses(await withServer(program, (control) => drainLosses(control, node)));
   const client = connect(program.opts<ConnectionFlags>(), NodesClient);
   try {
     const moved = flags.moveVolumes && {
@@ -83,7 +86,9 @@ export function addNode(program: Command): void {
     .action((node: string, flags: OutputFlags) => cordon(program, node, false, flags));
   nodes
     .command('drain <node>')
-    .description('cordon a node and evict its pods, for maintenance; uncordon it afterwards')
+    .description(
+      'cordon a node and evict its pods, for maintenance; uncordon it afterwards. Pods without a controller and files in emptyDir volumes are lost',
+    )
     .addOption(timeoutOption())
     .addOption(secondsOption('--seconds'))
     .option('--move-volumes', 'first move its local-path volumes to other nodes, to retire it')

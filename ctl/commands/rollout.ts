@@ -6,6 +6,8 @@ import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { rolloutLosses } from '../losses/pods.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { get, type ObjectReference, parseReference, patch, watch } from '../objects/objects.ts';
 import { rolloutProgress } from '../objects/rollout.ts';
 import { deploymentOf, historyOf, NoDeploymentError, restartWorkload, rollBack } from '../objects/workload-actions.ts';
@@ -67,6 +69,7 @@ async function undo(client: Client, reference: ObjectReference, flags: RolloutFl
   if (flags.toRevision !== undefined && !/^\d+$/.test(flags.toRevision))
     throw new UsageError(`--to-revision ${flags.toRevision}: expected a whole number`);
   const wanted = flags.toRevision === undefined ? undefined : Number(flags.toRevision);
+  warnOfLosses(await rolloutLosses(client, reference));
   const result = await rollBack(client, reference, wanted);
   const { object, outcome, revision } = result;
   const skipped = `skipped rollback (current template already matches revision ${revision})`;
@@ -74,6 +77,7 @@ async function undo(client: Client, reference: ObjectReference, flags: RolloutFl
 }
 
 async function restart(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+  warnOfLosses(await rolloutLosses(client, reference));
   const object = await restartWorkload(client, reference);
   tell(flags, `${object} restarted${impliedPlace(flags)}`, { object, outcome: 'restarted' });
 }
@@ -85,6 +89,7 @@ const setPaused =
     const deployment = await deploymentOf(client, reference);
     if ((deployment.spec.paused ?? false) === paused)
       throw new Error(`deployments.apps "${reference.name}" is ${paused ? 'already' : 'not'} paused`);
+    if (!paused) warnOfLosses(await rolloutLosses(client, reference));
     const { object } = await patch(client, reference, {
       type: PatchRequest_Type.MERGE,
       patch: { spec: { paused: paused || null } },

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { warnOfLosses } from '../losses/report.ts';
+import { scaleLosses } from '../losses/update.ts';
 import { parseReference } from '../objects/objects.ts';
 import { scaleWorkload } from '../objects/workload-actions.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
@@ -22,6 +24,7 @@ export function addScale(program: Command): void {
       if (!/^\d+$/.test(flags.replicas)) throw new UsageError(`--replicas ${flags.replicas}: expected a whole number`);
       const reference = parseReference(resource, name, flags.namespace);
       const client = connect(program.opts<ConnectionFlags>());
+      warnOfLosses(await scaleLosses(client, reference, Number(flags.replicas)));
       const object = await scaleWorkload(client, reference, Number(flags.replicas));
       client.close();
       tell(flags, `${object} scaled${impliedPlace(flags)}`, { object, replicas: Number(flags.replicas) });

@@ -6,6 +6,7 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { serverTime } from '../client/server-clock.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { linesOf } from '../objects/pod-logs.ts';
 import { type Colour, coloured, paint } from '../output/colours.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
@@ -76,6 +77,7 @@ export function addServer(program: Command): void {
       return withServer(program, async (client) => {
         const request = { revision: BigInt(flags.revision) };
         const { revision } = await call<CompactResponse>((done) => client.compact(request, done));
+        warnOfLosses([`history and undo no longer have any object's states from before revision ${revision}`]);
         tell(flags, `compacted revision ${revision}`, { revision });
       });
     });

@@ -24,6 +24,8 @@ import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '.
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
+import { checkLosses, warnOfLosses } from '../losses/report.ts';
+import { scheduleLosses } from '../losses/snapshots.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 import { showProgress } from '../output/progress.ts';
@@ -180,6 +182,20 @@ const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
     ? 'no schedule'
     : `${schedule.cron ? `at "${schedule.cron}"` : `every ${formatAge(Number(schedule.everySeconds))}`}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
 
+async function replacedSchedule(client: ControlClient, wanted: SnapshotSchedule): Promise<string[]> {
+  const present = await call<ListSnapshotsResponse>((done) => client.listSnapshots({}, done));
+  const before = scheduleText(present.schedule);
+  const isReplaced = Boolean(present.schedule?.everySeconds) && before !== scheduleText(wanted);
+  return [...(isReplaced ? [`this replaces the schedule: ${before}`] : []), ...scheduleLosses(present, wanted)];
+}
+
+async function setSchedule(client: ControlClient, wanted: SnapshotSchedule, flags: OutputFlags): Promise<void> {
+  const losses = await checkLosses(() => replacedSchedule(client, wanted));
+  const set = await call<SnapshotSchedule>((done) => client.scheduleSnapshots(wanted, done));
+  warnOfLosses(losses);
+  tell(flags, `snapshots: ${scheduleText(set)}`, set);
+}
+
 /** A bucket that the command line names is asked directly, so that no cluster is needed. */
 async function list(program: Command, flags: BucketFlags): Promise<ListSnapshotsResponse> {
   const bucket = flags.s3 === true ? namedBucket(flags) : undefined;
@@ -263,10 +279,7 @@ export function addSnapshot(program: Command): void {
       if (!/^[1-9]\d*$/.test(flags.keep)) throw new Error(`--keep ${flags.keep}: expected a whole number, at least 1`);
       const everySeconds = BigInt(flags.every === undefined ? 0 : flagSeconds('--every', flags.every));
       const wanted = { everySeconds, keep: Number(flags.keep), directory: flags.directory };
-      return withServer(program, async (client) => {
-        const set = await call<SnapshotSchedule>((done) => client.scheduleSnapshots(wanted, done));
-        tell(flags, `snapshots: ${scheduleText(set)}`, set);
-      });
+      return withServer(program, (client) => setSchedule(client, wanted, flags));
     });
   addBucketOptions(
     addRepositoryOptions(snapshot.command('list')),

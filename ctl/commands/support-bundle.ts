@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { formatBytes } from '../output/columns.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { showLine } from '../output/progress.ts';
@@ -38,6 +39,7 @@ async function writeBundle(program: Command, named: string | undefined, flags: B
   );
   const { files, missing } = contentsOf(collected, now);
   const archive = await packFiles(new Map([...files].map(([path, text]) => [`${name}/${path}`, text])), now);
+  if (flags.force && existsSync(file)) warnOfLosses([`this replaces the file ${file}`]);
   saveArchive(file, archive, flags.force ?? false);
 
   const gaps = missing

@@ -8,6 +8,7 @@ import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
 import { fieldChanges } from '../history/index.ts';
+import { updateLosses } from '../losses/update.ts';
 import { typedName, write } from '../objects/objects.ts';
 import { diffText, isOfStatus } from './changes.ts';
 import { codeOf } from './failure.ts';
@@ -103,7 +104,8 @@ export async function reviewEdit(client: ControlClient, path: string, edit: Edit
     made.length > 0
       ? diffText(made, isSecret(current) && !reveal)
       : ["  Only kubectl's last-applied annotation changes."];
-  return { diffs: [{ title: typedName(current), lines }], warnings: [...warnings, ...notes], precondition };
+  const losses = await updateLosses(client, current, stored);
+  return { diffs: [{ title: typedName(current), lines }], warnings: [...warnings, ...losses, ...notes], precondition };
 }
 
 export const saveEdit = async (

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { refuseMountsBelow } from '../../daemon/kubelet/mount-table.ts';
-import { hasVolumes } from './real/node.ts';
+import { warnOfLosses } from '../losses/report.ts';
+import { volumeNames } from './real/node.ts';
 import { realCluster } from './real/real-cluster.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 import { ClusterState, clusterNames, type Shape } from './state.ts';
@@ -65,7 +66,7 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
         );
     } else {
       // Some hosts sweep old files out of /var/tmp, and the shape is written only once.
-      if (shape?.real || hasVolumes(state))
+      if (shape?.real || volumeNames(state).length > 0)
         throw new Error(
           `the cluster ${name} has stopped, and its volumes are in ${state.directory}: remove it with ${down}`,
         );
@@ -83,6 +84,7 @@ export function down(name: string): Promise<boolean> {
   const state = new ClusterState(name);
   return state.locked(async () => {
     const existed = state.exists || (mayBeReal(state) && realCluster.isRunning(state));
+    warnOfLosses(volumeNames(state).map((volume) => `this deletes all data in the volume ${volume}`));
     await remove(state);
     return existed;
   });

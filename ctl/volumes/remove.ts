@@ -11,6 +11,7 @@ import {
   type ControlClient,
   PatchRequest_Type,
 } from '../../proto/generated/balsa/control/v1/control.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
@@ -70,9 +71,13 @@ export async function remove(
   const volume = volumes.find(({ metadata }) => metadata.name === name);
   if (['Orphaned', 'Split', 'Incoming'].includes(row.status) && volume !== undefined)
     throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
-  if (volume !== undefined && isSecondCopy(row)) await discardCopy(client, volume, row, seconds);
-  else {
+  if (volume !== undefined && isSecondCopy(row)) {
+    warnOfLosses([`this deletes the copy in ${row.path} on ${row.node}, with any files that the volume lacks`]);
+    await discardCopy(client, volume, row, seconds);
+  } else {
     await requestRemoval(client, row, volumes);
+    const owner = row.claim ? `, which belonged to the claim ${row.claim}` : '';
+    warnOfLosses([`this deletes all data in ${row.path} on ${row.node}${owner}`]);
     await waitForRemoval(client, row, seconds);
   }
   tell(flags, `volume ${name} removed from ${row.node}`, { volume: name, node: row.node, path: row.path });

@@ -65,7 +65,16 @@ const daemonLayers: Layers = {
 const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
 /** The folders that any client of a cluster may use. */
 const clientSide = inDaemon('local-path/rules', 'client', 'restic', 'config', 'transport', 'apimachinery', 'lib');
-const belowFeatures = ['objects', 'cluster', 'client', 'installation', 'output', 'command-line', ...clientSide];
+const belowFeatures = [
+  'losses',
+  'objects',
+  'cluster',
+  'client',
+  'installation',
+  'output',
+  'command-line',
+  ...clientSide,
+];
 
 const ctlLayers: Layers = {
   'main.ts': 'anything',
@@ -105,6 +114,7 @@ const ctlLayers: Layers = {
   undo: [...belowFeatures, 'history', 'volumes', 'daemon/cluster'],
   history: [...belowFeatures, 'daemon/cluster'],
 
+  losses: ['objects', 'client', 'command-line', ...clientSide],
   objects: ['client', 'output', 'command-line', ...clientSide],
   cluster: ['client', 'output', 'command-line', 'daemon/cluster', ...clientSide],
   client: ['installation', 'command-line', ...clientSide],

@@ -23,11 +23,13 @@ export const nodeAddress = ({ prefix }: Network, number: number): string => `${p
 export const adminKubeconfigOf = (state: ClusterState): string =>
   join(state.directory, nodeName(1), dataDir, 'admin.kubeconfig');
 
-export const hasVolumes = (state: ClusterState): boolean =>
-  state.exists &&
-  readdirSync(state.directory)
+export function volumeNames(state: ClusterState): string[] {
+  if (!state.exists) return [];
+  return readdirSync(state.directory)
     .map((name) => join(state.directory, name, dataDir, 'local-path'))
-    .some((parent) => existsSync(parent) && readdirSync(parent).some((name) => name.startsWith('pvc-')));
+    .flatMap((parent) => (existsSync(parent) ? readdirSync(parent) : []))
+    .filter((name) => name.startsWith('pvc-'));
+}
 
 /** The top folders below /var/lib and /run that hold programs which the node needs. */
 function keptFolders(): string[] {

@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -6,10 +7,9 @@ import { pollUntil } from '../../lib/retry.ts';
 
 const retryMs = 1000;
 
-/** Pods that would only come back to the node, or that the node runs on its own account. */
-function staysWithNode({ metadata }: Pod): boolean {
-  const isMirror = metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
-  return isMirror || (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet');
+export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[]> {
+  const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${node}` });
+  return items.filter((pod) => !staysWithNode(pod));
 }
 
 /**
@@ -18,11 +18,7 @@ function staysWithNode({ metadata }: Pod): boolean {
  */
 export async function drain(client: ApiClient, node: string, seconds: number): Promise<readonly string[]> {
   await client.patch(nodes, { name: node }, { spec: { unschedulable: true } }, { type: 'merge' });
-  const podsToEvict = async (): Promise<Pod[]> => {
-    const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${node}` });
-    return items.filter((pod) => !staysWithNode(pod));
-  };
-  const left = await pollUntil(podsToEvict, {
+  const left = await pollUntil(() => podsToEvict(client, node), {
     intervalMs: retryMs,
     timeoutMs: seconds * 1000,
     isDone: (found) => found.length === 0,

@@ -17,7 +17,7 @@ function listEntryKey(entry: unknown, index: number): string {
 }
 
 /** Returns the fields of an object by name, or the entries of a list by `listEntryKey`. */
-function childrenOf(parent: unknown): Map<string, { value: unknown; pathSuffix: string }> {
+export function childrenOf(parent: unknown): Map<string, { value: unknown; pathSuffix: string }> {
   if (Array.isArray(parent))
     return new Map(parent.map((value, index) => [listEntryKey(value, index), { value, pathSuffix: `[${index}]` }]));
   const fields = isObject(parent) ? Object.entries(parent) : [];

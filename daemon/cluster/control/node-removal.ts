@@ -1,5 +1,6 @@
 import type { NodeVolume, RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { evictionLosses } from '../../apimachinery/balsa/pod-losses.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
@@ -12,7 +13,7 @@ import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
-import { drain } from './drain.ts';
+import { drain, podsToEvict } from './drain.ts';
 import { endMembership } from './members.ts';
 
 export interface NodeRemoval {
@@ -95,9 +96,12 @@ export async function* removeNode(
   if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes);
   if (volumes.length > 0)
     yield { text: `these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}` };
+  const losses = evictionLosses(await retryOnSlowStore(() => podsToEvict(client, name)));
+  for (const text of losses) yield { text };
   if (node !== undefined && isNodeReady(node)) {
     const left = await retryOnSlowStore(() => drain(client, name, drainSeconds));
-    yield { text: left.length === 0 ? 'its pods have gone elsewhere' : `pods left behind: ${left.join(', ')}` };
+    const drained = losses.length === 0 ? 'its pods have gone elsewhere' : 'its pods are evicted';
+    yield { text: left.length === 0 ? drained : `pods left behind: ${left.join(', ')}` };
   }
   if (member !== undefined) {
     await retryOnSlowStore(() => handLeadOn(removal, member));

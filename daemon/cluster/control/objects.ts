@@ -20,6 +20,7 @@ import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.t
 import { InputError } from '../../apimachinery/text-file.ts';
 import { heapBytes } from '../../lib/heap-size.ts';
 import { kubectlLeftoverWarning } from './kubectl-leftovers.ts';
+import { removedFieldsWarning } from './removed-fields.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 import { boundedText } from './rest-response.ts';
@@ -123,7 +124,8 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
       : isUnchanged
         ? ApplyResponse_Outcome.UNCHANGED
         : ApplyResponse_Outcome.CONFIGURED;
-  return { object: objectName(resource, name), outcome, error: '', warning: kubectlLeftoverWarning(object, after) };
+  const warnings = [removedFieldsWarning(before?.value, after), kubectlLeftoverWarning(object, after)];
+  return { object: objectName(resource, name), outcome, error: '', warning: warnings.filter(Boolean).join(', and ') };
 }
 
 /** Applies each document in order; one that is refused does not stop the rest. */

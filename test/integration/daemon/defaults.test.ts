@@ -154,6 +154,11 @@ await t.test('images', async (t) => {
       ['localhost/own:latest', agent.name],
     ],
   );
+  write(file, await tarOf(await dockerArchive(image('localhost/own:latest', 'next'))));
+  t.match(await server.balsactl('image', 'import', `--node=${agent.name}`, file), {
+    code: 0,
+    stderr: /replaces the image \w{12} as localhost\/own:latest/,
+  });
   const asNode = [
     ...builtPrograms.balsactl,
     `--kubeconfig=${agent.dataDir}/node.kubeconfig`,

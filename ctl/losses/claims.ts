@@ -1,0 +1,58 @@
+// Finds the claims that go with other objects, and says what becomes of their data.
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { get, list, typedName } from '../objects/objects.ts';
+import { ifReadable } from './report.ts';
+
+/** Owner references can form a cycle. */
+const maxOwnerDepth = 5;
+
+/** Lists the claims of a namespace, or else of all namespaces. */
+export const claimsIn = (client: ControlClient, namespace = ''): Promise<readonly PersistentVolumeClaim[]> =>
+  list(client, { resource: 'persistentvolumeclaims', namespace, allNamespaces: namespace === '' });
+
+async function claimLoss(client: ControlClient, { metadata, spec }: PersistentVolumeClaim): Promise<string> {
+  const claim = `the claim ${metadata.namespace}/${metadata.name}`;
+  const name = spec.volumeName;
+  if (!name) return `${claim}, which has no volume`;
+
+  const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
+  if (volume === undefined) return `${claim} and its data, unless the volume ${name} is retained`;
+  if (volume.spec.persistentVolumeReclaimPolicy === 'Retain') return `${claim}; its data stays in the volume ${name}`;
+  return `${claim} and all data in its volume ${name}`;
+}
+
+export async function claimLosses(client: ControlClient, claims: readonly PersistentVolumeClaim[]): Promise<string[]> {
+  const losses: string[] = [];
+  for (const claim of claims) losses.push(`this deletes ${await claimLoss(client, claim)}`);
+  return losses;
+}
+
+/** Returns the claims that `isDeleted` selects, and those that the garbage collector deletes because all their owners go. */
+export async function claimsDeletedWith(
+  client: ControlClient,
+  claims: readonly PersistentVolumeClaim[],
+  isDeleted: (object: KubernetesObject) => boolean,
+): Promise<PersistentVolumeClaim[]> {
+  const owners = new Map<string, KubernetesObject | undefined>();
+
+  async function isCollected(object: KubernetesObject, depth: number): Promise<boolean> {
+    if (isDeleted(object)) return true;
+    const { ownerReferences = [], namespace = '' } = object.metadata ?? {};
+    if (ownerReferences.length === 0 || depth === maxOwnerDepth) return false;
+
+    for (const { apiVersion, kind, name, uid } of ownerReferences) {
+      const [resource = ''] = typedName({ apiVersion, kind }).split('/');
+      const reference = { resource, name, namespace };
+      if (!owners.has(uid)) owners.set(uid, await ifReadable(get<KubernetesObject>(client, reference)));
+      const owner = owners.get(uid);
+      if (owner === undefined || !(await isCollected(owner, depth + 1))) return false;
+    }
+    return true;
+  }
+
+  const deleted: PersistentVolumeClaim[] = [];
+  for (const claim of claims) if (await isCollected(claim, 0)) deleted.push(claim);
+  return deleted;
+}

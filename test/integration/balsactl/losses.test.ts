@@ -1,0 +1,150 @@
+// Commands name what they remove on standard error, and still do it.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { startCluster } from 'balsa/testing';
+import t from 'tap';
+import { root } from '../../docs/pages.ts';
+import { runCommand } from '../../harness/commands.ts';
+import { compileCache } from '../../harness/compile-cache.ts';
+import { object } from './why/manifests.ts';
+
+t.setTimeout(300_000);
+const directory = t.testdir();
+const cluster = await startCluster({ nodes: 2 });
+t.teardown(() => cluster.stop());
+
+const bundle = join(root, 'dist/balsactl.js');
+function balsactl(words: string, editor = '') {
+  const env = {
+    ...compileCache,
+    PATH: process.env['PATH'],
+    KUBECONFIG: cluster.kubeconfigPath,
+    TMPDIR: directory,
+    EDITOR: editor,
+  };
+  return runCommand(process.execPath, [bundle, ...words.split(' ')], { cwd: directory, env });
+}
+
+async function warningsOf(words: string, editor?: string): Promise<string> {
+  const { code, stdout, stderr } = await balsactl(words, editor);
+  if (code !== 0 || stdout.includes('Warning')) throw new Error(`${words} exits with ${code}: ${stdout}${stderr}`);
+  return stderr;
+}
+
+function apply(manifest: object, flags = ''): Promise<string> {
+  writeFileSync(join(directory, 'manifest.json'), JSON.stringify(manifest));
+  return warningsOf(`apply -f manifest.json ${flags}`.trim());
+}
+
+const containers = [{ name: 'main', image: 'app' }];
+const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+const claim = (name: string, metadata: object, spec = {}) =>
+  object('v1', 'PersistentVolumeClaim', name, { spec: { ...claimSpec, ...spec } }, metadata);
+
+async function defineKind(group: string, kind: string): Promise<void> {
+  const plural = `${kind.toLowerCase()}s`;
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }];
+  const spec = { group, scope: 'Namespaced', names: { kind, plural }, versions };
+  await cluster.apply(object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', `${plural}.${group}`, { spec }));
+  await cluster.waitFor(`crd/${plural}.${group}`, 'Established');
+}
+
+await t.test("a StatefulSet's claims are named when its policy deletes them", async (t) => {
+  const labels = { app: 'db' };
+  const set = (replicas?: number, whenScaled = 'Delete') =>
+    object('apps/v1', 'StatefulSet', 'db', {
+      spec: {
+        replicas,
+        selector: { matchLabels: labels },
+        // The pods stay Pending, so that no change of the status makes the edit fail.
+        template: { metadata: { labels }, spec: { containers, nodeSelector: { no: 'node' } } },
+        podManagementPolicy: 'Parallel',
+        volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec }],
+        persistentVolumeClaimRetentionPolicy: { whenScaled, whenDeleted: 'Delete' },
+      },
+    });
+  const claimsIn = (text: string) => text.match(/data-db-\d/g);
+  t.equal(await apply(set(3)), '');
+  for (const ordinal of [0, 1, 2])
+    await cluster.waitFor(`pvc/data-db-${ordinal}`, ({ metadata }) => metadata.ownerReferences?.length > 0);
+
+  t.equal(await apply(set(1, 'Retain'), '--dry-run'), '');
+  t.same(claimsIn(await apply(set(undefined), '--dry-run')), ['data-db-1', 'data-db-2']);
+  t.same(claimsIn(await warningsOf('scale sts/db --replicas 2')), ['data-db-2']);
+  await cluster.waitFor('pvc/data-db-2', 'deleted');
+  await cluster.waitFor('sts/db', ({ status }) => status?.replicas === 2);
+  t.same(claimsIn(await warningsOf('edit sts/db', "sed -i 's/ replicas: 2/ replicas: 1/'")), ['data-db-1']);
+  await cluster.waitFor('pvc/data-db-1', 'deleted');
+  t.same(claimsIn(await warningsOf('delete sts/db')), ['data-db-0']);
+  await cluster.waitFor('pvc/data-db-0', 'deleted');
+});
+
+await t.test('a deleted claim or namespace says what becomes of the data', async (t) => {
+  await cluster.apply(object('v1', 'Namespace', 'shop'));
+  for (const policy of ['Retain', 'Delete']) {
+    const name = policy.toLowerCase();
+    const spec = {
+      accessModes: claimSpec.accessModes,
+      capacity: { storage: '1Mi' },
+      csi: { driver: 'example.com', volumeHandle: name },
+      persistentVolumeReclaimPolicy: policy,
+    };
+    await cluster.apply(
+      object('v1', 'PersistentVolume', name, { spec }),
+      claim(name, { namespace: 'shop', labels: { policy } }, { volumeName: name, storageClassName: '' }),
+    );
+  }
+  await cluster.waitFor('pv/retain', ({ status }) => status?.phase === 'Bound');
+  t.match(
+    await warningsOf('delete pvc -n shop -l policy=Retain'),
+    /^.*shop\/retain; its data stays in the volume retain\n$/,
+  );
+  t.match(await warningsOf('delete ns shop'), /everything in the namespace shop\n.*shop\/delete and all data/);
+  await cluster.waitFor('pv/retain', ({ status }) => status?.phase === 'Released');
+  t.match(await warningsOf('edit pv/retain', 'sed -i s/Retain/Delete/'), /deletes all data in the volume retain/);
+});
+
+await t.test('a deleted CRD or HelmChart names its objects and their claims', async (t) => {
+  await defineKind('example.com', 'Database');
+  await cluster.apply(object('example.com/v1', 'Database', 'orders'));
+  const { apiVersion, kind, metadata } = await cluster.get('databases/orders');
+  await cluster.apply(claim('owned', { ownerReferences: [{ apiVersion, kind, name: 'orders', uid: metadata.uid }] }));
+  t.match(await warningsOf('delete crd databases.example.com'), /every Database: default\/orders\n.*default\/owned/);
+
+  await defineKind('helm.cattle.io', 'HelmChart');
+  const annotations = { 'meta.helm.sh/release-name': 'wiki', 'meta.helm.sh/release-namespace': 'default' };
+  await cluster.apply(
+    object('helm.cattle.io/v1', 'HelmChart', 'wiki'),
+    claim('pages', { annotations }),
+    claim('kept', { annotations: { ...annotations, 'helm.sh/resource-policy': 'keep' } }),
+  );
+  t.match(await warningsOf('delete helmchart wiki'), /^.*release default\/wiki.*\n.*default\/pages.*\n$/);
+});
+
+await t.test('apply names the fields that it removes or takes over, without their values', async (t) => {
+  const secret = (data: object) => object('v1', 'Secret', 'login', { data });
+  await apply(secret({ user: 'YQ==', password: 'Yg==' }));
+  t.equal(await apply(secret({ user: 'Yw==' })), 'Warning: secret/login loses .data.password\n');
+  await cluster.apply(secret({ host: 'YQ==' }));
+  t.match(await apply(secret({ user: 'Yw==', host: 'Yg==' }), '--force'), /--force overrides 1 conflict.*\.data\.host/);
+});
+
+await t.test('an edit that has lost a race is told to start again', async (t) => {
+  const editor = `"${process.execPath}" "${bundle}" label secret/login a=b && sed -i s/Yw==/YQ==/`;
+  const { code, stderr } = await balsactl('edit secret/login', editor);
+  t.equal(code, 1);
+  t.match(stderr, /hint: someone else changed it meanwhile/);
+  t.notMatch(stderr, /--force/);
+});
+
+await t.test('a drain and a removal name the pods and files that do not come back', async (t) => {
+  for (const nodeName of ['node-1', 'node-2'])
+    await cluster.apply(
+      object('v1', 'Pod', nodeName, { spec: { nodeName, containers, volumes: [{ name: 'work', emptyDir: {} }] } }),
+    );
+  t.match(await warningsOf('node drain node-1'), /^.*default\/node-1 has no controller.*\n.*emptyDir volume work\n$/);
+  t.match(await balsactl('node remove node-2'), {
+    code: 0,
+    stdout: /^.*default\/node-2 has no controller.*\n.*emptyDir volume work\n/,
+  });
+});
