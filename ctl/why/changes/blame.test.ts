@@ -5,6 +5,7 @@ import { configmaps, deployments, rolebindings, services } from '../../../daemon
 import { type Cause, type CauseId, keyOfName, nameOf } from '../explanation.ts';
 import { blame, coincidences, type Evidence } from './blame.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
+import { failingSince } from './suspects.ts';
 
 const minute = 60_000;
 const timestamp = (minutes: number): string => new Date(minutes * minute).toISOString();
@@ -96,4 +97,11 @@ t.test('a change is blamed only if it can have that effect', async (t) => {
     t.notOk(await isBlamed(change), name);
   for (const id of ['ImagePull', 'Unschedulable'] as const)
     t.notOk(await isBlamed(changeOf(configmaps, 'settings', 19.5, 'data.mode'), id), `a setting, for ${id}`);
+});
+
+t.test("a custom resource's status may have any shape", async (t) => {
+  for (const conditions of [[null], 'text', {}]) {
+    const widget = { kind: 'Widget', status: { conditions, containerStatuses: 1 } };
+    t.equal(failingSince(widget, { changes: [], states }, 0), Infinity);
+  }
 });

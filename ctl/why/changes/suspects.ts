@@ -39,11 +39,13 @@ function workingPeriods({ states }: Timeline, now: number): { from: number; to: 
 
 /** The time by which an object was failing already, or Infinity if that is unknown. `own`: its workload's timeline. */
 export function failingSince(object: KubernetesObject | undefined, own: Timeline | undefined, now: number): number {
-  const { metadata, status } = (object ?? {}) as Partial<Pod>;
-  const failed = status?.conditions?.find((one) => failingConditions.includes(`${one.type}=${one.status}`));
+  const { kind, metadata, status } = (object ?? {}) as Partial<Pod>;
+  // A custom resource's status can have any shape.
+  const failed = [status?.conditions].flat().find((one) => failingConditions.includes(`${one?.type}=${one?.status}`));
   // A condition's time is in whole seconds.
   const reported = Date.parse(failed?.lastTransitionTime ?? '') + 1_000 || Infinity;
-  if (!own || !status?.containerStatuses?.some(({ restartCount }) => restartCount > 0)) return reported;
+  const hasRestarted = kind === 'Pod' && status?.containerStatuses?.some(({ restartCount }) => restartCount > 0);
+  if (!own || !hasRestarted) return reported;
 
   // Each restart in a crash loop renews the condition, so look for the end of the last lasting run, or of the first run.
   const runs = workingPeriods(own, now).filter(({ to }) => to > Date.parse(metadata?.creationTimestamp ?? '') + 1_000);
