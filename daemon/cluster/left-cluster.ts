@@ -18,7 +18,8 @@ export class LeftClusterError extends Error {
 export const rejoinAdvice = 'run balsad rejoin <server> --token <token> on the node';
 
 /** Under another name it is another node, without the pods and volumes of this one. */
-export const renameAdvice = 'run balsad --clean --keep-volumes on the node and join again';
+export const renameAdvice =
+  'start it under its old name and move its volumes away with balsactl node drain <node> --move-volumes; then run balsad leave and balsad --clean --keep-volumes on the node and join again';
 
 /** The file that marks a removed node. Its first line is the time, and a second line may give the reason. */
 const fileOf = (dataDir: string): string => join(dataDir, 'removed');

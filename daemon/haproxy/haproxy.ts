@@ -100,7 +100,7 @@ export class Haproxy {
         });
     }
     if (this.#silent === undefined || this.#silent.pid !== pid) return undefined;
-    return `HAProxy does not answer (${this.#silent.reason}): kill process ${pid}, and balsad starts another`;
+    return `HAProxy does not answer (${this.#silent.reason}): run kill -KILL ${pid}, and balsad starts another`;
   }
 
   /** The ports of the process that serves, whichever balsad started it. */

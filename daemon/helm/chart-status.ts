@@ -38,7 +38,7 @@ function ignoredFields(spec: HelmChartSpec): string[] {
       spec.chart?.includes('%{KUBERNETES_API}%') &&
       'chart: chartContent overrides it, so remove that to change the chart',
     spec.failurePolicy === 'reinstall' &&
-      'failurePolicy: a failed release is retried in place; to reinstall it, delete the HelmChart and create it again',
+      'failurePolicy: a failed release is retried in place; to reinstall it, delete the HelmChart and create it again, which also deletes the claims of the release, with their data',
     spec.authSecret && !usesRepository && 'authSecret: it is for spec.repo; an OCI registry takes dockerRegistrySecret',
     spec.valuesSecrets?.some(({ keys }) => !keys?.length) && 'valuesSecrets: a Secret without keys is not read',
   ].filter((text): text is string => Boolean(text));

@@ -11,7 +11,7 @@ t.test('a damaged database is named, with the directory to move away', async (t)
     'level=fatal msg="Failed to run CRI service" error="failed to recover state: failed to reserve sandbox name"',
     'level=error msg="Status failed" error="invalid UUID length: 7"',
   ];
-  for (const output of outputs) t.match(told(output), /^[^\n]*seems damaged.*Move \/d\/root away[^\n]*$/);
+  for (const output of outputs) t.match(told(output), /^[^\n]*seems damaged.*Stop balsad, move \/d\/root away[^\n]*$/);
 });
 
 t.test('other failures do not ask to move anything', async (t) => {

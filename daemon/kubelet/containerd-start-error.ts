@@ -5,8 +5,12 @@ import { inotifyRemedy } from './node/host-probes.ts';
 
 const { damagedState, inotifyExhausted } = messagePatterns.containerdStart;
 
+/**
+ * Containers outlive containerd. A balsad that started on an empty root before the reboot would not know them, and
+ * would run each pod a second time on the same volumes.
+ */
 export const damagedRootRemedy = (root: string): string =>
-  `Move ${root} away and reboot. The cluster and its volumes stay; images are pulled again, and imported ones must be imported again`;
+  `Stop balsad, move ${root} away and reboot; a start before the reboot would run each pod twice. The cluster and its volumes stay; images are pulled again, and imported ones must be imported again`;
 
 /** `root` is containerd's root directory. */
 export function containerdStartError(error: unknown, root: string): unknown {

@@ -18,7 +18,7 @@ t.test('a lost layer is reported once it has failed twice, until a sandbox start
   await t.rejects(runtime.runPodSandbox(), error);
   t.equal(problems(), '');
   await t.rejects(runtime.runPodSandbox(), error);
-  t.match(problems(), 'Move /d/root away and reboot');
+  t.match(problems(), 'Stop balsad, move /d/root away and reboot');
   error = undefined;
   await runtime.runPodSandbox();
   t.equal(problems(), '');
@@ -34,5 +34,5 @@ t.test('a lost layer is reported once it has failed twice, until a sandbox start
 
 t.test('an import that meets a damaged manifest in the content store names the root', async (t) => {
   const error = new Error('exit status 1: ctr: children: invalid desc sha256:7e9d: unexpected end of JSON input');
-  t.match(describeDamage(error, '/d/root'), 'Move /d/root away');
+  t.match(describeDamage(error, '/d/root'), 'Stop balsad, move /d/root away');
 });

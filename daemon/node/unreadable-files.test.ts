@@ -18,7 +18,10 @@ t.test('an unreadable key stops the start, another file is only named, and a vol
   symlinkSync('gone', join(dataDir, 'kubelet/dangling'));
   t.equal(await findOtherUnreadable(dataDir), undefined);
   symlinkSync(badSector, join(dataDir, 'kubelet/pods/uid/volumes/kubernetes.io~projected'));
-  t.match(await findOtherUnreadable(dataDir), '~projected cannot be read');
+  t.match(
+    await findOtherUnreadable(dataDir),
+    /~projected cannot be read.* unmount .*stop balsad, move it away and reboot/,
+  );
   symlinkSync('cni', join(dataDir, 'cni'));
   t.match(await findOtherUnreadable(dataDir), `${dataDir}/cni cannot be read (ELOOP)`);
   await t.resolves(refuseUnreadableIdentity(dataDir));

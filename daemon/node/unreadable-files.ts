@@ -37,6 +37,12 @@ async function read(path: string, buffer: Buffer): Promise<string[]> {
   return [];
 }
 
+function remedyFor(entry: string): string {
+  // Without its records of the running pods, a node would start them a second time on the same volumes.
+  const start = /^(containerd|kubelet)/.test(entry) ? 'reboot' : 'start balsad';
+  return `unmount its file system and repair it with fsck. If that fails, stop balsad, move it away and ${start}`;
+}
+
 /** Describes the first of the `wanted` entries that cannot be read. */
 async function findUnreadable(dataDir: string, wanted: RegExp): Promise<string | undefined> {
   const [entries, buffer] = [[''], Buffer.alloc(bytesRead)];
@@ -52,8 +58,7 @@ async function findUnreadable(dataDir: string, wanted: RegExp): Promise<string |
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException;
       // Other errors, as for a file that has just gone, are left to whoever uses the entry.
-      if (damage.test(code))
-        return `${path} cannot be read (${code}): repair its file system with fsck. If that fails, move it away and restart balsad`;
+      if (damage.test(code)) return `${path} cannot be read (${code}): ${remedyFor(entry)}`;
     }
   }
   return undefined;

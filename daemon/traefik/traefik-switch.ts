@@ -210,7 +210,9 @@ export class TraefikSwitch {
     const obstacles = await unnamedGuards(client, workloads, moving);
     if (!this.#options.servesTraefikClass) obstacles.push(...lostEntryPoints(moving));
     if (chart !== undefined && !isBalsasChart(chart))
-      obstacles.push(`the HelmChart ${keyOf(chart)} is your own: save it, and run ${deleteCommand}`);
+      obstacles.push(
+        `the HelmChart ${keyOf(chart)} is your own: save it and the files in its claims, and run ${deleteCommand}`,
+      );
     else if (chart !== undefined && (await uninstallDeletesData(client, chart)))
       obstacles.push(
         `uninstalling Traefik would delete a claim or a volume: give it helm.sh/resource-policy=keep in the values`,

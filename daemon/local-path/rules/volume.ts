@@ -170,7 +170,7 @@ export const isMissing = (volume: PersistentVolume): boolean =>
 export function missingMessage({ volume, node, path }: LocalPath, problem: string, movedTo?: string): string {
   const remedy =
     movedTo === undefined
-      ? `Mount its disk, restore a backup of its claim, or go on with whatever is at that path: balsactl volume accept ${volume}`
+      ? `Mount its disk, restore a backup of its claim, or stop its pods and give up its files for whatever is at that path: balsactl volume accept ${volume}`
       : `It is in ${movedTo}, as after a change of --data-dir: make ${dirname(path)} a symbolic link to that directory`;
   return `the volume is missing on node ${node}: ${path} ${problem}. ${remedy}`;
 }
