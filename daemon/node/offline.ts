@@ -1,10 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { claimsOf } from '../apimachinery/claim-users.ts';
-import { nodes } from '../apimachinery/types/resources.ts';
+import { keyOf } from '../apimachinery/object-key.ts';
+import { endpointslices, nodes } from '../apimachinery/types/resources.ts';
 import { isBehind } from '../cluster/checkpoint/behind-marker.ts';
-import { openCheckpoint } from '../cluster/checkpoint/checkpoint-client.ts';
+import { type CheckpointClient, openCheckpoint } from '../cluster/checkpoint/checkpoint-client.ts';
 import { hasCheckpoint } from '../cluster/checkpoint/files.ts';
+import { apiServersOf } from '../cluster/join/api-servers.ts';
 import type { Config } from '../config/config.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import type { Stoppable } from '../lib/components/component.ts';
@@ -12,13 +14,43 @@ import { ComponentManager } from '../lib/components/manager.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { pollUntil } from '../lib/retry.ts';
-import { whileServerListens } from './listening-servers.ts';
+import { askForBoundPods, listOwnPods } from './bound-pods.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { offlineComponents } from './offline-components.ts';
 
 /** How long a starting node waits for a server, or a server for its quorum, before it starts from its checkpoint. */
 const serverTimeoutMs = 5000;
 const serverCheckMs = 1000;
+/** A server that is about to have a quorum may know that a volume was restored on another node. */
+const patienceWithClaimsMs = 60_000;
+
+/** Opens the checkpoint, without the pods that any server knows to be deleted. */
+async function openConfirmedCheckpoint(
+  { config, servers, membership, logger }: NodeContext,
+  signal: AbortSignal,
+): Promise<{ client: CheckpointClient; hasAnswer: boolean }> {
+  const client = await openCheckpoint(config.dataDir, config.nodeName);
+  const known = [...servers, ...(membership?.apiServers ?? [])];
+  // Until its own API runs, a server's list has only itself, and the first server has no membership file.
+  if (config.role.includes('server')) {
+    const { items } = await client.list(endpointslices);
+    known.push(...apiServersOf(items.filter(({ metadata }) => metadata?.namespace === 'default')));
+  }
+  const bound = await askForBoundPods({
+    servers: [...new Set(known)],
+    listPods: (server) => listOwnPods(config, server, signal),
+    patienceMs: client.ownPods.some((pod) => claimsOf(pod).length > 0) ? patienceWithClaimsMs : 0,
+    intervalMs: serverCheckMs,
+    signal,
+    logger,
+  });
+  if (bound === undefined) return { client, hasAnswer: false };
+
+  const gone = client.ownPods.filter(({ metadata }) => !bound.has(metadata.uid ?? '')).map(keyOf);
+  if (gone.length > 0)
+    logger.warn({ pods: gone }, 'a server says that these pods are no longer on this node: they do not start');
+  return { client: await openCheckpoint(config.dataDir, config.nodeName, bound), hasAnswer: true };
+}
 
 /**
  * Runs the node's pods from the checkpoint while its start waits for a server. These components stop before the regular ones start,
@@ -75,16 +107,16 @@ export class OfflineMode {
 
   async #run(
     containerd: Containerd | undefined,
-    { config, servers, startup, logger }: NodeContext,
+    context: NodeContext,
     signal: AbortSignal,
   ): Promise<Stoppable | undefined> {
     if (!this.#isPossible) return undefined;
+    const { config, servers, startup, logger } = context;
     await delay(Math.max(0, this.#startsAt - performance.now()), undefined, { signal });
-    const client = await openCheckpoint(config.dataDir, config.nodeName);
-    // A reachable server may know that a volume was restored on another node. Its answer aborts this wait.
-    if (client.ownPods.some((pod) => claimsOf(pod).length > 0)) await whileServerListens(servers, signal);
+    const { client, hasAnswer } = await openConfirmedCheckpoint(context, signal);
     signal.throwIfAborted();
-    this.status = `no server answers: the node runs from its checkpoint of ${client.writtenAt}`;
+    const reason = hasAnswer ? 'not yet in step with the cluster' : 'no server answers';
+    this.status = `${reason}: the node runs from its checkpoint of ${client.writtenAt}`;
     logger.warn(this.status);
     startup.onWaiting?.(this.status);
     const env = { config, servers, client, containerd };

@@ -23,8 +23,15 @@ const wasRunning = (pod: Pod): boolean =>
   pod.metadata.deletionTimestamp === undefined &&
   !isPodTerminal(pod);
 
-/** Throws if the checkpoint is damaged or incomplete. Objects that pods refer to are read on demand, and fail only those pods. */
-export async function openCheckpoint(dataDir: string, nodeName: string): Promise<CheckpointClient> {
+/**
+ * Throws if the checkpoint is damaged or incomplete. Objects that pods refer to are read on demand, and fail only those pods.
+ * With `boundUids`, the node's other pods are not run.
+ */
+export async function openCheckpoint(
+  dataDir: string,
+  nodeName: string,
+  boundUids?: ReadonlySet<string>,
+): Promise<CheckpointClient> {
   const files = new CheckpointFiles(dataDir);
   const index = await files.readIndex();
   const missing = requiredCollections(nodeName).find((key) => index.collections[key] === undefined);
@@ -35,7 +42,7 @@ export async function openCheckpoint(dataDir: string, nodeName: string): Promise
     for (const shard of shards) parts.push(await files.read(shard));
     collections.set(key, parts.flat());
   }
-  return new CheckpointClient(nodeName, files, index, collections);
+  return new CheckpointClient(nodeName, files, index, collections, boundUids);
 }
 
 /**
@@ -65,6 +72,7 @@ export class CheckpointClient implements ApiClient {
     files: CheckpointFiles,
     index: CheckpointIndex,
     collections: Map<string, readonly KubernetesObject[]>,
+    boundUids?: ReadonlySet<string>,
   ) {
     this.#files = files;
     this.#index = index;
@@ -72,7 +80,7 @@ export class CheckpointClient implements ApiClient {
     this.writtenAt = index.writtenAt;
     this.hasPolicies = this.#all(networkpolicies).length > 0;
     this.ownPods = collections.get(ownPodsKey(nodeName)) as readonly Pod[];
-    const running = this.ownPods.filter(wasRunning);
+    const running = this.ownPods.filter((pod) => wasRunning(pod) && (boundUids?.has(pod.metadata.uid ?? '') ?? true));
     this.#running = new Map(running.map((pod) => [pod.metadata.uid ?? '', pod]));
     collections.set(ownPodsKey(nodeName), running);
     // The two pod informers may have been a moment apart. Policies must apply to exactly the pods that the kubelet starts.

@@ -45,6 +45,7 @@ import { createObjectSources } from '../volumes/object-sources.ts';
 import type { VolumePlugin } from '../volumes/plugin.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
+import { confirmSoleWriter } from '../volumes/shared-storage.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
 import { WatchedObjects } from '../watched-objects.ts';
 import { preferringLocalImages } from './offline.ts';
@@ -238,7 +239,10 @@ export function createPodParts(
       ownNode,
       [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
       metrics.volumes,
-      localPaths,
+      {
+        localPaths,
+        confirmWriter: options.simulation ? undefined : (pod, claimed) => confirmSoleWriter(options, pod, claimed),
+      },
     ),
     localPaths,
     freezes,

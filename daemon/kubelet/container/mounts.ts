@@ -143,6 +143,7 @@ export async function containerDevices({ container, volumes }: MountOptions): Pr
         throw new Error(
           `cannot find volume ${JSON.stringify(name)} to pass into container ${JSON.stringify(container.name)}`,
         );
+      await volume.verify?.();
       return Device.fromPartial({
         containerPath: devicePath,
         hostPath: await isolatedFiles(volume.path).realpath(volume.path),

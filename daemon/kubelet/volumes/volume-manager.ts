@@ -108,6 +108,29 @@ function requireAllMounted(
   return mounted;
 }
 
+interface ClaimGuards {
+  readonly localPaths?: Pick<LocalPathGuard, 'admit'>;
+  readonly confirmWriter?: ((pod: Pod, claimed: ClaimedVolume) => Promise<void>) | undefined;
+}
+
+/** Rejects unless the pod may mount the volume. Returns the check for the start of each container. */
+async function admit(
+  { localPaths, confirmWriter }: ClaimGuards,
+  pod: Pod,
+  claimed: ClaimedVolume,
+  { isRunning, signal }: Pick<VolumeRequest, 'isRunning' | 'signal'>,
+): Promise<MountedVolume['verify']> {
+  const verifyDirectory = await localPaths?.admit(claimed.persistent, pod, signal);
+  if (confirmWriter === undefined) return verifyDirectory;
+
+  // Mounting writes too: it replays a journal, and applies the fsGroup.
+  if (!isRunning) await confirmWriter(pod, claimed);
+  return async () => {
+    await verifyDirectory?.();
+    await confirmWriter(pod, claimed);
+  };
+}
+
 export function createVolumeManager(
   paths: KubeletPaths,
   sources: VolumeSources,
@@ -115,7 +138,7 @@ export function createVolumeManager(
   node: OwnNode,
   plugins: readonly VolumePlugin[] = volumePlugins,
   metrics: VolumeMetrics = new VolumeMetrics(),
-  localPaths?: Pick<LocalPathGuard, 'admit'>,
+  guards: ClaimGuards = {},
 ): VolumeManager {
   /** The volumes that have a `measure`, by the pod's uid and their name in the pod. */
   const measurable = new Map<string, Map<string, { claim: VolumeUsage['claim']; mounted: MountedVolume }>>();
@@ -163,7 +186,7 @@ export function createVolumeManager(
       }
       if (claim?.spec?.accessModes?.includes('ReadWriteOncePod'))
         await singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
-      const verify = persistent && (await localPaths?.admit(persistent, pod, shared.signal));
+      const verify = claim && persistent && (await admit(guards, pod, { claim, persistent }, shared));
       const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
         const mounted = await setUpOrKeep(plugin, request, name, metrics);

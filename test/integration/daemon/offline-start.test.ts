@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -69,6 +69,7 @@ const caller = (name: string, container: object = {}) =>
     `trap exit TERM; while :; do (timeout 2 wget -qO- http://web || echo refused) >>/shared/${name}; sleep 0.5; done`,
     container,
   );
+const singleWriter = { storageClassName: 'shared', accessModes: ['ReadWriteOnce'] };
 const items = [
   object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
   object('Secret', 'for-env', { stringData: { password: 'one' } }),
@@ -107,6 +108,18 @@ const items = [
     { spec: { parentRefs: [{ name: 'web' }], rules: [{ backendRefs: [{ name: 'web', port: 80 }] }] } },
     'gateway.networking.k8s.io/v1',
   ),
+  object('PersistentVolume', 'anywhere', {
+    spec: { ...singleWriter, capacity: { storage: '1Mi' }, hostPath: { path: shared } },
+  }),
+  object('PersistentVolumeClaim', 'anywhere', {
+    spec: { ...singleWriter, resources: { requests: { storage: '1Mi' } } },
+  }),
+  scriptPod(
+    'writer',
+    'echo -n x >>/claim/writer; until rm /claim/crash 2>/dev/null; do sleep 1; done',
+    {},
+    { claim: { persistentVolumeClaim: { claimName: 'anywhere' } } },
+  ),
   web,
   caller('friend'),
   caller('stranger', { envFrom: [{ secretRef: { name: 'of-stranger' } }] }),
@@ -139,8 +152,8 @@ await t.test('an agent reboots without its server', async (t) => {
     const checkpoint = await openCheckpoint(agent.dataDir, agent.name);
     const { items } = await checkpoint.list(pods, { fieldSelector: `spec.nodeName=${agent.name}` });
     const slices = JSON.stringify(await checkpoint.list(endpointslices));
-    // Three tokens, four Secrets, the claim, its volume, and two ConfigMaps with the cluster's CA.
-    return items.length === 3 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 11;
+    // Four tokens, four Secrets, two claims, their volumes, and two ConfigMaps with the cluster's CA.
+    return items.length === 4 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 14;
   });
   // So that the last changes are written too.
   await agent.stop();
@@ -164,6 +177,9 @@ await t.test('an agent reboots without its server', async (t) => {
   await within('the stranger has tried again', () => lines('stranger').length >= callsSoFar + 2);
   t.same([...new Set(lines('stranger').slice(callsBefore))], ['refused'], 'the NetworkPolicy held from the start');
   t.match(readFileSync(agent.log, 'utf8'), 'the node runs from its checkpoint');
+  const hasLogged = (text: RegExp) => within(`the log has ${text}`, () => text.test(readFileSync(agent.log, 'utf8')));
+  await hasLogged(/ReadWriteOnce claim anywhere .* was not moved: the node runs from its checkpoint/);
+  t.equal(sharedFile('writer'), 'x', 'a pod whose volume other nodes can mount does not start');
   t.ok(existsSync(unknownPod), 'what the checkpoint does not list is kept');
 
   await server.start();
@@ -175,7 +191,8 @@ await t.test('an agent reboots without its server', async (t) => {
       all
     );
   });
-  t.same(addressesOf(running), { friend: addresses.friend, web: addresses.web });
+  const { writer: _, ...startedOffline } = addressesOf(running);
+  t.same(startedOffline, { friend: addresses.friend, web: addresses.web });
   await within(
     'the deleted pod is gone',
     () => !existsSync(join(agent.dataDir, 'cni/networks/balsa', addresses.stranger)),
@@ -184,11 +201,14 @@ await t.test('an agent reboots without its server', async (t) => {
   await within('what the API does not list is removed', () => !existsSync(unknownPod));
   t.same(
     (await apiPods()).map(({ status }) => status.containerStatuses[0].restartCount),
-    [1, 1],
+    [1, 1, 1],
     'only the reboot restarted them',
   );
 
   await server.stop();
+  writeFileSync(join(shared, 'crash'), '');
   process.kill(await within('the web server', () => agent.ownProcesses().find(isWebServer)), 'SIGKILL');
   await within('a node that loses its server restarts containers', () => lines('friend').includes(answer('xxx')));
+  await hasLogged(/was not moved: (?!the node runs)/);
+  t.equal(sharedFile('writer'), 'xx', 'but not on a volume that other nodes can mount');
 });
