@@ -12,6 +12,8 @@ export interface SnapshotFile {
   /** Bytes. */
   readonly size: number;
   readonly takenAt: Date;
+  /** Why it cannot be restored, if a check has found that. */
+  readonly damage?: string | undefined;
 }
 
 /** `2026-01-31T12-00-00.000Z`: sorts by time, and needs no quoting in a shell. */

@@ -51,7 +51,7 @@ async function started(t: Test, flags = {}) {
     return { days: snapshots.map(({ takenAt }) => takenAt.getUTCDate()).join(), failure };
   }
   t.same(await pollOn(1), { days: '1', failure: '' });
-  return { data, metadata, pollOn };
+  return { data, metadata, pollOn, schedule };
 }
 
 t.test('a snapshot that fails removes none, and is tried again', async (t) => {
@@ -125,7 +125,7 @@ async function startBucket(t: Test) {
   const etcdS3CredentialsFile = join(dataDir, 'credentials');
   writeFileSync(etcdS3CredentialsFile, 'aws_access_key_id = a\naws_secret_access_key = b\n');
   const etcdS3Endpoint = `http://127.0.0.1:${server.address().port}`;
-  return { bucket, flags: { etcdS3Endpoint, etcdS3Bucket: 'b', etcdS3CredentialsFile } };
+  return { bucket, objects, flags: { etcdS3Endpoint, etcdS3Bucket: 'b', etcdS3CredentialsFile } };
 }
 
 t.test('the bucket keeps its old snapshot until a new one has been read back', async (t) => {
@@ -141,4 +141,45 @@ t.test('the bucket keeps its old snapshot until a new one has been read back', a
     t.match(await pollOn(2), { failure });
     t.equal(bucket.days(), days);
   }
+});
+
+t.test('a damaged snapshot is reported until it is deleted, is replaced at once, and displaces none', async (t) => {
+  const { data, pollOn, schedule } = await started(t);
+  data.keep = '2';
+  await pollOn(2);
+  t.equal(schedule.localProblem(), undefined);
+
+  const { path } = (await schedule.list()).snapshots[1]!;
+  data.everySeconds = String(2 * 86_400);
+  writeFileSync(path, 'damage', { flag: 'r+' });
+  t.strictSame(
+    (await schedule.list()).snapshots.map(({ damage }) => damage),
+    [undefined, 'its checksum does not match'],
+  );
+  t.same(await pollOn(3), { days: '1,2,3', failure: '' });
+  t.match(schedule.localProblem(), `${path} is damaged`);
+
+  rmSync(path);
+  await pollOn(3);
+  t.equal(schedule.localProblem(), undefined);
+});
+
+t.test('a snapshot that rots in the bucket is found after a week, and displaces none', async (t) => {
+  const { bucket, objects, flags } = await startBucket(t);
+  const { data, pollOn, schedule } = await started(t, flags);
+  data.keep = '2';
+  await pollOn(2);
+  const [name, content] = [...objects][1]!;
+  content.write('damage');
+  await pollOn(2);
+  t.equal(schedule.localProblem(), undefined, 'a poll downloads nothing');
+
+  await pollOn(9);
+  t.equal(bucket.days(), '1,2,9');
+  t.match(schedule.localProblem(), `${name} is damaged`);
+  t.match((await schedule.uploads!.list())[1], { damage: /checksum/ });
+
+  objects.delete(name);
+  await pollOn(9);
+  t.equal(schedule.localProblem(), undefined);
 });

@@ -6,6 +6,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { BackupScheduler, nextRunAt, pollMs } from '../../client/backup-scheduler.ts';
 import type { Config } from '../../config/options.ts';
 import { usesS3 } from '../../config/s3-options.ts';
+import { within } from '../../lib/bounded-wait.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -18,6 +19,7 @@ import {
   type SnapshotSchedule,
   scheduleOf,
 } from './schedule-config.ts';
+import { listingWaitMs, SnapshotChecks, storedFile } from './snapshot-damage.ts';
 import {
   byAge,
   draftIn,
@@ -41,7 +43,7 @@ export interface RunningSchedule {
   readonly uploads: SnapshotUploads | undefined;
   /** Why the bucket lacks a snapshot that it should have, or keeps one too many. */
   problem(): string | undefined;
-  /** Why snapshots keep failing, or old ones stay in the directory. */
+  /** Why snapshots keep failing, old ones stay in the directory, or a stored one cannot be restored. */
   localProblem(): string | undefined;
   /** Checks the schedule now instead of soon. */
   poll(): void;
@@ -53,13 +55,15 @@ export const defaultSnapshotDirectory = (dataDir: string): string => join(dataDi
 const directoryOf = ({ directory }: SnapshotSchedule, config: Config): string =>
   directory || defaultSnapshotDirectory(config.dataDir);
 
+const recheckMs = 24 * 3_600_000;
+
 function hasRecentSnapshot(
-  directory: string,
+  snapshots: readonly SnapshotFile[],
   schedule: SnapshotSchedule,
   configMap: ConfigMap | undefined,
   now: () => Date,
 ): boolean {
-  const newest = byAge(snapshotsIn(directory), now()).at(-1)?.takenAt.getTime();
+  const newest = byAge(snapshots, now()).at(-1)?.takenAt.getTime();
   // An earlier cluster may have left its snapshots here.
   const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
   const at = now().getTime();
@@ -107,15 +111,22 @@ export function startSnapshotSchedule(options: {
   const uploads = usesS3(config)
     ? new SnapshotUploads({ store, config, now, signal: stopping.signal, logger })
     : undefined;
+  const checks = new SnapshotChecks(recheckMs, now);
+  const check = (directory: string): Promise<void> =>
+    checks.update(snapshotsIn(directory).map((file) => storedFile(file, stopping.signal)));
+  const checkedSnapshotsIn = (directory: string): SnapshotFile[] =>
+    snapshotsIn(directory).map((file) => ({ ...file, damage: checks.damageOf(file.path) }));
 
   async function takeIfDue(client: ApiClient, configMap: ConfigMap | undefined): Promise<void> {
     const schedule = scheduleOf(configMap);
+    const directory = directoryOf(schedule, config);
+    await check(directory);
     if (schedule.everySeconds === 0) {
       pruneFailure = '';
       return;
     }
-    const directory = directoryOf(schedule, config);
-    if (hasRecentSnapshot(directory, schedule, configMap, now)) return;
+    const intact = checkedSnapshotsIn(directory).filter(({ damage }) => damage === undefined);
+    if (hasRecentSnapshot(intact, schedule, configMap, now)) return;
     const draft = draftIn(directory, config.nodeName);
     requireFreeSpace(directory, (await store.store.status()).dbSizeInUse);
     const label = { withoutKeys: false, now: now(), schedule: configMap?.metadata.uid };
@@ -167,15 +178,21 @@ export function startSnapshotSchedule(options: {
     async list() {
       const client = (await store.store.status()).leader === 0n ? undefined : options.client();
       const schedule = scheduleOf(await (client ? readScheduleConfig(client) : localScheduleConfig(store.store)));
+      const directory = directoryOf(schedule, config);
+      await within(listingWaitMs, check(directory));
       return {
         schedule,
-        snapshots: snapshotsIn(directoryOf(schedule, config)),
+        snapshots: checkedSnapshotsIn(directory),
         failure: scheduler.error ?? pruneFailure,
       };
     },
     uploads,
     problem: () => uploads && (snapshotFailure ?? uploads.saveFailure),
-    localProblem: () => (hasFailedTwice ? snapshotFailure : undefined) ?? (pruneFailure || undefined),
+    localProblem: () =>
+      (hasFailedTwice ? snapshotFailure : undefined) ??
+      (pruneFailure || undefined) ??
+      checks.problem() ??
+      uploads?.checks.problem(),
     poll: () => scheduler.wake(),
     async stop() {
       stopping.abort();

@@ -3,15 +3,17 @@ import { apiError } from '../../../apimachinery/api-error.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import type { Config } from '../../../config/options.ts';
 import { s3BucketUrl } from '../../../config/s3-options.ts';
+import { within } from '../../../lib/bounded-wait.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RunningStore } from '../../../store/embedded/embedded.ts';
-import { snapshotLabel } from '../../../store/snapshot/snapshot-file.ts';
+import { hasSnapshotSize, snapshotLabel } from '../../../store/snapshot/snapshot-file.ts';
 import { isTakenBy, readScheduleConfig, scheduleOf } from '../schedule-config.ts';
+import { listingWaitMs, SnapshotChecks, type StoredSnapshot } from '../snapshot-damage.ts';
 import { labelOf, requireFreeSpace, type SnapshotFile } from '../snapshot-directory.ts';
 import { snapshotBytes } from '../take-snapshot.ts';
-import { Bucket } from './bucket.ts';
-import { type Owner, onDemandObjectName, scheduledObjectName, snapshotsInBucket } from './object-names.ts';
+import { Bucket, type BucketObject } from './bucket.ts';
+import { isOwnedBy, type Owner, onDemandObjectName, scheduledObjectName, snapshotsInBucket } from './object-names.ts';
 import { surplusObjects } from './retention.ts';
 import { withUnnamedSnapshot } from './unnamed-file.ts';
 
@@ -24,8 +26,14 @@ export interface SnapshotUploadsOptions {
   readonly logger: Logger;
 }
 
+/** Each check is a download, which may cost money, and a bucket may keep its snapshots for ever. */
+const checkLimits = { everyMs: 7 * 24 * 3_600_000, newest: 30 };
+
 /** This server's snapshots in S3. */
 export class SnapshotUploads {
+  /** The state of this server's scheduled snapshots. */
+  readonly checks: SnapshotChecks;
+  #owner: Owner | undefined;
   readonly #options: SnapshotUploadsOptions;
   readonly #bucket: Bucket;
   /** The object that was last read back, so that a failed delete does not repeat the transfer. */
@@ -36,6 +44,7 @@ export class SnapshotUploads {
 
   constructor(options: SnapshotUploadsOptions) {
     this.#options = options;
+    this.checks = new SnapshotChecks(checkLimits.everyMs, options.now);
     this.#bucket = new Bucket(options.config, options.signal);
     if (s3BucketUrl(options.config).protocol === 'http:')
       options.logger.warn(
@@ -48,8 +57,12 @@ export class SnapshotUploads {
     return this.#saveFailure;
   }
 
-  list(): Promise<SnapshotFile[]> {
-    return snapshotsInBucket(this.#bucket);
+  async list(): Promise<SnapshotFile[]> {
+    await within(listingWaitMs, this.#check(await this.#bucket.list()));
+    return (await snapshotsInBucket(this.#bucket)).map((file) => ({
+      ...file,
+      damage: this.checks.damageOf(file.path),
+    }));
   }
 
   /** Takes a snapshot and uploads it. It replaces no object, and retention never deletes it. Needs no quorum. */
@@ -82,7 +95,11 @@ export class SnapshotUploads {
    */
   async sync(client: ApiClient, files: readonly SnapshotFile[]): Promise<void> {
     const state = files.at(-1)?.path ?? '';
-    if (state === this.#settled) return;
+    if (state === this.#settled) {
+      // The report of a damaged snapshot ends when the administrator has deleted it.
+      if (this.checks.problem() !== undefined) await this.#check(await this.#bucket.list());
+      return;
+    }
     const listing = await this.#bucket.list();
     const newest = await this.#newestOwn(client, files);
     if (newest !== undefined) {
@@ -95,9 +112,26 @@ export class SnapshotUploads {
         this.#options.logger.info({ path: this.#bucket.urlOf(name) }, 'snapshot uploaded');
       }
       this.#verified = name;
+      this.#owner = owner;
+      await this.#check(await this.#bucket.list(), name);
       await this.#prune(client, owner, name);
     }
     this.#settled = state;
+  }
+
+  #stored({ name, size, modifiedAt }: BucketObject): StoredSnapshot {
+    const version = `${size} ${new Date(modifiedAt).getTime()}`;
+    return { path: this.#bucket.urlOf(name), size, version, read: () => this.#bucket.download(name) };
+  }
+
+  /** Checks this server's scheduled snapshots. The object `justVerified` needs no second download. */
+  async #check(listing: readonly BucketObject[], justVerified?: string): Promise<void> {
+    const owner = this.#owner;
+    if (owner === undefined) return;
+
+    const own = listing.filter(({ name }) => isOwnedBy(owner, name)).sort((a, b) => a.name.localeCompare(b.name));
+    for (const object of own) if (object.name === justVerified) this.checks.markIntact(this.#stored(object));
+    await this.checks.update(own.slice(-checkLimits.newest).map((object) => this.#stored(object)));
   }
 
   /** The directory may be shared with other servers, and may hold damaged files. */
@@ -127,9 +161,16 @@ export class SnapshotUploads {
     const schedule = scheduleOf(configMap);
     if (configMap?.metadata.uid !== owner.schedule || schedule.everySeconds === 0) return;
     const keep = config.etcdS3Retention ?? schedule.keep;
-    for (const name of surplusObjects(await this.#bucket.list(), { owner, keep, verified, now: now() })) {
+    const listing = await this.#bucket.list();
+    // A damaged snapshot must not displace an intact one. An incomplete object is an interrupted upload, and is removed.
+    const candidates = listing.filter(
+      ({ name, size }) => !hasSnapshotSize(size) || !this.checks.isInDoubt(this.#bucket.urlOf(name)),
+    );
+    const surplus = surplusObjects(candidates, { owner, keep, verified, now: now() });
+    for (const name of surplus) {
       await this.#bucket.remove(name);
       logger.info({ path: this.#bucket.urlOf(name) }, 'old snapshot removed');
     }
+    await this.#check(listing.filter(({ name }) => !surplus.includes(name)));
   }
 }
