@@ -36,6 +36,9 @@ function readMark(file: string): { readonly format: number; readonly writtenBy?:
   return mark;
 }
 
+/** Whether the format says that a cluster with an embedded store has encrypted its Secrets here. */
+export const hasHadSecretsKeys = (dataDir: string): boolean => readMark(join(dataDir, 'format.json')).format === 2;
+
 /**
  * Marks the data directory with the oldest format that can hold what is in it. Throws when a newer balsad has written it, before
  * anything is touched: what that version did cannot be known here.

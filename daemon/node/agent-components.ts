@@ -8,6 +8,7 @@ import * as access from './agent-access.ts';
 import { changeRuntime } from './change-runtime.ts';
 import * as checkpoint from './checkpoint.ts';
 import { hasPool, isServer, type NodeRows, on, startsOffline } from './component-rows.ts';
+import { repairCopiedData } from './copied-data.ts';
 import { removeDisabledParts, withdrawNetworkReports } from './disabled-parts.ts';
 import { watchDisks } from './disks.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from './fallback-address.ts';
@@ -36,6 +37,10 @@ export const hostComponents = {
   'runtime-change': on('agent', { start: changeRuntime }),
   'kubelet-link': on('agent', {
     start: (_, { config, logger }) => linkKubeletDirectory(kubeletLinkOf(config.dataDir), logger),
+  }),
+  'copied-data': on('agent', {
+    start: (_, { config, logger }) => repairCopiedData(config.dataDir, logger),
+    warning: (copied) => copied.warning(),
   }),
   'kubelet-marker': on('agent', {
     when: (config) => kubeletLinkOf(config.dataDir) !== undefined,

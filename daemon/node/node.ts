@@ -1,4 +1,5 @@
 import { claimDataFormat } from '../cluster/data-format.ts';
+import { refuseEmptyStart } from '../cluster/earlier-cluster.ts';
 import { etcdClientOptions } from '../cluster/external-etcd/client-options.ts';
 import { requireSameStore } from '../cluster/external-etcd/store-choice.ts';
 import { joinedCluster } from '../cluster/join/join-client.ts';
@@ -20,6 +21,7 @@ import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
 import { componentReport, measureComponents } from './component-health.ts';
 import { nodeComponents } from './components.ts';
+import { refuseReplacedUnderPods } from './copied-data.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
 import { countBuffersWithHeap } from './external-memory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
@@ -86,7 +88,9 @@ export async function startNode(
   await unlessAborted(makePrivateDataDirectory(configured.dataDir, logger), stopping);
   await unlessAborted(refuseUnreadableIdentity(configured.dataDir), stopping);
   refuseRemoved(configured.dataDir);
+  await unlessAborted(refuseEmptyStart(configured), stopping);
   claimDataFormat(configured.dataDir);
+  await refuseReplacedUnderPods(configured);
   checkStoreOptions(configured, logger);
   warnIfRenamed(configured, logger);
   keepK3sDefaults(configured);

@@ -1,7 +1,9 @@
 import { join } from 'node:path';
 import { keepAddressRanges } from '../cluster/address-ranges.ts';
+import { intactSnapshotHint } from '../cluster/backup/snapshot-damage.ts';
 import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
 import { leaveDiskFailureNote, removeDiskFailureNote } from '../cluster/disk-failure-note.ts';
+import { clusterTracesIn } from '../cluster/earlier-cluster.ts';
 import { ExternalEtcd } from '../cluster/external-etcd/external-etcd.ts';
 import { hasServed } from '../cluster/has-served.ts';
 import { learnDualStackRanges } from '../cluster/join/dual-stack.ts';
@@ -100,6 +102,12 @@ function failFastWhileStopping(running: RunningStore, stopping: AbortSignal, log
   return () => void poll?.stop();
 }
 
+/** A server that joins or rejoins has traces of its cluster before it has a store. */
+function hasHadStore(dataDir: string, membership: NodeContext['membership']): boolean {
+  if (membership?.store === undefined) return clusterTracesIn(dataDir).length > 0;
+  return hasServed(dataDir) || membership.store.hasVoted === true;
+}
+
 async function startEmbedded(
   { certificates: { pki, removedNodes, lastAddress } }: NodeNeeds<'certificates'>,
   { config, membership, state, logger, signal, onStop }: NodeContext<never, 'isOnlyServer'>,
@@ -132,7 +140,7 @@ async function startEmbedded(
   const running = await startEmbeddedStore({
     dataDir,
     positionFile: join(config.dataDir, positionFileName),
-    mustExist: hasServed(config.dataDir) || membership?.store?.hasVoted === true,
+    mustExist: hasHadStore(config.dataDir, membership),
     nodeName: config.nodeName,
     clientListen: {
       host: config.bindAddress,
@@ -151,7 +159,8 @@ async function startEmbedded(
     onFatal,
     onRemoved: () => endRemoved(config.dataDir),
     logger,
-  }).catch((error: unknown) => {
+  }).catch(async (error: unknown) => {
+    if (error instanceof Error && 'isDamaged' in error) error.message += await intactSnapshotHint(config.dataDir);
     const isFinal = error instanceof ClonedMemberError || error instanceof DivergedMemberError;
     throw isFinal ? new LeftClusterError(error.message) : error;
   });

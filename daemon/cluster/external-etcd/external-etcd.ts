@@ -6,8 +6,7 @@ import { watchWithExactProgress } from '../../store/external/exact-progress.ts';
 import { ExternalStore } from '../../store/external/external.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import { type Store, StoreError, type StoreStatus } from '../../store/store.ts';
-import { hasServed } from '../has-served.ts';
-import { readMembership } from '../join/membership-file.ts';
+import { clusterTracesIn } from '../earlier-cluster.ts';
 import { endRemoved } from '../left-cluster.ts';
 import type { Startup } from '../startup.ts';
 import { etcdClientOptions } from './client-options.ts';
@@ -76,7 +75,8 @@ export class ExternalEtcd {
     const { config, logger } = this.#options;
     const { dataDir, nodeName, nodeIp } = config;
     const marker = readMarker(dataDir);
-    const isNew = marker === undefined && readMembership(dataDir) === undefined && !hasServed(dataDir);
+    // The keys of Secrets are made before etcd is claimed, so an interrupted first start leaves them.
+    const isNew = marker === undefined && clusterTracesIn(dataDir).every((name) => name === 'pki/secrets-keys.json');
     const [clusterId = '', ...otherIds] = clusterIdsOf(this.#options.publicKeys());
     const claim = async (): Promise<void> => {
       await claimEtcd(this.#client, { clusterId, otherIds, isNew, moved: marker?.moved, onCreating });

@@ -27,6 +27,12 @@ interface LayerRecord {
   readonly isUnpacking: boolean;
 }
 
+/** Makes the next `recover` unpack every layer again. `file` is the record. */
+export async function doubtAllLayers(file: string): Promise<void> {
+  const record: LayerRecord = { synced: [], isUnpacking: true };
+  await replaceFileAsync(file, JSON.stringify(record), 0o600);
+}
+
 const layersOf = (snapshots: readonly Snapshot[]): string[] =>
   snapshots.filter(({ isLayer }) => isLayer).map(({ key }) => key);
 

@@ -24,6 +24,13 @@ export interface OpenMember {
 /** Matches the C library's messages for EIO, ELOOP, EBADMSG and EUCLEAN. RocksDB passes on only the message, not the error code. */
 const unreadable = /Input\/output error|Too many levels of symbolic links|Bad message|Structure needs cleaning/;
 
+/** A copy of a running store may have read the write-ahead log before a write, and the sync mark after that write. */
+function liveCopyAdvice({ dataDir, positionFile }: MemberOptions, { message }: Error): string {
+  if (!message.includes('a write-ahead log has lost writes')) return '';
+  const marks = [join(dataDir, 'db/state-*/synced'), positionFile ?? []].flat().join(' and ');
+  return `. If this is a copy of the only server, made while it ran, remove ${marks} to go on without those writes`;
+}
+
 function refuseOlderCopy({ dataDir, positionFile }: MemberOptions, { native, identity }: OpenMember): void {
   const reached = positionFile === undefined ? undefined : readPosition(positionFile, identity);
   const { hardState } = native.logState();
@@ -65,7 +72,8 @@ export function openMember(options: MemberOptions, newIdentity: () => Identity):
   try {
     return open(options, newIdentity);
   } catch (error) {
-    if (error instanceof StoreDamagedError) throw new StoreDamagedError(`${error.message}: ${recoveryAdvice}`);
+    if (error instanceof StoreDamagedError)
+      throw new StoreDamagedError(`${error.message}: ${recoveryAdvice}${liveCopyAdvice(options, error)}`);
     if (!unreadable.test(errorMessage(error))) throw error;
     throw new StoreDamagedError(
       `${errorMessage(error)}: repair its file system with fsck. Failing that, ${recoveryAdvice}`,

@@ -137,3 +137,18 @@ t.test('an older copy of the whole store is refused, by the position beside it',
   await record({ ...expected.identity, clusterId: 5n }, { term: 9, commit: 9 });
   t.strictSame(openCopy(), expected, 'a position from before a restore does not count');
 });
+
+t.test('a copy of a running store that has a later sync mark opens after its advice', async (t) => {
+  const [running, copy] = [join(root, 'running'), join(root, 'copy')];
+  const mark = 'db/state-000001/synced';
+  const member = open(running);
+  await write(member);
+  cpSync(running, copy, { recursive: true });
+  await write(member);
+  member.native.close();
+  cpSync(join(running, mark), join(copy, mark));
+
+  t.throws(() => open(copy), /made while it ran, remove \S+db\/state-\*\/synced to go on/);
+  rmSync(join(copy, mark));
+  t.equal(closeWithState(open(copy)).keys, 1);
+});
