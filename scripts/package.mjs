@@ -138,7 +138,7 @@ function writeControl(stage, version, architecture) {
     Maintainer: 'Balsa <balsa@localhost>',
     'Installed-Size': kibibytes,
     Depends: [...(values['with-node'] ? [] : ['nodejs (>= 20)']), libraries(binaries), ...depends].join(', '),
-    Recommends: 'restic, rsync, xfsprogs',
+    Recommends: 'rclone, restic, rsync, xfsprogs',
     // Not Depends: what it recommends makes apt install a kernel on hosts that have none of Debian's.
     Suggests: 'wireguard-tools',
     Section: 'admin',

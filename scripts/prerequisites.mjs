@@ -116,6 +116,8 @@ const prerequisites = [
   program('getfattr', 'attr', 'test'),
   program('setfacl', 'acl', 'test'),
   program('restic', 'restic', 'test'),
+  program('rclone', 'rclone', 'test'),
+  program('sftp', 'openssh-client', 'test'),
   program('rsync', 'rsync', 'test'),
   program('systemd-notify', 'systemd', 'test'),
   program('wg', 'wireguard-tools', 'test'),

@@ -247,6 +247,7 @@ export const checks: readonly Check[] = [
   programCheck('conntrack', 'conntrack', 'warning', 'inspecting connections'),
   programCheck('haproxy', 'haproxy', 'warning', 'Ingress'),
   programCheck('mkfs.xfs', 'xfsprogs', 'warning', 'a StorageClass with enforceSize'),
+  programCheck('rclone', 'rclone', 'warning', "agents' backups to B2, Azure or GCS, on servers"),
 ];
 
 /** Only balsad's own containerd needs these. */

@@ -94,6 +94,7 @@ export const programNames = [
   'conntrack',
   'haproxy',
   'mkfs.xfs',
+  'rclone',
 ];
 export const pluginNames = cniPluginNames;
 /** Options whose ports an agent leaves alone. */

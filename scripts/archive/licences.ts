@@ -5,6 +5,7 @@ import { type Architecture, suite } from './contents.ts';
 import type { DebianFiles, DebianPackage } from './debian-files.ts';
 import { helmPackage } from './helm.ts';
 import { fetchNode, nodePackage } from './node.ts';
+import { rclonePackage } from './rclone.ts';
 import { projectRoot } from './run.ts';
 
 /** The source packages that are compiled into a package, such as Go modules. */
@@ -52,6 +53,7 @@ export async function addLicences(debian: DebianFiles, { node }: Architecture, s
     `From conda-forge, ${nodePackage}: see node/. conda-meta/ has its build and checksum.`,
     '',
     ...(existsSync(join(out, 'helm')) ? [`From conda-forge, ${helmPackage}: see helm/.`, ''] : []),
+    ...(existsSync(join(out, 'rclone')) ? [`From conda-forge, ${rclonePackage}: see rclone/.`, ''] : []),
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',
     '',

@@ -24,6 +24,7 @@ import { reportUntestedVersions, shippedPackages } from './debian-versions.ts';
 import { addHelm } from './helm.ts';
 import { addLicences } from './licences.ts';
 import { addPrograms } from './programs.ts';
+import { addRclone } from './rclone.ts';
 import { projectRoot, run } from './run.ts';
 
 const say = (message: string): void => void process.stderr.write(`balsa: ${message}\n`);
@@ -77,6 +78,7 @@ async function buildArchive(architecture: Architecture, out: string): Promise<st
     say('collecting programs, libraries and licences');
     await addPrograms(debian, architecture, { addons, executables: [responder] }, stage);
     addHelm(architecture.node, stage);
+    addRclone(architecture, stage);
     await addImages(debian, architecture, join(stage, 'app/images'));
     await addLicences(debian, architecture, stage);
     writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);

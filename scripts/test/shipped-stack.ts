@@ -15,6 +15,7 @@ import { architectures } from '../archive/contents.ts';
 import { DebianFiles } from '../archive/debian-files.ts';
 import { reportUntestedVersions, shippedPackages } from '../archive/debian-versions.ts';
 import { addPrograms } from '../archive/programs.ts';
+import { fetchRclone } from '../archive/rclone.ts';
 import { installOnHost } from '../lib/debian.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
 
@@ -62,7 +63,7 @@ export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
   const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$)/)}`);
   if (!existsSync(native)) await install(debian, directory, native);
   return {
-    PATH: [join(directory, 'bin'), process.env['PATH']].join(delimiter),
+    PATH: [join(directory, 'bin'), join(fetchRclone(), 'bin'), process.env['PATH']].join(delimiter),
     BALSA_CNI_BIN_DIR: join(directory, 'cni'),
     BALSA_NATIVE_DIR: native,
   };

@@ -1,6 +1,7 @@
 // The outside programs that tests use. A test has no network, so the runner's set-up fetches them into the cache.
 import { fetchHelm } from '../../scripts/archive/helm.ts';
 import { fetchNode } from '../../scripts/archive/node.ts';
+import { fetchRclone } from '../../scripts/archive/rclone.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
 
@@ -11,7 +12,9 @@ export const fetched = {
   actionlint: () => condaEnvironment(['actionlint']),
   postgresql: () => condaEnvironment(['postgresql=17']),
   prometheus: () => condaEnvironment(['prometheus']),
-  rclone: () => condaEnvironment(['rclone']),
+  rclone: () => fetchRclone(),
+  oldRclone: () => unpackPackages({ suite: 'bookworm', packages: ['rclone'] }),
+  sshd: () => unpackPackages({ suite: 'bookworm', packages: ['openssh-server', 'libwrap0'] }),
   sqlite: () => condaEnvironment(['sqlite']),
   traefik: () => condaEnvironment(['traefik']),
   etcd: () => unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] }),
