@@ -68,6 +68,7 @@ export async function startApi(
   ]);
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   let gateway: Promise<BackupGateway> | undefined;
+  onStop(async () => (await gateway)?.stop());
   const router = new PortRouter({
     ownIp: config.nodeIp,
     service: (name) => (name === 'join' ? state.acceptJoin : state.acceptControl),

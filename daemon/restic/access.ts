@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, readFile, realpath, unlink } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { unescape as percentDecode } from 'node:querystring';
+import { rootCertificates } from 'node:tls';
 import type { Repository } from '../config/backup-config.ts';
 import { isInstalled, programDirectories } from '../lib/program-path.ts';
 import { proxyVariablesForChild } from '../transport/http/proxy-environment.ts';
@@ -13,6 +14,8 @@ export interface Access {
   readonly flags: readonly string[];
   /** The ssh options of an SFTP repository. restic's flags include them too. */
   readonly sshOptions: readonly string[];
+  /** The path of a file with `caCert`. */
+  readonly caFile: string | undefined;
 }
 
 /** Returns a path at which this process's children can read `content`. */
@@ -68,6 +71,17 @@ async function trustVariables(file: MemoryFile): Promise<Record<string, string>>
   };
 }
 
+/** The CAs that the backup file has restic trust, for a client in this process. Undefined: the host's. */
+export async function caCertOf({ caCert, env }: Repository): Promise<string | undefined> {
+  if (caCert) return caCert;
+
+  const { RESTIC_CACERT: paths, SSL_CERT_FILE: bundle } = env;
+  if (paths) return (await Promise.all(paths.split(',').map((path) => readFile(path, 'utf8')))).join('\n');
+  // Go ignores a bundle that it cannot read, and trusts the public CAs besides.
+  const added = bundle && (await readFile(bundle, 'utf8').catch(() => ''));
+  return added ? [added, ...rootCertificates].join('\n') : undefined;
+}
+
 /** Keys and certificates are files without a name, in memory, so not even a SIGKILL leaves one behind. */
 export async function withAccess<T>(repository: Repository, use: (access: Access) => Promise<T>): Promise<T> {
   const handles: FileHandle[] = [];
@@ -92,8 +106,9 @@ export async function withAccess<T>(repository: Repository, use: (access: Access
       RESTIC_PASSWORD: password,
     };
     const sshOptions = await sshOptionsOf(repository, file);
-    const flags = [...(caCert ? ['--cacert', await file(caCert)] : []), ...sshFlags(location, sshOptions)];
-    return await use({ env, flags, sshOptions });
+    const caFile = caCert ? await file(caCert) : undefined;
+    const flags = [...(caFile ? ['--cacert', caFile] : []), ...sshFlags(location, sshOptions)];
+    return await use({ env, flags, sshOptions, caFile });
   } finally {
     await Promise.all(handles.map((handle) => handle.close()));
   }

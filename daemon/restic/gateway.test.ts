@@ -1,15 +1,13 @@
-import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { gatewayPath } from './job-messages.ts';
-import { parseS3Location, regionIn } from './storage/s3.ts';
-import { startTestGateway } from './testing/test-gateway.ts';
+import { findBucket, parseS3Location, regionIn } from './storage/s3-bucket.ts';
+import { idOf, startTestGateway } from './testing/test-gateway.ts';
 import { folderOf, repositoryIn } from './volume-repositories.ts';
 
-const idOf = (content: string) => createHash('sha256').update(content).digest('hex');
 const named = (...contents: string[]) => Object.fromEntries(contents.map((content) => [idOf(content), content]));
 
 async function setUp(t: Test) {
@@ -110,4 +108,18 @@ t.test('an S3 location and region are read as restic reads them', async (t) => {
   t.equal(regionIn('<LocationConstraint xmlns="a">EU</LocationConstraint>'), 'eu-west-1');
   t.equal(regionIn('<Error><Region>fr-par</Region></Error>'), 'fr-par');
   t.equal(regionIn('<LocationConstraint xmlns="a"/>'), undefined);
+
+  for (const [host, given, region, used = host] of [
+    ['s3.amazonaws.com', 'eu-west-2', 'eu-west-2', 's3.eu-west-2.amazonaws.com'],
+    ['s3.us-east-1.amazonaws.com', 'eu-west-2', 'eu-west-2', 's3.eu-west-2.amazonaws.com'],
+    ['s3.dualstack.us-gov-west-1.amazonaws.com', '', 'us-gov-west-1'],
+    ['s3.cn-north-1.amazonaws.com.cn', '', 'cn-north-1'],
+  ]) {
+    // The aborted signal forbids any request.
+    const bucket = await findBucket(
+      { location: `s3:${host}/b`, env: { AWS_DEFAULT_REGION: given } },
+      AbortSignal.abort(),
+    );
+    t.has(bucket, { region, origin: `https://${used}` });
+  }
 });

@@ -3,15 +3,19 @@
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Repository } from '../config/backup-config.ts';
+import { unlessAborted } from '../lib/bounded-wait.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { pollUntil } from '../lib/retry.ts';
 import { withUnnamedFile } from '../lib/unnamed-file.ts';
+import { withAccess } from './access.ts';
 import { causeOf } from './errors.ts';
 import { gatewayPath } from './job-messages.ts';
+import { addFile } from './storage/add-file.ts';
 import { backendOf } from './storage/backends.ts';
-import { restMediaType } from './storage/rest.ts';
-import { type ByteRange, type Storage, transferTimeoutMs } from './storage/storage.ts';
+import { IdlePool, type Open } from './storage/idle-pool.ts';
+import { restMediaType } from './storage/rest-protocol.ts';
+import { type ByteRange, type Storage, statusOfFailure, transferTimeoutMs, type Upload } from './storage/storage.ts';
 
 type Headers = Record<string, string | number>;
 
@@ -71,11 +75,6 @@ const maxRequestsOfNode = 64;
 const admissionPollMs = 50;
 const rememberedSnapshots = 256;
 const pathPattern = /^(?:config|(data|index|keys|locks|snapshots)\/([0-9a-f]{64})?)$/;
-/**
- * Matches the errors of a full storage, which programs and servers report only as text. The gateway answers them with
- * 507, so that restic does not retry.
- */
-const isFull = /No space left|ENOSPC|[Qq]uota exceeded|answers 507/;
 
 class Refusal extends Error {
   readonly status: number;
@@ -108,10 +107,18 @@ async function list(request: GatewayRequest): Promise<void> {
   exchange.respond(200, { 'content-type': restMediaType }, JSON.stringify(files));
 }
 
+async function sizeOf(content: AsyncIterable<Uint8Array>): Promise<number> {
+  let size = 0;
+  for await (const chunk of content) size += chunk.length;
+  return size;
+}
+
 async function read(request: GatewayRequest): Promise<void> {
   const { exchange, storage, name, path, signal } = request;
   const range = rangeOf(exchange.headers);
-  const send = async (content: AsyncIterable<Uint8Array>, length: number): Promise<void> => {
+  const send = async (content: AsyncIterable<Uint8Array>, statedLength: number): Promise<void> => {
+    // restic needs the size, which a proxy in front of the storage may leave out.
+    const length = exchange.method === 'HEAD' && Number.isNaN(statedLength) ? await sizeOf(content) : statedLength;
     const isPart = exchange.headers.range !== undefined && length > 0;
     const response = exchange.stream(isPart ? 206 : 200, {
       ...(Number.isInteger(length) && { 'content-length': length }),
@@ -128,7 +135,11 @@ async function read(request: GatewayRequest): Promise<void> {
 }
 
 /** A file's name is the digest of its content, so no upload can change a file that is there. */
-async function store({ exchange, storage, name, path, signal }: GatewayRequest, spoolDirectory: string): Promise<void> {
+async function receive(
+  { exchange, name }: GatewayRequest,
+  spoolDirectory: string,
+  use: (upload: Upload) => Promise<void>,
+): Promise<void> {
   const size = Number(exchange.headers['content-length']);
   const [sha256, md5] = [createHash('sha256'), createHash('md5')];
   let received = 0;
@@ -143,7 +154,7 @@ async function store({ exchange, storage, name, path, signal }: GatewayRequest, 
   }
   await withUnnamedFile(spoolDirectory, body(), async (spooled) => {
     if (sha256.digest('hex') !== name) throw new Refusal(400, "the file's name is not its SHA-256");
-    await storage.write(path, { path: spooled, size: received, md5: md5.digest('base64') }, signal);
+    await use({ path: spooled, size: received, md5: md5.digest('base64') });
   });
 }
 
@@ -156,8 +167,10 @@ export class BackupGateway {
    * backup job removes its new snapshot when it changes a tag, or when the snapshot lacks files.
    */
   #newSnapshots: string[] = [];
-  /** The most recently used storage client. It is reused because it caches what it has found out, such as a bucket's region. */
-  #storage: { readonly key: string; readonly storage: Storage | undefined } | undefined;
+  /** The repositories in use, with their rclone or their ssh logins. */
+  readonly #storages = new IdlePool<Storage>({ idleMs: 15_000, maxIdle: 4 });
+  /** The files that are on their way to the storage, by repository and path. */
+  readonly #uploads = new Map<string, { readonly adding: Promise<void>; readonly limit: AbortController }>();
 
   constructor(options: GatewayOptions) {
     this.#options = options;
@@ -171,17 +184,22 @@ export class BackupGateway {
     try {
       const token = tokenOf(exchange.headers);
       access = await this.#options.authorize(token);
-      const storage = access && this.#storageOf(access.repository);
-      if (access === undefined || storage === undefined)
-        throw new Refusal(401, 'no backup or restore in flight has this token');
+      if (access === undefined) throw new Refusal(401, 'no backup or restore in flight has this token');
       const [path, folder = '', name = ''] = pathPattern.exec(exchange.url.slice(gatewayPath.length)) ?? [];
       if (path === undefined) throw new Refusal(403, 'this path is not valid in a restic repository');
-      await this.#admit({ exchange, token, access, storage, folder, name, path, signal: ended.signal });
+      const request = { exchange, token, access, folder, name, path, signal: ended.signal };
+      await this.#withStorage(access.repository, ended.signal, (storage) => this.#admit({ ...request, storage }));
     } catch (error) {
       if (!ended.signal.aborted) this.#fail(exchange, error, access);
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  /** Ends the programs and connections that reach the storage. */
+  stop(): void {
+    for (const { limit } of this.#uploads.values()) limit.abort();
+    this.#storages.closeAll();
   }
 
   #fail(exchange: GatewayExchange, error: unknown, access: GatewayAccess | undefined): void {
@@ -190,14 +208,19 @@ export class BackupGateway {
     if (!isRefusal) this.#options.logger.warn({ node: access?.node, cause }, 'the backup gateway cannot serve a node');
     if (exchange.headersSent) exchange.abort();
     else if (isRefusal) exchange.respond(error.status, { 'content-type': 'text/plain' }, cause);
-    else exchange.respond(isFull.test(cause) ? 507 : 502, { 'content-type': 'text/plain' }, "see the server's log");
+    else exchange.respond(statusOfFailure(error), { 'content-type': 'text/plain' }, "see the server's log");
   }
 
-  #storageOf(repository: Repository): Storage | undefined {
-    const key = JSON.stringify(repository);
-    if (this.#storage?.key !== key)
-      this.#storage = { key, storage: backendOf(repository)?.open(repository, this.#options.spoolDirectory) };
-    return this.#storage.storage;
+  #withStorage(repository: Repository, signal: AbortSignal, use: (storage: Storage) => Promise<void>): Promise<void> {
+    const backend = backendOf(repository);
+    if (backend === undefined) throw new Refusal(401, 'the gateway does not serve this kind of storage');
+
+    const { spoolDirectory } = this.#options;
+    const open: Open<Storage> = (keep, closed) =>
+      withAccess(repository, async (access) =>
+        keep(await backend.open(repository, { access, spoolDirectory, signal: closed })),
+      );
+    return this.#storages.use(JSON.stringify(repository), open, signal, use);
   }
 
   /**
@@ -228,16 +251,38 @@ export class BackupGateway {
     }
   }
 
+  /**
+   * restic sees no progress while a pack goes on to the storage, and sends it again after five minutes. So that a slow
+   * link gets anywhere, a pack's upload outlasts its request, and the repeated request waits for it.
+   */
+  #add({ token, access, storage, folder, path, signal }: GatewayRequest, upload: Upload): Promise<void> {
+    const key = `${access.repository.location} ${path}`;
+    const running = this.#uploads.get(key);
+    if (running !== undefined) return unlessAborted(running.adding, signal);
+
+    const onNew = (): void => {
+      if (folder === 'snapshots')
+        this.#newSnapshots = [...this.#newSnapshots, `${token} ${path}`].slice(-rememberedSnapshots);
+    };
+    const limit = new AbortController();
+    const timer = setTimeout(() => limit.abort(), transferTimeoutMs).unref();
+    const adding = addFile(storage, path, upload, { signal: folder === 'data' ? limit.signal : signal, onNew }).finally(
+      () => {
+        clearTimeout(timer);
+        this.#uploads.delete(key);
+      },
+    );
+    this.#uploads.set(key, { adding, limit });
+    return adding;
+  }
+
   async #serve(request: GatewayRequest): Promise<void> {
     const { exchange, token, access, storage, folder, name, path, signal } = request;
     if (['GET', 'HEAD'].includes(exchange.method)) return path.endsWith('/') ? list(request) : read(request);
     if (name === '' || !access.writable.includes(folder)) throw new Refusal(403, 'this file cannot be changed');
-    const ownFile = `${token} ${path}`;
-    if (exchange.method === 'POST') {
-      const isNewSnapshot = folder === 'snapshots' && !(await storage.read(path, { start: 0 }, async () => {}, signal));
-      await store(request, this.#options.spoolDirectory);
-      if (isNewSnapshot) this.#newSnapshots = [...this.#newSnapshots, ownFile].slice(-rememberedSnapshots);
-    } else if (exchange.method === 'DELETE' && (folder === 'locks' || this.#newSnapshots.includes(ownFile)))
+    if (exchange.method === 'POST')
+      await receive(request, this.#options.spoolDirectory, (upload) => this.#add(request, upload));
+    else if (exchange.method === 'DELETE' && (folder === 'locks' || this.#newSnapshots.includes(`${token} ${path}`)))
       await storage.remove(path, signal);
     else throw new Refusal(403, 'the repository is append-only');
     exchange.respond(200, {}, '');

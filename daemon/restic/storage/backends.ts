@@ -1,15 +1,36 @@
-import type { Repository } from '../../config/backup-config.ts';
+// Which client the gateway uses for each kind of storage. docs/internals/backup-storage.md gives the reasons.
+import type { BackupConfig, Repository } from '../../config/backup-config.ts';
 import { isDirectory } from '../errors.ts';
 import { directoryStorage } from './directory.ts';
+import { rcloneStorage } from './rclone.ts';
+import { azureRemote, b2Remote, gcsRemote, type RemoteOf, s3Remote } from './rclone-remotes.ts';
+import { findRclone, requireRclone } from './rclone-versions.ts';
 import { restStorage } from './rest.ts';
-import { hasLongTermKey, s3Storage } from './s3.ts';
+import { s3Storage } from './s3.ts';
+import { findBucket, hasLongTermKey } from './s3-bucket.ts';
 import { sftpStorage } from './sftp.ts';
-import type { Storage } from './storage.ts';
+import type { Storage, StorageContext } from './storage.ts';
 
 interface Backend {
   serves(repository: Repository): boolean;
-  open(repository: Repository, spoolDirectory: string): Storage;
+  open(repository: Repository, context: StorageContext): Storage | Promise<Storage>;
+  /** Set if only rclone reaches the storage. */
+  readonly remoteOf?: RemoteOf;
 }
+
+/** compat(0.4.0): S3 works on a server that has no working rclone, or Debian's old one. */
+async function openS3(repository: Repository, context: StorageContext): Promise<Storage> {
+  const bucket = await findBucket(repository, context.signal);
+  const rclone = await findRclone(context.signal).catch(() => undefined);
+  return rclone?.can('s3WithoutAcl') ? rcloneStorage(repository, s3Remote(bucket), context) : s3Storage(bucket);
+}
+
+const throughRclone = (scheme: string, remoteOf: RemoteOf): Backend => ({
+  serves: ({ location }) => location.startsWith(scheme),
+  open: async (repository, context) =>
+    rcloneStorage(repository, remoteOf(repository, await requireRclone(context.signal)), context),
+  remoteOf,
+});
 
 const backends: readonly Backend[] = [
   { serves: isDirectory, open: ({ location }) => directoryStorage(location.replace(/^local:/, '')) },
@@ -17,10 +38,31 @@ const backends: readonly Backend[] = [
     serves: ({ location, env }) => /^rest:https?:/.test(location) && env['RESTIC_TLS_CLIENT_CERT'] === undefined,
     open: restStorage,
   },
-  { serves: (repository) => repository.location.startsWith('s3:') && hasLongTermKey(repository), open: s3Storage },
   { serves: ({ location }) => location.startsWith('sftp:'), open: sftpStorage },
+  { serves: (repository) => repository.location.startsWith('s3:') && hasLongTermKey(repository), open: openS3 },
+  throughRclone('b2:', b2Remote),
+  throughRclone('azure:', azureRemote),
+  throughRclone('gs:', gcsRemote),
 ];
 
 /** Undefined for the kinds of storage that only restic itself can reach. */
 export const backendOf = (repository: Repository): Backend | undefined =>
   backends.find((backend) => backend.serves(repository));
+
+/**
+ * Whether agents reach the storage themselves, with its credentials. `trustAgents` also holds for storage that needs
+ * rclone, because a server may lack rclone, or run a release that does not use it.
+ */
+export function bypassesGateway({
+  repository,
+  trustAgents,
+}: Pick<BackupConfig, 'repository' | 'trustAgents'>): boolean {
+  const backend = backendOf(repository);
+  return trustAgents && (backend === undefined || backend.remoteOf !== undefined);
+}
+
+/** Throws if the storage needs an rclone that this server lacks. An agent's restic would report only a status code. */
+export async function checkRcloneFor(repository: Repository, signal: AbortSignal): Promise<void> {
+  const remoteOf = backendOf(repository)?.remoteOf;
+  if (remoteOf !== undefined) remoteOf(repository, await requireRclone(signal));
+}

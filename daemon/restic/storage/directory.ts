@@ -1,4 +1,5 @@
-// A repository in a directory, which is often on a share that can hang.
+// A repository in a directory, which is often on a share that can hang. `rclone serve restic` would write each file
+// in place and without fsync, so a power cut could damage a backup that was reported as done.
 import { constants } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing } from '../../lib/errors.ts';
@@ -18,19 +19,26 @@ const chunkBytes = 1 << 20;
 
 /**
  * Writes one file of the repository. The script fails if the file `config` is missing, because then the share is not
- * mounted, and the data would go to the local disk. The new file gets the mode of `config`, as it would from restic.
+ * mounted, and the data would go to the local disk. As in restic, the group gets access if it can read `config`, and
+ * a file system may lack chmod or fsync.
  */
 const writeScript = `set -e
 mode=$(stat -c %a "$1/config")
-umask 077
+if [ $((0$mode & 040)) = 0 ]; then umask 077; mode=400; else umask 007; mode=440; fi
+flush() {
+  failure=$(LC_ALL=C sync "$1" 2>&1) || case $failure in
+    *'not supported' | *'Invalid argument') ;;
+    *) echo "$failure" >&2; exit 1 ;;
+  esac
+}
 mkdir -p "\${2%/*}"
 draft="$2-tmp-$$"
 trap 'rm -f "$draft"' EXIT
 cat "$3" >"$draft"
-chmod "$mode" "$draft"
-sync "$draft"
+flush "$draft"
 mv -f "$draft" "$2"
-sync "\${2%/*}"`;
+flush "\${2%/*}"
+chmod "$mode" "$2" || true`;
 
 async function* chunksOf(file: OpenFile, start: number, length: number): AsyncGenerator<Uint8Array> {
   for (let done = 0; done < length; ) {

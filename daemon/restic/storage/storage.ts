@@ -1,4 +1,7 @@
 // The files of a restic repository, as the backup gateway reads and writes them for an agent.
+import { createReadStream } from 'node:fs';
+import { errorMessage } from '../../lib/errors.ts';
+import type { Access } from '../access.ts';
 
 export interface StoredFile {
   readonly name: string;
@@ -27,10 +30,28 @@ export interface Storage {
   list(folder: string, signal: AbortSignal): Promise<StoredFile[]>;
   /** Returns false if there is no such file. */
   read(path: string, range: ByteRange, use: UseContent, signal: AbortSignal): Promise<boolean>;
-  /** Afterwards the file is there whole, or not at all. */
+  /** After a failure the file may be there whole, and on some REST servers in part. */
   write(path: string, upload: Upload, signal: AbortSignal): Promise<void>;
   remove(path: string, signal: AbortSignal): Promise<void>;
 }
+
+export interface StorageContext {
+  readonly access: Access;
+  /** The directory in which files in transit are buffered, as unnamed files. */
+  readonly spoolDirectory: string;
+  /** Aborted when the storage is no longer used. Its programs and connections then end. */
+  readonly signal: AbortSignal;
+}
+
+/** The failures that restic does not retry, and the status that tells it so. Programs and servers report them as text. */
+const permanentFailures = [
+  { status: 507, text: /No space left|ENOSPC|[Qq]uota exceeded|answers 507/ },
+  { status: 403, text: /(answers|returned|StatusCode:) 40[13]\b|AccessDenied|EACCES|Permission denied/ },
+  { status: 416, text: /answers 416|InvalidRange/ },
+];
+
+export const statusOfFailure = (error: unknown): number =>
+  permanentFailures.find(({ text }) => text.test(errorMessage(error)))?.status ?? 502;
 
 /** Every backend but REST keeps a pack in a folder that is named by its first two digits. */
 export const layoutPathOf = (path: string): string => path.replace(/^data\/(..)/, 'data/$1/$1');
@@ -38,8 +59,14 @@ export const layoutPathOf = (path: string): string => path.replace(/^data\/(..)/
 export const lengthOf = ({ start, end = Number.POSITIVE_INFINITY }: ByteRange, size: number): number =>
   Math.max(0, Math.min(size, end + 1) - start);
 
+/** Opens the file only when it is read. An unnamed file may be gone by the time that an unused stream opens it. */
+export async function* contentOf(path: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, range);
+}
+
 export const transferTimeoutMs = 30 * 60_000;
-export const idleTimeoutMs = 120_000;
+/** As long as restic waits for a request that moves no data. */
+export const idleTimeoutMs = 5 * 60_000;
 
 /** Limits the listing of a folder, because a listing is held in memory, and an agent can add any number of files. */
 export const maxListedFiles = 100_000;

@@ -12,7 +12,7 @@ import {
   type RestoreInput,
 } from '../../../restic/job-messages.ts';
 import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
-import { backendOf } from '../../../restic/storage/backends.ts';
+import { backendOf, bypassesGateway, checkRcloneFor } from '../../../restic/storage/backends.ts';
 import {
   addEntry,
   copyBackup,
@@ -53,20 +53,26 @@ const oneCopyAtATime = new FairMutex();
  * storage's credentials. With write access to the storage, an attacker could swap repositories, and so trick a server
  * into encrypting a key for the attacker, or into using the attacker's key.
  */
-function refuseSharedStorage({ repository, trustAgents }: AgentBackupOptions): void {
-  if (backendOf(repository) === undefined && !trustAgents)
+async function checkStorage(options: AgentBackupOptions, { signal }: StepContext): Promise<void> {
+  if (bypassesGateway(options)) return;
+  if (backendOf(options.repository) === undefined)
     throw new StepFailed(
-      "the agent would need this storage's credentials, with which it could take over the cluster: use S3 with an access key, SFTP, a REST server or a directory, or add trustAgents: true to the backup file",
+      "the agent would need this storage's credentials, with which it could take over the cluster: use S3 with an access key, B2, Azure, GCS, SFTP, a REST server or a directory, or add trustAgents: true to the backup file",
     );
+  await checkRcloneFor(options.repository, signal);
 }
 
 /**
- * Returns how the node's job reaches the repository: through the backup gateway, with a token. If the gateway does not
- * support this kind of storage, the node gets the storage's credentials instead.
+ * Returns how the node's job reaches the repository: through the backup gateway, with a token. With `trustAgents`, the
+ * node may get the storage's credentials instead.
  */
-function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, key: NodeKey): RepositoryInput {
+function inputFor(
+  { gateway, trustAgents }: AgentBackupOptions,
+  { operation }: StepContext,
+  key: NodeKey,
+): RepositoryInput {
   const { repository, folder, keyId } = key;
-  if (backendOf(repository) === undefined) return { repository };
+  if (bypassesGateway({ repository, trustAgents })) return { repository };
   const { id, step, target } = operation;
   const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId };
   return {
@@ -85,7 +91,7 @@ function inputFor({ gateway }: AgentBackupOptions, { operation }: StepContext, k
  * for the new backup to the main repository.
  */
 export async function prepareAgentBackup(options: AgentBackupOptions, context: StepContext, facts: BackupFacts) {
-  refuseSharedStorage(options);
+  await checkStorage(options, context);
   const { repository: main, dataDir } = options;
   const { operation, signal } = context;
   const restic = { signal, dataDir, lockTimeoutMs: staleLockMs };
@@ -125,7 +131,7 @@ export async function restoreOnAgent(
   context: StepContext,
   backup: Backup,
 ): Promise<string[]> {
-  refuseSharedStorage(options);
+  await checkStorage(options, context);
   const { repository: main, readOnly, dataDir } = options;
   const { operation, volume, signal } = context;
   const { node } = operation.target;
