@@ -203,7 +203,9 @@ export class BackupGateway {
   }
 
   #fail(exchange: GatewayExchange, error: unknown, access: GatewayAccess | undefined): void {
-    const cause = access ? causeOf([errorMessage(error)], access.repository) : errorMessage(error);
+    // rclone quotes Azure's URLs, with the parts of a SAS in another order than the backup file has them.
+    const message = errorMessage(error).replace(/\bsig=[^&\s"]+/g, 'sig=***');
+    const cause = access ? causeOf([message], access.repository) : message;
     const isRefusal = error instanceof Refusal;
     if (!isRefusal) this.#options.logger.warn({ node: access?.node, cause }, 'the backup gateway cannot serve a node');
     if (exchange.headersSent) exchange.abort();

@@ -9,6 +9,8 @@ import { maxListedFiles, type StorageContext } from './storage.ts';
 /** sftp echoes each command before it runs it, so the echo of this comment ends the output of those before it. */
 const endMark = '# end of request';
 const prompt = 'sftp> ';
+/** The echo of commands, and what ssh logs if its configuration raises LogLevel. */
+const noise = /^(sftp> |debug\d: )/;
 
 interface Login {
   readonly input: Duplex;
@@ -49,7 +51,7 @@ async function runCommands(login: Login, commands: readonly string[], signal: Ab
     const output: string[] = [];
     for (let line = await login.lines.next(); !line.done; line = await login.lines.next()) {
       if (line.value.endsWith(prompt + endMark)) return output;
-      if (!line.value.startsWith(prompt) && output.length <= maxListedFiles) output.push(line.value);
+      if (!noise.test(line.value) && output.length <= maxListedFiles) output.push(line.value);
     }
     login.end();
     signal.throwIfAborted();
