@@ -49,3 +49,21 @@ t.test('a live copy is taken with a warning that names the last consistent backu
   all[1].consistency = 'Live';
   t.match(backupsFor(all, all[0]), [{ id: 'a2', doubt: /database may be damaged.*backup a1/ }]);
 });
+
+/** Makes a group of the backups whose IDs end in the same digit. */
+const inPairs = (all) =>
+  all.map((one) => (one.volume ? { ...one, claim: one.volume, group: '2', operation: one.id[1] } : one));
+
+t.test("a pod's claims get backups of one moment", async (t) => {
+  const oneFailed = inPairs(repository('s c 1', 'a2 c 1 a', 'b1 c 1 b', 'a1 c 1 a'));
+  t.match(backupsFor(oneFailed, oneFailed[0]), [{ id: 'a1', doubt: /backup a2 .* is skipped/ }, { id: 'b1' }]);
+
+  const snapshotBetween = inPairs(repository('s2 c 1', 'b2 c 1 b', 's1 c 1', 'a2 c 1 a', 'b1 c 1 b', 'a1 c 1 a'));
+  t.match(backupsFor(snapshotBetween, snapshotBetween[2]), [{ id: 'b1' }, { id: 'a1' }]);
+
+  const laterAlone = oneFailed.with(1, { ...oneFailed[1], group: undefined });
+  t.match(backupsFor(laterAlone, laterAlone[0]), [
+    { id: 'a2' },
+    { id: 'b1', doubt: /a gets files of another moment.*backup a1/ },
+  ]);
+});

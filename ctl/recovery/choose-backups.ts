@@ -1,7 +1,9 @@
 // Chooses among a repository's backups, which are listed newest first.
+
 import { groupBy } from '../../daemon/lib/group-by.ts';
 import { type Backup, shortId } from '../../daemon/restic/backups.ts';
-import { consistentBackups, descentOf, isDatedAhead } from '../../daemon/restic/descent.ts';
+import { completeBackups, consistentBackups, descentOf, isDatedAhead, takenWith } from '../../daemon/restic/descent.ts';
+import { endsOfOtherLines, isOfOtherLine, ownLineOf } from '../../daemon/restic/lines-of-descent.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 
 export const ageOf = ({ time }: Pick<Backup, 'time'>): string => formatAge((Date.now() - time.getTime()) / 1000);
@@ -53,6 +55,8 @@ export function chooseSnapshot(backups: readonly Backup[], id: string | undefine
 
 export interface ChosenBackup extends Backup {
   readonly isAfterSnapshot: boolean;
+  /** The volume has no later backup in this line of descent. */
+  readonly isLatest: boolean;
   /** Names another plausible backup, and says why this one was taken. */
   readonly doubt?: string | undefined;
 }
@@ -60,23 +64,63 @@ export interface ChosenBackup extends Backup {
 const describe = (backup: Backup): string =>
   `backup ${shortId(backup)} (${[`${ageOf(backup)} old`, sizeOf(backup)].filter(Boolean).join(', ')})`;
 
+const otherLineReason = 'of another line of descent, as after a disk image was put back or cloned';
+
+/** Names the snapshots that may have changes which `snapshot` lacks. */
+export function doubtsAbout(backups: readonly Backup[], snapshot: Backup): string[] {
+  const snapshots = backups.filter((one) => isSnapshot(one) && one.cluster === snapshot.cluster);
+  return endsOfOtherLines(snapshots, snapshot).map(
+    (end) =>
+      `Snapshot ${shortId(end)} (${ageOf(end)} old) may have later changes: it is ${otherLineReason}. To take it, add its ID to the command`,
+  );
+}
+
+export interface ChoiceOptions {
+  readonly now?: number;
+  /** The operations of the volumes' last backups, as the snapshot records them. They tell its line of descent. */
+  readonly lastOperations?: ReadonlySet<string>;
+}
+
 /**
  * A backup of each volume of the snapshot's cluster, from its own incarnation or an ancestor. That is the volume's newest, unless the
- * cluster has saved a later snapshot: then it is the last before this one.
+ * cluster has saved a later snapshot: then it is the last before this one. A pod's claims get backups of one moment, so a
+ * backup is skipped if that of another claim in its group has failed.
  */
-export function backupsFor(backups: readonly Backup[], snapshot: Backup, now = Date.now()): ChosenBackup[] {
+export function backupsFor(backups: readonly Backup[], snapshot: Backup, options: ChoiceOptions = {}): ChosenBackup[] {
+  const { now = Date.now(), lastOperations = new Set() } = options;
   const ofCluster = backups.filter(({ cluster }) => cluster === snapshot.cluster);
+  const byVolume = groupBy(ofCluster, ({ volume }) => volume);
   const descent = descentOf(ofCluster, snapshot.incarnation);
+  const inDescent = new Set(descent);
   const later = new Set(descent.slice(0, descent.indexOf(snapshot)));
-  const isOlderState = [...later].some(isSnapshot);
+  const isOlderState = [...later].some((one) => isSnapshot(one) && !isOfOtherLine(one, snapshot));
   const consistent = consistentBackups(descent);
+  const volumes = descent.filter(({ kind }) => kind === 'volume');
+  const lines = [...groupBy(volumes, ({ volume }) => volume).values()].map((series) =>
+    ownLineOf(series, lastOperations),
+  );
+  const isInTime = (backup: Backup): boolean => !isOlderState || !later.has(backup);
+  const complete = completeBackups(lines.flat().filter(isInTime));
+  const choices = lines.map(
+    (series) => series.find((one) => complete.has(one)) ?? series.find(isInTime) ?? series.at(-1)!,
+  );
 
-  const choose = (series: readonly Backup[]): ChosenBackup => {
-    const chosen = isOlderState ? (series.find((one) => !later.has(one)) ?? series.at(-1)!) : series[0]!;
+  return lines.map((series, index) => {
+    const chosen = choices[index]!;
+    const newest = series.find(isInTime) ?? chosen;
+    const apart = takenWith(volumes, chosen).filter(({ volume }) =>
+      choices.some((one) => one.volume === volume && one.operation !== chosen.operation),
+    );
     const steady = series.slice(series.indexOf(chosen)).find((one) => consistent.has(one));
     const ahead = series.find((one) => one !== chosen && one.sequence === undefined && isDatedAhead(one, now));
     const doubts = [
-      chosen !== series[0] &&
+      ...endsOfOtherLines(byVolume.get(chosen.volume)!, chosen, inDescent).map(
+        (end) => `${describe(end)} may have later writes: it is ${otherLineReason}`,
+      ),
+      chosen !== newest &&
+        `${describe(newest)} is skipped, because another claim of its pods has no backup of that moment`,
+      ...apart.map((other) => `${other.claim} gets files of another moment, and its ${describe(other)} is of the same`),
+      newest !== series[0] &&
         !later.has(chosen) &&
         `it gets the files of the snapshot's time, and ${describe(series[0]!)} has later ones`,
       isOlderState && later.has(chosen) && 'all its backups are newer than the snapshot, so it gets the first',
@@ -84,8 +128,11 @@ export function backupsFor(backups: readonly Backup[], snapshot: Backup, now = D
         `a database may be damaged in its backup${steady ? `, and the last consistent one is ${describe(steady)}` : ''}`,
       ahead && `backup ${shortId(ahead)} is skipped, because it is dated in the future`,
     ];
-    return { ...chosen, isAfterSnapshot: later.has(chosen), doubt: doubts.filter(Boolean).join('; ') || undefined };
-  };
-  const volumes = descent.filter(({ kind }) => kind === 'volume');
-  return [...groupBy(volumes, ({ volume }) => volume).values()].map(choose);
+    return {
+      ...chosen,
+      isAfterSnapshot: later.has(chosen),
+      isLatest: chosen === series[0],
+      doubt: doubts.filter(Boolean).join('; ') || undefined,
+    };
+  });
 }

@@ -19,7 +19,7 @@ export interface GivenRepository {
 }
 
 /** The variables that restic's backends read. */
-const backendVariable = /^(AWS|B2|AZURE|GOOGLE|OS|ST|RCLONE|RESTIC_REST)_/;
+const backendVariable = /^(AWS|B2|AZURE|GOOGLE|OS|ST|RCLONE|RESTIC_(REST|AWS|TLS|HTTP))_/;
 /** These keys of the file say what the cluster does. The others open the repository. */
 const policyKeys = ['schedule', 'keep'];
 

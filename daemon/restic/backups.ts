@@ -1,6 +1,8 @@
 // Balsa's backups are restic snapshots with tags of the form `name=value`.
+
 import type { Repository } from '../config/backup-config.ts';
 import { newestFirst } from './descent.ts';
+import { causeOf, isHarmlessToListing, unreadableSnapshotIn } from './errors.ts';
 import { type ResticOptions, runRestic } from './run-restic.ts';
 
 /** Each fact's tag. Backups outlive releases, so a name never changes. */
@@ -15,6 +17,12 @@ const tagNames = {
   sequence: 'sequence',
   /** The sequence number of the incarnation's first backup, which may have been pruned. */
   firstSequence: 'first-sequence',
+  /** The line of descent that a reverted or cloned disk has begun. Absent in the first line. */
+  line: 'line',
+  /** The operation of the previous backup in the line, or `none`. */
+  follows: 'follows',
+  /** The volume's generation, or 1 for the store. Absent if the disk does not remember the backup. */
+  generation: 'generation',
   namespace: 'namespace',
   namespaceUid: 'namespace-uid',
   claim: 'claim',
@@ -25,7 +33,7 @@ const tagNames = {
   consistency: 'consistency',
   /** `schedule` or `user`. */
   orderedBy: 'ordered-by',
-  /** The ID of the volume's operation. */
+  /** The ID of the volume's operation, or a random one for a snapshot. */
   operation: 'operation',
   /** How many volumes the operation backed up at one moment, if several. */
   group: 'group',
@@ -71,6 +79,10 @@ export const scheduleUser = 'system:balsa-backup-schedule';
 
 export const shortId = ({ id }: Pick<Backup, 'id'>): string => id.slice(0, 8);
 
+/** The flags with which `balsactl volume restore` takes this backup, and the others of its group. */
+export const flagsToRestore = (backup: Backup): string =>
+  `--backup ${shortId(backup)}${backup.group === undefined ? '' : ' --group'}`;
+
 /** `id` is the whole ID, or at least its first 8 digits. */
 export const hasId = (backup: Backup, id: string): boolean => id.length >= 8 && backup.id.startsWith(id);
 
@@ -103,18 +115,69 @@ function backupOf({ id, time, paths = [], tags = [] }: Snapshot): Backup {
   return backup.kind === entryKind ? { ...backup, kind: 'volume', path: backup.storedPath ?? '' } : backup;
 }
 
-/** Balsa's backups that have all the facts of `filter`, or of one of several filters, newest first. */
-export async function listBackups(
+const isBackup = ({ kind }: Backup): boolean => kind === 'volume' || kind === 'cluster';
+
+/** `restic tag` can change any tag. A snapshot with neither of Balsa's main tags is the user's own. */
+function hasMalformedTags(backup: Backup): boolean {
+  const { kind, cluster, incarnation, namespace, claim, volume, sequence, firstSequence, group } = backup;
+  if (!isBackup(backup)) return kind !== undefined || incarnation !== undefined;
+
+  const required = kind === 'volume' ? [cluster, namespace, claim, volume] : [cluster];
+  return required.some((tag) => !tag) || [sequence, firstSequence, group].some((tag = '1') => !/^\d{1,15}$/.test(tag));
+}
+
+/** An agent can put any number of damaged records into its volume's repository. */
+const maxProblemsKept = 10;
+
+export const describeUnreadable = (ids: readonly string[]): string =>
+  `restic cannot read backup ${ids.join(', ')}, which may be the latest. In the repository, replace ${ids.map((id) => `snapshots/${id}*`).join(' ')} with a good copy, or move it out to give it up`;
+
+export interface Listing {
+  readonly backups: Backup[];
+  /** The short IDs of the first snapshots whose records are damaged. Nothing tells whose they are. */
+  readonly unreadable: readonly string[];
+  /** Why `backups` may be incomplete or out of order. */
+  readonly warnings: readonly string[];
+}
+
+/** For a caller that neither shows backups to the user nor chooses one to restore or remove. Others use `readListing`. */
+export const listBackups = async (...args: Parameters<typeof readListing>): Promise<Backup[]> =>
+  (await readListing(...args)).backups;
+
+/** Lists Balsa's backups that have all the facts of `filter`, or of one of several filters, newest first. */
+export async function readListing(
   repository: Repository,
   filter: BackupFacts | BackupFacts[] = {},
   { takesLock, ...options }: Omit<ResticOptions, 'onLine'> & { readonly takesLock?: boolean } = {},
-): Promise<Backup[]> {
+): Promise<Listing> {
   const filters = [filter]
     .flat()
     .flatMap((one): BackupFacts[] => (one.kind === 'volume' ? [one, { ...one, kind: entryKind }] : [one]));
   const args = ['snapshots', '--json', ...(takesLock ? [] : ['--no-lock']), ...filters.flatMap(tagFlags)];
-  const output = await runRestic(repository, args, options);
-  const snapshots: Snapshot[] = JSON.parse(output.split('\n').find((line) => line.startsWith('[')) ?? '[]');
-  const backups = snapshots.map(backupOf).filter(({ kind }) => kind === 'volume' || kind === 'cluster');
-  return newestFirst(backups, Date.now());
+  let json = '[]';
+  const unreadable: string[] = [];
+  const otherLines: string[] = [];
+  const onLine = (line: string, stream: string): void => {
+    if (stream === 'stdout' && /^\[[{\]]/.test(line)) json = line;
+    if (stream === 'stdout' || isHarmlessToListing(line)) return;
+
+    const id = unreadableSnapshotIn(line);
+    const problems = id === undefined ? otherLines : unreadable;
+    if (problems.length < maxProblemsKept) problems.push(id ?? line);
+  };
+  await runRestic(repository, args, { ...options, onLine });
+
+  const all = (JSON.parse(json) as Snapshot[]).map(backupOf);
+  const malformed = all.filter(hasMalformedTags).slice(0, maxProblemsKept).map(shortId).join(' ');
+  const otherWarning = causeOf(otherLines, repository);
+  const warnings = [
+    unreadable.length > 0 && describeUnreadable(unreadable),
+    malformed && `backups with malformed tags may be left out or misplaced: see restic snapshots ${malformed}`,
+    otherWarning && `restic snapshots warns: ${otherWarning}`,
+  ];
+  return {
+    backups: newestFirst(all.filter(isBackup), Date.now()),
+    unreadable,
+    warnings: warnings.flatMap((text) => text || []),
+  };
 }

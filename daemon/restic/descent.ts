@@ -79,14 +79,18 @@ export const takenWith = <T extends Backup>(backups: readonly T[], backup: Backu
     ? []
     : backups.filter(({ operation, volume }) => operation === backup.operation && volume !== backup.volume);
 
+/** Leaves out each backup of a group for which `backups` lacks one of the group's volumes. */
+export function completeBackups(backups: readonly Backup[]): Set<Backup> {
+  const operations = groupBy(backups, ({ operation }) => operation);
+  const isComplete = ({ group, operation }: Backup): boolean =>
+    group === undefined || new Set(operations.get(operation)!.map(({ volume }) => volume)).size >= Number(group);
+  return new Set(backups.filter(isComplete));
+}
+
 /**
  * Returns the consistent backups: those that are not tagged `Live`, so that all their files show the same point in time. If the
  * claims of a pod were backed up as a group, a backup counts only if `backups` has such a backup of every volume in the group.
  */
 export function consistentBackups(backups: readonly Backup[]): Set<Backup> {
-  const steady = backups.filter(({ consistency }) => consistency !== 'Live');
-  const operations = groupBy(steady, ({ operation }) => operation);
-  const isWhole = ({ group, operation }: Backup): boolean =>
-    group === undefined || new Set(operations.get(operation)!.map(({ volume }) => volume)).size >= Number(group);
-  return new Set(steady.filter(isWhole));
+  return completeBackups(backups.filter(({ consistency }) => consistency !== 'Live'));
 }

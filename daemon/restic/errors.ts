@@ -39,8 +39,11 @@ const failures: readonly { reason: ResticReason; exitCode: number; oldText?: Reg
 /** restic's texts for failures without an exit code. */
 const texts = {
   retry: / returned error, retrying after /,
+  retried: / operation successful after /,
   missingBucket: /The specified bucket does not exist\.?$/,
   lockNotSaved: /Save\(<lock\/|unable to create lock/,
+  unreadableSnapshot: /^(?:Ignoring "|could not load snapshot )([0-9a-f]{8})/,
+  missingFile: /no such file or directory|does not exist/,
   noSftpSession: /unable to start the sftp session/,
 };
 
@@ -102,6 +105,14 @@ export function missingBucketIn(stderrLine: string, repository: Repository): Res
 
 /** restic retries that for 15 minutes too. */
 export const isLockNotSaved = (stderrLine: string): boolean => texts.lockNotSaved.test(stderrLine);
+
+/** Returns the short ID of a snapshot that restic skips, with exit status 0, because it cannot read the snapshot's record. */
+export const unreadableSnapshotIn = (stderrLine: string): string | undefined =>
+  texts.unreadableSnapshot.exec(stderrLine)?.[1];
+
+/** A listing is complete although a request was retried, or a prune has removed a snapshot meanwhile. */
+export const isHarmlessToListing = (stderrLine: string): boolean =>
+  texts.retry.test(stderrLine) || texts.retried.test(stderrLine) || texts.missingFile.test(stderrLine);
 
 export const isDirectory = ({ location }: Repository): boolean => /^(\/|local:)/.test(location);
 

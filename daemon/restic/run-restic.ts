@@ -6,6 +6,7 @@ import { withCache } from './cache.ts';
 import { causeOf, errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
 import { defaultProbeTimes, type ProbeTimes, type WatchedRun, watchRepository } from './reachability.ts';
+import { variablesFor } from './variables.ts';
 import { findRestic } from './versions.ts';
 
 export interface ResticOptions {
@@ -53,9 +54,10 @@ interface Session extends Pick<Access, 'env' | 'flags'> {
 }
 
 async function runOnce(session: Session, args: readonly string[], options: ResticOptions): Promise<string> {
-  const { repository, program, env, flags } = session;
+  const { repository, program, flags } = session;
   const { onLine, wrap, cwd, stdin = '/dev/null', stdout = '', probeTimes = defaultProbeTimes } = options;
   const [name = ''] = args;
+  const env = variablesFor(name, session.env);
   const ending = new AbortController();
   const signal = AbortSignal.any([ending.signal, ...(options.signal ? [options.signal] : [])]);
   const probe: WatchedRun['probe'] = (signal, onStderr) =>

@@ -2,6 +2,10 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { Repository } from '../../config/backup-config.ts';
 import type { Config } from '../../config/options.ts';
 import { backupOriginOf } from '../../local-path/rules/backup-ownership.ts';
+import { newOperationId } from '../../local-path/rules/operation-writes.ts';
+import { changeRememberedSnapshots, rememberedSnapshots } from '../../local-path/rules/remembered-snapshots.ts';
+import type { Backup, BackupFacts } from '../../restic/backups.ts';
+import { placeInLine, rememberedWith } from '../../restic/lines-of-descent.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { type SaveOptions, saveClusterSnapshot } from './repository-snapshots.ts';
 import { requireFreeSpace } from './snapshot-directory.ts';
@@ -14,6 +18,24 @@ export interface ClusterBackupOptions extends Pick<SaveOptions, 'signal' | 'lock
   readonly orderedBy: 'schedule' | 'user';
 }
 
+/** Records a new snapshot in the store, and returns the tags of its line of descent. */
+async function rememberInStore(
+  client: ApiClient,
+  origin: BackupFacts,
+  earlier: readonly Backup[],
+): Promise<BackupFacts> {
+  const operation = newOperationId();
+  const remembered = await rememberedSnapshots(client);
+  const { tags } = placeInLine(earlier, { ...origin, kind: 'cluster', operation }, { remembered });
+  try {
+    await changeRememberedSnapshots(client, (operations) => rememberedWith(operation, operations, earlier));
+    return { ...tags, operation, generation: '1' };
+  } catch {
+    // A full store, or a broken webhook, must not prevent the snapshot. Without these tags, it never counts as missed.
+    return { line: tags.line, operation };
+  }
+}
+
 /** Takes a snapshot of this server's store, with the cluster's keys, and saves it to the repository. Returns its ID there. */
 export async function backUpCluster(repository: Repository, options: ClusterBackupOptions): Promise<string> {
   const { client, store, config, orderedBy, ...rest } = options;
@@ -24,6 +46,7 @@ export async function backUpCluster(repository: Repository, options: ClusterBack
     ...rest,
     dataDir: config.dataDir,
     facts: { ...origin, node: config.nodeName, orderedBy },
+    lineAfter: (earlier) => rememberInStore(client, origin, earlier),
     take: () => snapshotBytes(store, config, { withoutKeys: false, now: new Date() }),
   });
 }

@@ -19,11 +19,16 @@ const oneAtATime = new Mutex();
 export interface SaveOptions extends Pick<ResticOptions, 'signal' | 'lockTimeoutMs'> {
   readonly dataDir: string;
   readonly facts: Pick<BackupFacts, 'cluster' | 'incarnation' | 'node' | 'orderedBy'>;
+  /** Returns the tags that put the snapshot into a line of descent. */
+  readonly lineAfter?: (earlier: readonly Backup[]) => Promise<BackupFacts>;
   readonly take: () => AsyncIterable<Buffer>;
 }
 
 /** Returns the ID of the restic snapshot. restic reads a verified file: from a pipe, it would store a stream that broke off as complete. */
-export function saveClusterSnapshot(repository: Repository, { facts, take, ...options }: SaveOptions): Promise<string> {
+export function saveClusterSnapshot(
+  repository: Repository,
+  { facts, take, lineAfter, ...options }: SaveOptions,
+): Promise<string> {
   return oneAtATime.run(async () => {
     const { dataDir, signal } = options;
     const directory = join(dataDir, 'snapshot-upload');
@@ -34,7 +39,8 @@ export function saveClusterSnapshot(repository: Repository, { facts, take, ...op
     try {
       const path = join(directory, fileName);
       await writeSnapshot({ path, draft: `${path}.part` }, take(), signal);
-      const place = placeAfter(await listBackups(repository, { cluster: facts.cluster }, options), facts);
+      const earlier = await listBackups(repository, { cluster: facts.cluster }, options);
+      const place = { ...placeAfter(earlier, facts), ...(await lineAfter?.(earlier)) };
       const tags = tagFlags({ ...facts, ...place, kind: 'cluster', usedBytes: String((await stat(path)).size) });
       const args = ['backup', '--json', '--quiet', '--force', ...tags, fileName];
       const output = await runRestic(repository, args, { ...options, cwd: directory, isLowPriority: true });

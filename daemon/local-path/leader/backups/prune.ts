@@ -4,13 +4,14 @@ import type { ApiClient } from '../../../client/api-client.ts';
 import type { Keep, Repository } from '../../../config/backup-config.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
+import { type Backup, describeUnreadable, readListing, shortId } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
 import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
+import { lastBackupOperationOf } from '../../rules/last-backup.ts';
 import { backupNamedBy, operationOf } from '../../rules/operation.ts';
+import { rememberedSnapshots } from '../../rules/remembered-snapshots.ts';
 import { inVolumeRepositories, type RepositoryOptions, runLong, VolumeRepositoriesFailed } from './each-repository.ts';
 import { backupsToForget, type Pruning } from './retention.ts';
-import { lastSuccessOf } from './volume-record.ts';
 
 export interface PruneOptions extends RepositoryOptions {
   readonly origin: () => Promise<Pruning['origin']>;
@@ -32,15 +33,18 @@ const maxIdsPerRun = 1000;
  * Reads from the API, at each call, which backups must not be pruned. Unbound claims are read too, because a new claim
  * names the backup to restore before it has a volume.
  */
-export async function backupsInUse(client: ApiClient): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations'>> {
+export async function backupsInUse(
+  client: ApiClient,
+): Promise<Pick<Pruning, 'beingRestored' | 'lastOperations' | 'rememberedSnapshots'>> {
   const waiting = (await client.list(persistentvolumeclaims)).items.filter(({ status }) => status?.phase !== 'Bound');
   const { items } = await client.list(persistentvolumes);
   return {
     beingRestored: [...waiting.map(backupNamedBy), ...items.map((volume) => operationOf(volume)?.backup)].flatMap(
       (id) => id ?? [],
     ),
+    rememberedSnapshots: await rememberedSnapshots(client),
     lastOperations: new Set(
-      items.flatMap((volume) => [lastSuccessOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
+      items.flatMap((volume) => [lastBackupOperationOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
     ),
   };
 }
@@ -66,6 +70,13 @@ export function createPruner(options: PruneOptions): Prune {
       throw new ResticError('Locked', 'another restic holds a lock on the repository');
   }
 
+  /** If a record cannot be read, the backups that look old may be the last good ones. restic could free no space either. */
+  async function listAll(repository: Repository, signal: AbortSignal): Promise<Backup[]> {
+    const { backups, unreadable } = await readListing(repository, {}, { signal, dataDir });
+    if (unreadable.length > 0) throw new ResticError('Failed', describeUnreadable(unreadable));
+    return backups;
+  }
+
   async function forgetAndPrune(
     repository: Repository,
     backups: readonly Backup[],
@@ -78,7 +89,7 @@ export function createPruner(options: PruneOptions): Prune {
   }
 
   return async (keep, signal, damaged = []) => {
-    const backups = await listBackups(main, {}, { signal, dataDir });
+    const backups = await listAll(main, signal);
     const surplus = async (): Promise<Backup[]> =>
       backupsToForget(backups, { keep, now: clock.now(), origin: await origin(), ...(await backupsInUse(client)) })
         .filter(({ storedIn = '' }) => !damaged.includes(storedIn))
@@ -91,7 +102,7 @@ export function createPruner(options: PruneOptions): Prune {
     const emptied: Backup[] = [];
     const errors = await inVolumeRepositories(options, first, signal, async (repository, folder, signal) => {
       await requireNoLiveLock(repository, signal);
-      const stored = await listBackups(repository, {}, { signal, dataDir });
+      const stored = await listAll(repository, signal);
       const entries = (await surplus()).filter(({ storedIn }) => storedIn === folder);
       const kept = new Set(backups.filter((backup) => !entries.includes(backup)).map(({ storedAs }) => storedAs));
       // Snapshots are matched by their operation, because a backup job that was repeated may have left an extra

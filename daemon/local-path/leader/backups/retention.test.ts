@@ -80,3 +80,20 @@ t.test("the claims of a pod keep their last common moment while one's backups fa
     ['log3', 'log1', 'table1'],
   );
 });
+
+t.test("a group's last complete backup is kept, also if it is a live copy", async (t) => {
+  const common = { ...origin, kind: 'volume', group: '2', consistency: 'Live', time: new Date(0) };
+  const backups = ['a4', 'b3', 'a2', 'b2', 'a1', 'b1'].map((id) => ({
+    ...common,
+    id,
+    volume: id[0],
+    claimUid: id[0],
+    operation: id[1],
+    sequence: id[1],
+  }));
+  const pruning = { keep: { last: 1 }, now: 0, origin, beingRestored: [], lastOperations: new Set() };
+  t.same(
+    backupsToForget(backups, pruning).map(({ id }) => id),
+    ['a1', 'b1'],
+  );
+});

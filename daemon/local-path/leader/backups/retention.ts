@@ -1,8 +1,10 @@
 // Chooses the backups that pruning removes. `keep` applies as in `restic forget`, with periods in UTC.
+
 import { type Keep, keepRules } from '../../../config/backup-config.ts';
 import { groupBy } from '../../../lib/group-by.ts';
 import { type Backup, hasId } from '../../../restic/backups.ts';
-import { consistentBackups, isDatedAhead, newestFirst } from '../../../restic/descent.ts';
+import { completeBackups, consistentBackups, isDatedAhead, newestFirst } from '../../../restic/descent.ts';
+import { prunablePartOf } from '../../../restic/lines-of-descent.ts';
 
 const dayMs = 86_400_000;
 
@@ -23,11 +25,15 @@ const periodOf: Readonly<Record<keyof Keep, (backup: Backup) => unknown>> = {
 /**
  * Returns the backups of one series that no rule keeps. `series` is sorted newest first. As in restic, a rule that has
  * not used up its count also keeps the oldest backup. Backups that a wrong clock has dated after `now` are kept, and
- * count against no rule. The newest consistent backup is always kept, however many live copies are newer.
+ * count against no rule. The newest backup of each set in `needed` is always kept, however many others are newer.
  */
-function surplusOf(series: readonly Backup[], { keep, now }: Pruning, consistent: ReadonlySet<Backup>): Backup[] {
+function surplusOf(
+  series: readonly Backup[],
+  { keep, now }: Pruning,
+  needed: readonly ReadonlySet<Backup>[],
+): Backup[] {
   const counted = series.filter((backup) => !isDatedAhead(backup, now));
-  const kept = new Set([counted[0], series.find((backup) => consistent.has(backup))]);
+  const kept = new Set([counted[0], ...needed.map((set) => series.find((backup) => set.has(backup)))]);
   for (const rule of keepRules) {
     const periods = new Set<unknown>();
     for (const backup of counted) {
@@ -52,16 +58,18 @@ export interface Pruning {
    * makes them look older than others.
    */
   readonly lastOperations: ReadonlySet<string>;
+  /** The operations of the last snapshots that the store remembers. */
+  readonly rememberedSnapshots: readonly string[];
 }
 
 /**
  * Returns the backups to remove. The rules apply to each series separately. Each claim, identified by its UID, has one
  * series of scheduled backups and one of user-requested backups, and the cluster's snapshots have the same two. The
  * rules count backups and ignore their age, so a deleted claim keeps its last backups. The backups of a pod's claims
- * that were taken as one group are all kept as long as one of them is.
+ * that were taken as one group are all kept as long as one of them is. Other lines of descent are left alone.
  */
 export function backupsToForget(backups: readonly Backup[], pruning: Pruning): Backup[] {
-  const { now, origin, beingRestored, lastOperations } = pruning;
+  const { now, origin, beingRestored, lastOperations, rememberedSnapshots } = pruning;
   const own = newestFirst(backups, now).filter(
     ({ kind, cluster, incarnation, claimUid }) =>
       cluster !== undefined &&
@@ -69,10 +77,13 @@ export function backupsToForget(backups: readonly Backup[], pruning: Pruning): B
       incarnation === origin.incarnation &&
       (kind !== 'volume' || claimUid !== undefined),
   );
-  const consistent = consistentBackups(own);
+  const prunable = [...groupBy(own, ({ volume }) => volume)].flatMap(([volume, series]) =>
+    prunablePartOf(series, volume === undefined ? new Set(rememberedSnapshots) : lastOperations),
+  );
+  const needed = [consistentBackups(own), completeBackups(own)];
   const surplus = new Set(
-    [...groupBy(own, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
-      .flatMap((series) => surplusOf(series, pruning, consistent))
+    [...groupBy(prunable, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
+      .flatMap((series) => surplusOf(series, pruning, needed))
       .filter((backup) => !beingRestored.some((id) => hasId(backup, id))),
   );
   const keptGroups = own.filter((backup) => backup.group !== undefined && !surplus.has(backup));
