@@ -206,6 +206,12 @@ async function list(program: Command, flags: BucketFlags): Promise<ListSnapshots
   );
 }
 
+function printWarnings(reply: ListSnapshotsResponse): void {
+  for (const { path, damage } of reply.snapshots)
+    if (damage) process.stderr.write(`warning: ${path} is damaged and cannot be restored: ${damage}\n`);
+  if (reply.failure !== '') process.stderr.write(`warning: the last attempt failed: ${reply.failure}\n`);
+}
+
 const fromBucket = 'the snapshot is in the S3 bucket that the --etcd-s3-* options name';
 
 /** `balsactl snapshot save | status | restore | schedule | list`. */
@@ -299,6 +305,6 @@ export function addSnapshot(program: Command): void {
       if (rows.length > 0) process.stdout.write(formatColumns(['file', 'size', 'age'], rows));
       if (reply.schedule !== undefined) process.stderr.write(`${scheduleText(reply.schedule)}\n`);
       else if (rows.length === 0) process.stderr.write('no snapshots: check --etcd-s3-folder\n');
-      if (reply.failure !== '') process.stderr.write(`warning: the last attempt failed: ${reply.failure}\n`);
+      printWarnings(reply);
     });
 }
