@@ -39,7 +39,7 @@ export const paths = {
     ...below('test/integration/cluster', 'cluster-one-port. cluster-operations. cluster-plugins. cluster-recovery.'),
     ...below('test/integration/cluster', 'cluster-wrong-clock. k3s-config.'),
     ...below('test/integration/console', 'console-node.'),
-    ...below('test/integration/daemon', 'ageing. counts. damage. defaults. prometheus. stalled-api.'),
+    ...below('test/integration/daemon', 'ageing. counts. damage. defaults. prometheus. returning-server. stalled-api.'),
     ...below('test/integration/helm', 'sources. traefik.'),
     ...below('test/integration/ingress', 'ingress. traefik-class.'),
     ...below('test/integration/installation', 'package.'),
