@@ -5,6 +5,7 @@ import { useCall } from '../hooks.ts';
 import { Failure, Loading } from '../parts.tsx';
 import { callServer } from '../server.ts';
 import { Confirm, type DialogProps, TextField } from './confirm.tsx';
+import { Losses } from './losses.tsx';
 import { Undo } from './review.tsx';
 
 interface ActionProps extends DialogProps {
@@ -13,6 +14,7 @@ interface ActionProps extends DialogProps {
 }
 
 function Scale({ object, ...props }: ActionProps): JSX.Element {
+  const [replicas, setReplicas] = useState(Number.NaN);
   return (
     <Confirm
       {...props}
@@ -27,8 +29,10 @@ function Scale({ object, ...props }: ActionProps): JSX.Element {
           required
           defaultValue={object?.replicas}
           onFocus={(event) => event.currentTarget.select()}
+          onInput={(event) => setReplicas(event.currentTarget.valueAsNumber)}
         />
       </label>
+      {Number.isInteger(replicas) && replicas >= 0 && <Losses {...props.target} action="scale" replicas={replicas} />}
     </Confirm>
   );
 }
@@ -36,6 +40,7 @@ function Scale({ object, ...props }: ActionProps): JSX.Element {
 const Restart = (props: DialogProps): JSX.Element => (
   <Confirm {...props} run={() => callServer('restart', props.target)}>
     <p>Every pod is replaced, as the update strategy of this {props.target.kind} says.</p>
+    <Losses {...props.target} action="rollout" />
   </Confirm>
 );
 
@@ -68,6 +73,7 @@ function Drain(props: DialogProps): JSX.Element {
         Pods without a controller do not come back, and emptyDir volumes are lost. A pod with a local volume waits until
         you uncordon the node.
       </p>
+      <Losses {...props.target} action="drain" />
       <TextField label="Type its name" value={typed} onInput={setTyped} />
     </Confirm>
   );
@@ -102,6 +108,7 @@ function RollBack(props: DialogProps): JSX.Element {
           ))}
         </fieldset>
       )}
+      <Losses {...props.target} action="rollout" />
     </Confirm>
   );
 }
@@ -127,6 +134,7 @@ function Delete({ object, ...props }: ActionProps): JSX.Element {
       run={() => callServer('delete', { ...target, uid: object?.uid ?? '' })}
     >
       <p>{warning ?? 'Objects that it owns are deleted too. If a controller owns it, that may create another.'}</p>
+      <Losses {...target} action="delete" />
       {warning !== undefined && <TextField label="Type its name" value={typed} onInput={setTyped} />}
     </Confirm>
   );

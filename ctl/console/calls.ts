@@ -21,6 +21,7 @@ import { listKinds } from './discovery.ts';
 import { reviewEdit, saveEdit } from './edit.ts';
 import { restoreGroup, reviewGroupRestore } from './group-restore.ts';
 import type { Parameters } from './http-server.ts';
+import { lossesOfAction } from './losses.ts';
 import { type Located, locate, nonEmptyTextIn, textIn, wholeNumberIn } from './parameters.ts';
 import type { Calls, Edit, RevisionView } from './protocol.ts';
 import { UndoReviews } from './undo.ts';
@@ -81,6 +82,7 @@ export function callsOf(clients: ConsoleClients & { readonly nodes: NodesClient 
       undos.review(reference, 'revision' in parameters ? wholeNumberIn(parameters, 'revision') : undefined),
     ),
     undo: async (parameters) => ({ done: await undos.apply(textIn(parameters, 'precondition')) }),
+    losses: onObject(async (object, parameters) => ({ losses: await lossesOfAction(client, object, parameters) })),
     delete: onObject(async (object, parameters) => ({
       done: await deleteObject(client, object, textIn(parameters, 'uid')),
     })),

@@ -346,6 +346,10 @@ export interface Calls {
   /** Without a revision: back to before the last change. */
   reviewUndo: { request: Target & { revision?: number }; reply: Review };
   undo: { request: { precondition: string }; reply: { done: string } };
+  losses: {
+    request: Target & { action: 'delete' | 'drain' | 'rollout' | 'scale'; replicas?: number };
+    reply: { losses: readonly string[] };
+  };
   delete: { request: Target & { uid: string }; reply: { done: string } };
   revisions: { request: Target; reply: { revisions: readonly RevisionView[] } };
   scale: { request: Target & { replicas: number }; reply: { done: string } };

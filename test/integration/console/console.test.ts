@@ -479,7 +479,10 @@ await t.test('a node is cordoned, uncordoned and drained', async (t) => {
     await page.getByText(`node/node-2 ${verb.toLowerCase()}ed`).waitFor();
     t.equal((await cluster.get('node/node-2')).spec.unschedulable, unschedulable);
   }
+  const spec = { nodeName: 'node-2', containers: [{ name: 'main', image: 'app' }] };
+  await cluster.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'notebook' }, spec });
   await press('Drain');
+  await dialog.getByText('pod default/notebook has no controller').waitFor();
   t.ok(await dialog.getByRole('button', { name: 'Drain' }).isDisabled());
   await dialog.getByLabel('Type its name').fill('node-2');
   await press('Drain', dialog);

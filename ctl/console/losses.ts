@@ -1,0 +1,26 @@
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { deletionLosses } from '../losses/deletion.ts';
+import { drainLosses, rolloutLosses } from '../losses/pods.ts';
+import { scaleLosses } from '../losses/update.ts';
+import type { Parameters } from './http-server.ts';
+import { type Located, textIn, wholeNumberIn } from './parameters.ts';
+
+/** Returns what an action would remove, for the dialog that asks about it. */
+export function lossesOfAction(
+  client: ControlClient,
+  { reference }: Located,
+  parameters: Parameters,
+): Promise<string[]> {
+  switch (textIn(parameters, 'action')) {
+    case 'delete':
+      return deletionLosses(client, reference);
+    case 'drain':
+      return drainLosses(client, reference.name);
+    case 'rollout':
+      return rolloutLosses(client, reference);
+    case 'scale':
+      return scaleLosses(client, reference, wholeNumberIn(parameters, 'replicas'));
+    default:
+      throw new Error('action: expected delete, drain, rollout or scale');
+  }
+}
