@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/call.ts';
 import { flagSeconds } from '../command-line/durations.ts';
+import { claimUserLosses } from '../losses/pods.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption } from '../output/output.ts';
 import { accept } from '../volumes/accept.ts';
 import { cancel } from '../volumes/cancel.ts';
@@ -34,7 +36,10 @@ export function addVolume(program: Command): void {
     .option('--force', 'also delete pods that no controller would create again')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
-    .action((claims: string[], flags: MoveFlags) => withVolumes(program, (client) => move(client, claims, flags)));
+    .action(async (claims: string[], flags: MoveFlags) => {
+      warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', claims)));
+      await withVolumes(program, (client) => move(client, claims, flags));
+    });
   volume
     .command('cancel <claim>')
     .description('stop and undo the backup, restore or move of a claim')

@@ -14,6 +14,19 @@ export const drainLosses = (client: ControlClient, node: string): Promise<string
     return evictionLosses(pods.filter((pod) => !staysWithNode(pod)));
   });
 
+/** For a command that deletes the pods of some claims, such as a move. */
+export const claimUserLosses = (
+  client: ControlClient,
+  namespace: string,
+  claims: readonly string[],
+): Promise<string[]> =>
+  checkLosses(async () => {
+    const usesClaim = ({ spec }: Pod): boolean =>
+      (spec.volumes ?? []).some((volume) => claims.includes(volume.persistentVolumeClaim?.claimName ?? ''));
+    const pods = await list<Pod>(client, { resource: 'pods', namespace });
+    return evictionLosses(pods.filter(usesClaim));
+  });
+
 /** Names the files that a workload's pods take with them. Any other kind has none. */
 export function workloadPodLosses(object: KubernetesObject): string[] {
   if (!/^(apps\/|batch\/)?v1$/.test(object.apiVersion ?? '')) return [];
