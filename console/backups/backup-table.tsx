@@ -14,6 +14,7 @@ export const liveWarning = 'Its files were copied at different times, so a datab
 const originTexts: ReadonlyMap<string, string> = new Map([
   ['deleted claim', 'This backup is from an earlier claim of this name.'],
   ['earlier namespace', 'This backup is from a claim in an earlier namespace of this name.'],
+  ['other line', 'This backup is from before a disk image was put back, or from a clone.'],
   ['other cluster', 'This backup is from a claim in another cluster.'],
 ]);
 

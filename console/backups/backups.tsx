@@ -63,6 +63,9 @@ export function Backups({ target, uid }: { target: Target; uid: string | undefin
   return (
     <>
       <Failure text={error} />
+      {value?.warnings?.map((warning) => (
+        <Failure key={warning} text={warning} />
+      ))}
       {note !== undefined && (
         <p class="notice" role="note">
           {note}

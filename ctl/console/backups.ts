@@ -31,7 +31,8 @@ export interface InPlaceRestore {
 const isBadRequest = (error: unknown): boolean => codeOf(error) === status.INVALID_ARGUMENT;
 
 export function backupView(backup: VolumeBackup): BackupView {
-  const { id, claim, time, usedBytes, consistency, origin, operation, groupSize } = backup;
+  const { id, claim, time, usedBytes, consistency, operation, groupSize } = backup;
+  const origin = backup.origin || (backup.isOfOtherLine ? 'other line' : '');
   return { id, claim, time: Date.parse(time), usedBytes: Number(usedBytes), consistency, origin, operation, groupSize };
 }
 
@@ -57,7 +58,7 @@ export async function listBackups(clients: BackupClients, claim: Located): Promi
     if (isNotFound(error) || isBadRequest(error)) return undefined;
     throw error;
   });
-  const { backups } = await list(true);
+  const { backups, warnings } = await list(true);
   // If no backup repository is set, `list(true)` returns an empty list, but `list(false)` fails as a bad request.
   const hasRepository =
     backups.length > 0 ||
@@ -65,7 +66,7 @@ export async function listBackups(clients: BackupClients, claim: Located): Promi
       () => true,
       (error: unknown) => (isBadRequest(error) ? false : Promise.reject(error)),
     ));
-  return { hasRepository, backups: backups.map(backupView), inFlight };
+  return { hasRepository, backups: backups.map(backupView), warnings, inFlight };
 }
 
 export async function createBackup({ backups }: BackupClients, claim: Located): Promise<StartedOperations> {

@@ -284,7 +284,7 @@ export interface BackupView {
   readonly usedBytes: number;
   /** Instant, Hooks, Stopped or Live. */
   readonly consistency: string;
-  /** Empty while its claim exists. Else "deleted claim", "earlier namespace" or "other cluster". */
+  /** Empty, or "other line" (of descent), while its claim exists. Else "deleted claim", "earlier namespace" or "other cluster". */
   readonly origin: string;
   /** The ID of the operation that made it. */
   readonly operation: string;
@@ -309,6 +309,8 @@ export interface BackupList {
   readonly hasRepository: boolean;
   /** Newest first. */
   readonly backups: readonly BackupView[];
+  /** Why the list may be incomplete. */
+  readonly warnings: readonly string[];
   readonly inFlight?: OperationView;
 }
 

@@ -1,22 +1,28 @@
 // `balsactl snapshot restore` from the backup repository. The restored store holds the restore requests, and balsad
 // restores the volumes.
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ClusterLabel } from '../../daemon/cluster/backup/label.ts';
 import { withClusterSnapshot } from '../../daemon/cluster/backup/repository-snapshots.ts';
 import { refuseExistingState, restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
 import { putSettings, putVolume, readSnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
+import type { Repository } from '../../daemon/config/backup-config.ts';
 import type { Config } from '../../daemon/config/options.ts';
+import { lastBackupOperationOf, lastBackupOperationsOf } from '../../daemon/local-path/rules/last-backup.ts';
 import { belongsToService, startService, stopService } from '../../daemon/node/service.ts';
-import { type Backup, listBackups, shortId } from '../../daemon/restic/backups.ts';
+import { type Backup, readListing, shortId } from '../../daemon/restic/backups.ts';
+import { whyFilesAreMissing } from '../../daemon/restic/missing-files.ts';
 import { bytesToRestore } from '../../daemon/restic/restore.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../daemon/restic/volume-repositories.ts';
 import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { connect } from '../client/connection.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize, tell } from '../output/output.ts';
+import { warn } from '../volumes/backups.ts';
 import { followRestores } from '../volumes/restore-node.ts';
-import { ageOf, backupsFor, chooseSnapshot, formatSnapshots } from './choose-backups.ts';
+import { ageOf, backupsFor, chooseSnapshot, doubtsAbout, formatSnapshots } from './choose-backups.ts';
 import { requireFreeSpace } from './free-space.ts';
 import { givenRepository, type RepositoryFlags, withRepository } from './given-repository.ts';
 import { type PlanOptions, planVolumes, type VolumePlan } from './volume-plan.ts';
@@ -69,6 +75,40 @@ function requireReadable(label: ClusterLabel | undefined, hasUnreadableVolumes: 
     );
 }
 
+/** A record that a partial copy of the repository lacks causes no warning of restic's. But the snapshot knows of it. */
+function warnOfUnlisted(volumes: readonly PersistentVolume[], all: readonly Backup[]): void {
+  const listed = new Set(all.map(({ volume, operation }) => `${volume} ${operation}`));
+  for (const volume of volumes) {
+    const last = lastBackupOperationOf(volume);
+    const { namespace, name } = volume.spec.claimRef ?? {};
+    if (last !== undefined && !listed.has(`${volume.metadata.name} ${last}`))
+      warn(
+        `the last backup of ${namespace}/${name} before this snapshot is missing from the repository, or was pruned`,
+      );
+  }
+}
+
+/** Returns a function that makes a plan. An agent's backup whose files are missing is reported once, and left out. */
+function planWithFiles(
+  repository: Repository,
+  all: readonly Backup[],
+  plan: (usable: Backup[]) => Promise<VolumePlan[]>,
+) {
+  const hasFiles = new Map<string, boolean>();
+  return async (): Promise<VolumePlan[]> => {
+    for (;;) {
+      const plans = await plan(all.filter(({ id }) => hasFiles.get(id) !== false));
+      const needed = plans.flatMap(({ action, backup }) => (action === 'restore' ? backup! : []));
+      for (const backup of needed.filter(({ id }) => !hasFiles.has(id))) {
+        const problem = await whyFilesAreMissing(repository, backup, {});
+        hasFiles.set(backup.id, problem === undefined);
+        if (problem !== undefined) warn(`${problem}, so it is skipped`);
+      }
+      if (needed.every(({ id }) => hasFiles.get(id))) return plans;
+    }
+  };
+}
+
 /** Starts the service and waits for the volumes. Returns false if no service runs this node. */
 async function bringUp(config: Config, plans: readonly VolumePlan[]): Promise<boolean> {
   if (!(await belongsToService(config))) return false;
@@ -88,15 +128,21 @@ export async function restoreFromRepository(config: Config, id: string | undefin
   const { replace = false, dryRun = false, volumes: choice = 'servers' } = flags;
   const given = await givenRepository(flags, process.env);
   if (!dryRun) refuseExistingState(dataDir, replace);
-  const all = await listBackups(given.repository);
+  const { backups: all, warnings } = await readListing(given.repository);
+  warnings.forEach(warn);
   const snapshot = chooseSnapshot(all, id);
+  doubtsAbout(all, snapshot).forEach(warn);
   const { plans, restored } = await withClusterSnapshot(given.repository, snapshot, async (path, label) => {
     const objects = await readSnapshotObjects(path);
     requireReadable(label, objects.hasUnreadableVolumes, flags);
     if (flags.trial && objects.settings === undefined)
       throw new Error("--trial cannot make the repository read-only, because the snapshot's settings cannot be read");
-    const backups = objects.hasUnreadableVolumes ? [] : backupsFor(all, snapshot);
-    const plan = () => planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
+    const lastOperations = lastBackupOperationsOf(objects.volumes);
+    warnOfUnlisted(objects.volumes, all);
+    const plan = planWithFiles(given.repository, all, (usable) => {
+      const backups = objects.hasUnreadableVolumes ? [] : backupsFor(usable, snapshot, { lastOperations });
+      return planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
+    });
     let plans = await plan();
     (flags.output ? process.stderr : process.stdout).write(formatPlan(snapshot, plans, config));
     await requireFreeSpace(plans, async (backup) =>
@@ -131,7 +177,9 @@ export async function restoreFromRepository(config: Config, id: string | undefin
 
 /** `balsactl snapshot list` of a repository, which needs no cluster. */
 export async function listRepository(flags: OutputFlags & RepositoryFlags): Promise<void> {
-  const snapshots = await listBackups((await givenRepository(flags, process.env)).repository, { kind: 'cluster' });
+  const { repository } = await givenRepository(flags, process.env);
+  const { backups: snapshots, warnings } = await readListing(repository, { kind: 'cluster' });
+  warnings.forEach(warn);
   if (flags.output) process.stdout.write(serialize(flags, { snapshots }));
   else if (snapshots.length === 0) process.stderr.write('the repository holds no snapshot of a cluster\n');
   else process.stdout.write(formatSnapshots(snapshots));

@@ -4,6 +4,7 @@ import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
 import type { Config } from '../../daemon/config/options.ts';
+import { rememberedBackups } from '../../daemon/local-path/node/backup/remembered-backups.ts';
 import { defaultVolumesDirectory, exists } from '../../daemon/local-path/node/disk/directories.ts';
 import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/local-path/node/disk/identity.ts';
 import { imageOf } from '../../daemon/local-path/node/disk/image.ts';
@@ -17,6 +18,7 @@ import {
   localPathOf,
   makeRequestAnnotation,
 } from '../../daemon/local-path/rules/volume.ts';
+import { flagsToRestore, shortId } from '../../daemon/restic/backups.ts';
 import { placeOn } from '../volumes/restore-node.ts';
 import type { ChosenBackup } from './choose-backups.ts';
 
@@ -63,6 +65,17 @@ function comesHere({ choice, config, servers, objects }: PlanOptions, node: stri
   return choice === 'all' || (choice === 'servers' && (node === config.nodeName || !isAgent));
 }
 
+/** The files on this disk are kept, but the disk may be an old image. */
+async function staleFilesNote(
+  path: string,
+  generation: number,
+  backup: ChosenBackup | undefined,
+): Promise<string | undefined> {
+  if (!backup?.isLatest || backup.generation === undefined || Number(backup.generation) < generation) return undefined;
+  if ((await rememberedBackups(path, backup.generation)).includes(backup.operation ?? '')) return undefined;
+  return `the files on this disk may be older than backup ${shortId(backup)}, as after a disk image was put back. To take it, restore the claim afterwards with ${flagsToRestore(backup)}`;
+}
+
 async function decide(
   options: PlanOptions,
   volume: PersistentVolume,
@@ -86,9 +99,10 @@ async function decide(
   // An inspection would mount the image.
   const found = (await imageOf(target.path)) ? { generation: onDisk, isCurrent: true } : await inspectVolume(target);
   const isCurrent = whyMissing(found, generationOf(volume)) === undefined;
+  const stale = isCurrent ? await staleFilesNote(target.path, onDisk, backup) : undefined;
   if (isCurrent && isOwn && target.path === local.path) {
     const note = moved && `${moved}, so newer files are there (${accept} --node ${movedTo}) and in its backup`;
-    return { action: 'keep', note };
+    return { action: 'keep', note: note ?? stale };
   }
   if (!isWanted && moved)
     return { action: 'wait', note: `${moved}. When that node is Ready: ${accept} --node ${movedTo}` };
@@ -98,7 +112,7 @@ async function decide(
       action: 'wait',
       note: `this server runs no pods: balsactl volume restore --from-node ${local.node} --to <node>`,
     };
-  if (isCurrent) return { action: 'keep', ...ordered(volume, { type: 'Adopt', target, generation }) };
+  if (isCurrent) return { action: 'keep', note: stale, ...ordered(volume, { type: 'Adopt', target, generation }) };
   if (isThere) {
     const restore = `balsactl volume restore --from-node ${local.node} --to ${config.nodeName}`;
     return { action: 'wait', note: `${target.path} is older, or another directory. Move it away, then: ${restore}` };

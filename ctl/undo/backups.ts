@@ -80,4 +80,4 @@ export function setSourceBackup(claim: PersistentVolumeClaim, backup: VolumeBack
 }
 
 export const describeBackup = (backup: VolumeBackup): string =>
-  `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${backup.consistency})`;
+  `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${[backup.consistency, backup.doubt].filter(Boolean).join('; ')})`;

@@ -9,6 +9,7 @@ import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
+import { escapeControls } from '../output/terminal.ts';
 
 export interface BackupsFlags extends OutputFlags {
   readonly namespace?: string;
@@ -27,13 +28,27 @@ export async function withBackups<T>(program: Command, work: (client: BackupsCli
 export const shortIdOf = ({ id }: VolumeBackup): string => id.slice(0, 8);
 export const ageOf = ({ time }: VolumeBackup): string => formatAge((serverTime() - Date.parse(time)) / 1000);
 
-/** Newest first. An empty `namespace` or `claim` means all. */
-export const backupsOf = async (client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> =>
-  (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: false }, done))).backups;
+export const warn = (text: string): void => void process.stderr.write(`warning: ${escapeControls(text)}\n`);
 
-/** The newest of one volume's backups, unless that may be a trial restore's, which has nodes of its own. `node`: the volume's. */
-export const newestOwn = (backups: readonly VolumeBackup[], node?: string): VolumeBackup | undefined =>
-  backups.find((one) => one.isOfThisIncarnation) ?? backups.find((one) => one.node === node) ?? backups[0];
+/** Says why the backup may lack its volume's last writes, if it may. */
+export function printDoubt(backup: VolumeBackup | undefined): void {
+  if (backup?.doubt) warn(`${backup.namespace}/${backup.claim}: ${backup.doubt}`);
+}
+
+/** Newest first. An empty `namespace` or `claim` means all. Warns if the list may be incomplete. */
+export async function backupsOf(client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> {
+  const { backups, warnings } = await call<ListBackupsResponse>((done) =>
+    client.list({ namespace, claim, ifConfigured: false }, done),
+  );
+  warnings.forEach(warn);
+  return backups;
+}
+
+/** The newest of one volume's backups, unless that may be a clone's, or a trial restore's, which has nodes of its own. `node`: the volume's. */
+export function newestOwn(all: readonly VolumeBackup[], node?: string): VolumeBackup | undefined {
+  const backups = all.filter((one) => !one.isOfOtherLine);
+  return backups.find((one) => one.isOfThisIncarnation) ?? backups.find((one) => one.node === node) ?? backups[0];
+}
 
 /** `balsactl volume backups`. */
 export async function printBackups(client: BackupsClient, claim: string, flags: BackupsFlags): Promise<void> {
@@ -50,7 +65,7 @@ export async function printBackups(client: BackupsClient, claim: string, flags: 
     formatBytes(Number(backup.usedBytes)),
     backup.consistency,
     backup.node,
-    backup.origin,
+    backup.origin || (backup.isOfOtherLine ? 'other line of descent' : ''),
   ]);
   const skipped = flags.allNamespaces ? 0 : 1;
   const headings = ['namespace', 'claim', 'backup', 'age', 'size', 'consistency', 'node', 'note'];

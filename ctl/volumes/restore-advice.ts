@@ -3,7 +3,7 @@ import { groupRestoreCommand, isGroupComplete, lastOfCompleteGroup } from '../..
 import type { RestoreBackupResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { formatBytes } from '../output/columns.ts';
 import { escapeControls } from '../output/terminal.ts';
-import { ageOf, shortIdOf } from './backups.ts';
+import { ageOf, printDoubt, shortIdOf } from './backups.ts';
 
 export const say = (line: string): void => void process.stderr.write(`${escapeControls(line)}\n`);
 
@@ -37,7 +37,8 @@ const adviceOn: Readonly<Record<string, (other: string, command: string) => stri
 const copyNameOf = (backup: VolumeBackup): string => `${backup.claim}-${shortIdOf(backup)}`;
 
 /** Names the other backups that the user may have meant. */
-export function sayAlternatives({ others }: RestoreBackupResponse, isCopy = false): void {
+export function sayAlternatives({ backup: chosen, others }: RestoreBackupResponse, isCopy = false): void {
+  printDoubt(chosen);
   for (const { backup, relation } of others) {
     const advice = adviceOn[relation]?.(describe(backup!), commandFor(backup!, isCopy ? copyNameOf(backup!) : ''));
     if (advice !== undefined) say(advice);

@@ -24,7 +24,7 @@ import { formatBytes, formatColumns } from '../output/columns.ts';
 import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
-import { ageOf, backupsOf, newestOwn, shortIdOf } from './backups.ts';
+import { ageOf, backupsOf, newestOwn, printDoubt, shortIdOf } from './backups.ts';
 import { follow } from './follow.ts';
 import { groupWarningFor, say } from './restore-advice.ts';
 import { writeOperation } from './second-copies.ts';
@@ -100,6 +100,7 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
     const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
     const own = all.filter((backup) => backup.volume === volume.metadata.name && backup.origin === '');
     const newest = newestOwn(own, from);
+    printDoubt(newest);
     const backup = newest && lastOfCompleteGroup(all, newest);
     const warning = newest && groupWarningFor(all, newest, kept);
     return {

@@ -7,6 +7,7 @@ interface GroupedBackup {
   readonly volume?: string | undefined;
   readonly group?: string | undefined;
   readonly groupSize?: number;
+  readonly isOfOtherLine?: boolean;
 }
 
 export const groupSizeOf = ({ group, groupSize }: GroupedBackup): number => groupSize || Number(group) || 1;
@@ -26,7 +27,9 @@ export const isGroupComplete = (backups: readonly GroupedBackup[], backup: Group
 export function lastOfCompleteGroup<T extends GroupedBackup>(backups: readonly T[], wanted: T): T {
   if (isGroupComplete(backups, wanted)) return wanted;
 
-  const earlier = backups.slice(backups.indexOf(wanted)).filter(({ volume }) => volume === wanted.volume);
+  const earlier = backups
+    .slice(backups.indexOf(wanted))
+    .filter(({ volume, isOfOtherLine }) => volume === wanted.volume && isOfOtherLine === wanted.isOfOtherLine);
   const complete = earlier.find((backup) => groupSizeOf(backup) > 1 && isGroupComplete(backups, backup));
   if (complete === undefined) return wanted;
 

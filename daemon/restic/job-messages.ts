@@ -43,6 +43,8 @@ export interface BackupResult {
   readonly count?: FileCount | undefined;
   /** Absent if the node has not looked, as when no pod runs. */
   readonly missed?: readonly MissedPath[] | undefined;
+  /** The earlier backups that the volume's disk remembers. Absent if it does not remember this one, as up to release 0.4.0. */
+  readonly remembered?: readonly string[] | undefined;
 }
 
 export interface RestoreInput extends RepositoryInput {

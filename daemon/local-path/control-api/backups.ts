@@ -1,4 +1,5 @@
 // Lists the backups that a caller may see, and the claims that the schedule backs up.
+
 import {
   type BackedUpClaimsResponse,
   type ListBackupsRequest,
@@ -14,12 +15,14 @@ import type { ClusterStore } from '../../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../config/backup-config.ts';
 import type { Config } from '../../config/options.ts';
 import { FairMutex } from '../../lib/mutex.ts';
-import { type Backup, listBackups } from '../../restic/backups.ts';
+import { type Backup, describeUnreadable, type Listing, readListing } from '../../restic/backups.ts';
 import { ResticError } from '../../restic/errors.ts';
+import { whyFilesAreMissing } from '../../restic/missing-files.ts';
 import { optedOutReason, optsOutOfBackups, otherVolumeReason } from '../rules/backup-opt-out.ts';
 import { backupOriginOf } from '../rules/backup-ownership.ts';
 import { claimsExcludedBy } from '../rules/velero-excludes.ts';
 import { localPathOf } from '../rules/volume.ts';
+import { type Doubts, withDoubts } from './backup-doubts.ts';
 import { type ClaimName, isAllowed, requireAllowed } from './claims.ts';
 
 export interface BackupServer {
@@ -29,7 +32,7 @@ export interface BackupServer {
   readonly store: ClusterStore;
 }
 
-export interface VisibleBackup extends Backup {
+export interface VisibleBackup extends Backup, Doubts {
   readonly origin: '' | 'deleted claim' | 'earlier namespace' | 'other cluster';
   /** True if this cluster made the backup since the cluster was last restored. */
   readonly isOfThisIncarnation: boolean;
@@ -50,17 +53,39 @@ export function writableRepositoryOf(server: BackupServer): Repository {
   return repositoryOf(server);
 }
 
-export const isForeign = ({ origin }: VisibleBackup): boolean =>
+export const isForeign = ({ origin }: Pick<VisibleBackup, 'origin'>): boolean =>
   origin === 'earlier namespace' || origin === 'other cluster';
 
 const inNamespace = (namespace: string) => (namespace === '' ? {} : { namespace });
 
+const runInTurn = <T>(namespace: string, runRestic: () => Promise<T>): Promise<T> =>
+  oneAtATime
+    .run(namespace, runRestic)
+    .catch((error: unknown) =>
+      Promise.reject(error instanceof ResticError ? apiError('BadRequest', error.message) : error),
+    );
+
+/** Throws if the backup is an agent's, and the volume's repository lacks it. */
+export async function requireFiles(server: BackupServer, backup: Backup): Promise<void> {
+  if (backup.storedIn === undefined) return;
+
+  const { namespace = '', claim } = backup;
+  const problem = await runInTurn(namespace, () =>
+    whyFilesAreMissing(repositoryOf(server), backup, { dataDir: server.config.dataDir }),
+  );
+  if (problem !== undefined)
+    throw apiError(
+      'BadRequest',
+      `${problem}: copy that folder again, or add --backup with another of balsactl volume backups ${claim} -n ${namespace}`,
+    );
+}
+
 /** The backups of volumes that the caller may see, newest first. An empty `namespace` or `claim` means all. */
-export async function visibleBackups(
+export async function visibleListing(
   server: BackupServer,
   caller: Identity,
   { namespace, claim, ifConfigured }: ClaimName & { readonly ifConfigured?: boolean },
-): Promise<VisibleBackup[]> {
+): Promise<Omit<Listing, 'backups'> & { backups: VisibleBackup[] }> {
   const { client, config, store } = server;
   const scope = inNamespace(namespace);
   const isNamed = claim !== '' && namespace !== '';
@@ -69,14 +94,12 @@ export async function visibleBackups(
     ...scope,
     ...(isNamed ? { verb: 'get', name: claim } : { verb: 'list' }),
   });
-  if (ifConfigured && config.backupConfig === '') return [];
+  if (ifConfigured && config.backupConfig === '') return { backups: [], unreadable: [], warnings: [] };
   const repository = repositoryOf(server);
   const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
-  const backups = await oneAtATime
-    .run(namespace, () => listBackups(repository, filter, { dataDir: config.dataDir }))
-    .catch((error: unknown) =>
-      Promise.reject(error instanceof ResticError ? apiError('BadRequest', error.message) : error),
-    );
+  // The volumes are read first, so that a backup that ends meanwhile does not seem to be missing from the repository.
+  const volumes = (await client.list(persistentvolumes)).items;
+  const listing = await runInTurn(namespace, () => readListing(repository, filter, { dataDir: config.dataDir }));
   const { cluster, incarnation } = await backupOriginOf(client, store);
   const owners =
     namespace === ''
@@ -94,10 +117,17 @@ export async function visibleBackups(
   };
   // A user who may create PersistentVolumes can already read every directory of every node, and so may see all backups.
   const seesAll = await isAllowed(client, caller, { verb: 'create', resource: 'persistentvolumes' });
-  return backups
+  const visible = listing.backups
     .map((backup) => ({ ...backup, origin: originOf(backup), isOfThisIncarnation: backup.incarnation === incarnation }))
     .filter((backup) => seesAll || !isForeign(backup));
+  const { unreadable } = listing;
+  // restic's other warnings may describe the storage, which is not for a namespace's users.
+  const warnings = listing.warnings.filter((warning) => seesAll || warning === describeUnreadable(unreadable));
+  return { backups: withDoubts(visible, volumes, warnings), unreadable, warnings };
 }
+
+export const visibleBackups = async (...args: Parameters<typeof visibleListing>): Promise<VisibleBackup[]> =>
+  (await visibleListing(...args)).backups;
 
 export function backupReply(backup: VisibleBackup): VolumeBackup {
   const { id, namespace, claim, volume, node, consistency, operation, origin, usedBytes = '' } = backup;
@@ -106,17 +136,20 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
     time: backup.time.toISOString(),
     usedBytes: /^\d{1,18}$/.test(usedBytes) ? BigInt(usedBytes) : 0n,
     isOfThisIncarnation: backup.isOfThisIncarnation,
+    isOfOtherLine: backup.isOfOtherLine,
+    doubt: backup.doubt,
     scheduled: backup.orderedBy === 'schedule',
   });
 }
 
-export const listVolumeBackups = async (
+export async function listVolumeBackups(
   server: BackupServer,
   caller: Identity,
   request: ListBackupsRequest,
-): Promise<ListBackupsResponse> => ({
-  backups: (await visibleBackups(server, caller, request)).map(backupReply),
-});
+): Promise<ListBackupsResponse> {
+  const { backups, warnings } = await visibleListing(server, caller, request);
+  return { backups: backups.map(backupReply), warnings: [...warnings] };
+}
 
 export interface BoundClaim {
   readonly claim: PersistentVolumeClaim;

@@ -2,20 +2,24 @@
 import type { OtherBackup } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { hasId, shortId } from '../../restic/backups.ts';
+import { flagsToRestore, hasId, shortId } from '../../restic/backups.ts';
 import { consistentBackups, takenWith } from '../../restic/descent.ts';
-import { type BackupServer, backupReply, type VisibleBackup, visibleBackups } from './backups.ts';
+import { type BackupServer, backupReply, requireFiles, type VisibleBackup, visibleListing } from './backups.ts';
 import { type ClaimName, isAllowed } from './claims.ts';
 
 /**
  * Picks the default backup from a list that is sorted newest first. Backups of the present claim are preferred to those
  * of deleted claims with the same name. Among the present claim's, backups that this cluster made since its last
- * restore are preferred, because others may come from a restored copy of the cluster.
+ * restore are preferred, because others may come from a restored copy of the cluster. A clone's are never the default.
  */
-export const latestOf = (backups: readonly VisibleBackup[]): VisibleBackup | undefined =>
-  backups.find(({ origin, isOfThisIncarnation }) => origin === '' && isOfThisIncarnation) ??
-  backups.find(({ origin }) => origin === '') ??
-  backups.find(({ origin }) => origin !== 'other cluster');
+export function latestOf(all: readonly VisibleBackup[]): VisibleBackup | undefined {
+  const backups = all.filter(({ isOfOtherLine }) => !isOfOtherLine);
+  return (
+    backups.find(({ origin, isOfThisIncarnation }) => origin === '' && isOfThisIncarnation) ??
+    backups.find(({ origin }) => origin === '') ??
+    backups.find(({ origin }) => origin !== 'other cluster')
+  );
+}
 
 /**
  * Returns the backups to mention beside `chosen`: the last one of an earlier claim with the same name, the last
@@ -59,9 +63,17 @@ export async function chooseBackup(
   const listsAll =
     id !== '' ||
     (await isAllowed(server.client, caller, { verb: 'list', resource: 'persistentvolumeclaims', namespace }));
-  const backups = await visibleBackups(server, caller, { namespace, claim: listsAll ? '' : claim });
+  const { backups, unreadable, warnings } = await visibleListing(server, caller, {
+    namespace,
+    claim: listsAll ? '' : claim,
+  });
   const backup =
     id === '' ? latestOf(backups.filter((one) => one.claim === claim)) : backups.find((one) => hasId(one, id));
-  if (backup !== undefined) return { backup, others: othersBeside(backups, backup, id !== '') };
-  throw apiError('NotFound', whyNoBackup(backups, { namespace, claim }, id));
+  if (backup === undefined)
+    throw apiError('NotFound', [...warnings, whyNoBackup(backups, { namespace, claim }, id)].join('; '));
+  if (id === '' && backup.isLastMissing && unreadable.length > 0)
+    throw apiError('BadRequest', `${backup.doubt}. To take the last readable backup, add ${flagsToRestore(backup)}`);
+
+  await requireFiles(server, backup);
+  return { backup, others: othersBeside(backups, backup, id !== '') };
 }

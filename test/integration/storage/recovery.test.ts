@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
+import { rememberedBackupsFile } from '../../../daemon/local-path/node/disk/identity.ts';
 import { listBackups } from '../../../daemon/restic/backups.ts';
 import { killProcesses, runCommand } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
@@ -105,6 +106,21 @@ await t.test("an agent restores a server's backup, and never has the cluster's k
   t.match(await restic(join(repository, storedIn), password, 'dump', storedAs, `${path}/data`), { stdout: 'files\n' });
 });
 
+await t.test('after a disk image is put back, a restore names the backup that it missed', options, async (t) => {
+  for (const name of ['db', 'files']) {
+    const backUp = () => succeeds(server, 'volume', 'backup', name);
+    const file = rememberedBackupsFile((await volumeOf(server, name)).path);
+    const image = readFileSync(file);
+    const before = await backUp();
+    t.notMatch(before, /disk image/);
+    const [, missed] = /backup ([0-9a-f]{8})/.exec(before);
+
+    writeFileSync(file, image);
+    t.match(await backUp(), `may lack the writes in backup ${missed}`);
+    t.match(await server.balsactl('volume', 'restore', name), { stderr: `--backup ${missed}` });
+  }
+});
+
 await t.test('undo of a namespace brings its claim back with the last backup', options, async (t) => {
   await server.kubectl(['delete', 'namespace', 'shop']);
   t.match(await succeeds(server, 'undo', 'namespace/shop', '--dry-run', '--no-backup'), /its data does not come back/);
@@ -128,6 +144,7 @@ await t.test('one command restores the cluster on another machine', options, asy
   t.same(readdirSync(spare.dataDir), []);
   const { code, stdout, stderr } = await restore(password);
   t.equal(code, 0, stderr);
+  t.match(stdout, /default.db: backup \w{8} .* may have later writes/);
   t.match(
     stdout,
     /default.cache +\S+ +none +stays\ndefault.db +\S+ +\w{8} +\w+ +\w+ +restore here\ndefault.files .* stays/,

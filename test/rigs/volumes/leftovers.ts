@@ -21,7 +21,10 @@ const perVolume = ['.balsa-identities', '.balsa-images'];
 
 /** The paths beyond one for each of the volumes. */
 function beyond(volumes: readonly PersistentVolume[], paths: readonly string[]): string[] {
-  const own = volumes.map(({ metadata }) => paths.find((path) => path.includes(metadata.name)));
+  const own = volumes.flatMap(({ metadata }) => [
+    paths.find((path) => path.includes(metadata.name) && !path.endsWith('.backups')),
+    paths.find((path) => path.endsWith(`.${metadata.name}.backups`)),
+  ]);
   return paths.filter((path) => !own.includes(path));
 }
 

@@ -1,4 +1,5 @@
 // Backs up and restores a volume on an agent, which gets neither the main repository's password nor the storage's credentials.
+
 import type { Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
@@ -11,6 +12,7 @@ import {
   type RepositoryInput,
   type RestoreInput,
 } from '../../../restic/job-messages.ts';
+import { notesOn, placeInLine } from '../../../restic/lines-of-descent.ts';
 import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
 import { backendOf, bypassesGateway, checkRcloneFor } from '../../../restic/storage/backends.ts';
 import {
@@ -22,6 +24,8 @@ import {
   storedBackupOf,
 } from '../../../restic/volume-repositories.ts';
 import { issueToken } from '../../rules/gateway-token.ts';
+import { lastBackupOperationOf } from '../../rules/last-backup.ts';
+import { generationOf } from '../../rules/volume.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext } from '../operations/step-context.ts';
 
@@ -107,9 +111,15 @@ export async function prepareAgentBackup(options: AgentBackupOptions, context: S
     if (stored === undefined || !/^\/[\w./-]{1,600}$/.test(stored.path))
       throw new StepFailed(`the backup that node ${operation.target.node} has reported is not in the repository`);
     const consistency = consistencies.includes(result.consistency) ? result.consistency : 'Live';
+    const remembered = Array.isArray(result.remembered) ? result.remembered : undefined;
+    const generation = remembered && String(generationOf(context.volume));
+    const memory = { remembered: remembered ?? [], lastOperation: lastBackupOperationOf(context.volume) };
+    const place = placeInLine(earlier, { ...facts, generation, operation: operation.id }, memory);
     const entry = {
       ...facts,
       ...placeAfter(earlier, facts),
+      ...place.tags,
+      generation,
       operation: operation.id,
       group: operation.group?.length.toString(),
       consistency: operation.group && !result.knowsGroups && consistency !== 'Stopped' ? 'Live' : consistency,
@@ -118,7 +128,8 @@ export async function prepareAgentBackup(options: AgentBackupOptions, context: S
       storedAs: stored.id,
       storedPath: stored.path,
     };
-    return { ...result, consistency, id: shortId({ id: await addEntry(main, entry, beganAt, restic) }) };
+    const notes = [...result.notes, ...notesOn(place)];
+    return { ...result, notes, consistency, id: shortId({ id: await addEntry(main, entry, beganAt, restic) }) };
   };
 }
 

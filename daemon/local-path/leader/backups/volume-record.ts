@@ -2,11 +2,10 @@
 // results of its backups are summed up in a separate annotation.
 
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { backupRecordAnnotation as recordAnnotation } from '../../rules/last-backup.ts';
 import { type Outcome, outcomesOf } from '../../rules/operation.ts';
 import { newOperationId } from '../../rules/operation-writes.ts';
 import type { BackupContents } from './backup-contents.ts';
-
-const recordAnnotation = 'balsa.io/backups';
 
 export interface VolumeRecord {
   /** restic's ID of the repository that the other fields describe. */
@@ -33,10 +32,6 @@ function roundOf({ id }: Outcome): number | undefined {
   const [, round] = /^round-(\d+)-/.exec(id) ?? [];
   return round === undefined ? undefined : Number(round);
 }
-
-/** The ID of the operation that made the volume's latest backup. */
-export const lastSuccessOf = (volume: PersistentVolume): string | undefined =>
-  recordOf(volume, storedRecord(volume).repository ?? '').success?.id;
 
 /** Parses the volume's backup record. A damaged record is ignored, which only causes an extra backup. */
 function storedRecord({ metadata }: PersistentVolume): Partial<VolumeRecord> {

@@ -13,6 +13,7 @@ import { type GroupSeat, joinGroup } from '../reading/group-copy.ts';
 import { lock } from '../reading/locks.ts';
 import { type Comparison, withReadOnlyMount } from '../reading/read-volume.ts';
 import { countFiles, findMissedPaths } from './contents.ts';
+import { rememberOnDisk } from './remembered-backups.ts';
 
 const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
   Status: [],
@@ -90,14 +91,16 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
   );
   const [earlier, usedBytes] = await Promise.all([inTurn(signal, () => openRepository(context, options)), measuring]);
   const parent = earlier.find((backup) => backup.volume === given.volume);
+  const descent = await rememberOnDisk(context, earlier, given);
   const facts = {
     ...given,
     ...placeAfter(earlier, given),
+    ...descent.tags,
     operation: operation.id,
     group: operation.group?.length.toString(),
     usedBytes: usedBytes?.toString(),
   };
-  const warnings: string[] = [];
+  const warnings = [...descent.notes];
   const size = enforcesSize(volume) && sizeToRestore(given.size, usedBytes ?? 0);
   if (size) warnings.push(`its files share blocks, so a restore needs ${size}: grow the claim first, or use --into`);
   // The backup is good without these checks.
@@ -132,6 +135,7 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
     knowsGroups: true,
     count,
     missed,
+    remembered: descent.remembered,
   };
 }
 

@@ -14,6 +14,10 @@ export const identitiesDirectory = (path: string): string => join(dirname(path),
 
 export const identityFile = (path: string): string => join(identitiesDirectory(path), basename(path));
 
+/** Lists the last backups of the volume's files on this disk. */
+export const rememberedBackupsFile = (path: string): string =>
+  join(identitiesDirectory(path), `.${basename(path).split('_')[0]}.backups`);
+
 /** Tells a volume's directory from one that was made later at its path. */
 interface Fingerprint {
   readonly directory: string;
@@ -123,5 +127,6 @@ export async function writeIdentity({ path }: LocalPath, generation: number): Pr
 
 export async function removeIdentity({ path }: LocalPath): Promise<void> {
   const [files, file] = [isolatedFiles(path), identityFile(path)];
+  await files.unlink(rememberedBackupsFile(path)).catch(ifMissing(undefined));
   await files.unlink(file).then(() => files.sync(dirname(file)), ifMissing(undefined));
 }

@@ -7,7 +7,7 @@ import { stagingName } from '../../rules/operation.ts';
 import { parseDirectoryName } from '../../rules/volume.ts';
 import { snapshotsName } from '../reading/paths.ts';
 import { defaultEntries, exists, volumeDirectories } from './directories.ts';
-import { identitiesName, identityFile } from './identity.ts';
+import { identitiesName, identityFile, rememberedBackupsFile } from './identity.ts';
 import { imagesName } from './image.ts';
 
 /** The volumes of this host that `--clean` deletes and keeps, by their real paths. */
@@ -41,7 +41,7 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
   const stays = (path: string): boolean =>
     keepAll || !isBelow(path, root) || mounts.some((mount) => isBelow(path, mount) || isBelow(mount, path));
   const kept = [...paths].filter(stays);
-  for (const identity of kept.map(identityFile))
+  for (const identity of [...kept.map(identityFile), ...kept.map(rememberedBackupsFile)])
     if (isBelow(identity, root) && (await exists(identity))) kept.push(identity);
   return { deleted: [...paths].filter((path) => !stays(path) && isVolume(path)), kept };
 }
