@@ -13,10 +13,11 @@ type Scope = { teardown(handler: () => unknown): void };
 export interface Verdict {
   /** Of both claims. */
   readonly consistency: string;
-  readonly warning: string | undefined;
+  /** A backup with a warning is not restored, because it may damage the databases. */
+  readonly warning?: string;
   /** The number of transfers, or what is wrong. */
-  readonly postgres: number | string;
-  readonly sqlite: number | string;
+  readonly postgres?: number | string;
+  readonly sqlite?: number | string;
 }
 
 /** Returns a function that makes and judges one backup. */
@@ -40,6 +41,9 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
       .split(/\n(?=\{)/)
       .map((line) => JSON.parse(line));
     const after = await countTransfers(node, 'bank');
+    const consistency = [...new Set(backups.map((backup) => backup.consistency))].join('+');
+    const warnings = backups.map(({ message }) => message).filter((message) => message.includes('database'));
+    if (warnings.length > 0) return { consistency, warning: warnings.join('\n') };
 
     const user = {
       readsFirst: count % 2 === 1,
@@ -55,9 +59,6 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
       if (typeof found === 'string' || (found >= before[database] && found <= after[database])) return found;
       return `it has ${found} transfers, and had ${before[database]} to ${after[database]} during the backup`;
     };
-    const [postgres, sqlite] = [await check('postgres'), await check('sqlite')];
-    const consistency = [...new Set(backups.map((backup) => backup.consistency))].join('+');
-    const warnings = backups.map(({ message }) => message).filter((message) => message.includes('database'));
-    return { consistency, warning: warnings.join('\n') || undefined, postgres, sqlite };
+    return { consistency, postgres: await check('postgres'), sqlite: await check('sqlite') };
   };
 }

@@ -21,8 +21,8 @@ for (const fileSystem of fileSystems)
         `${fileSystem} ${number} (${consistency}) ${outcome}: ${JSON.stringify({ postgres, sqlite, warning })}`,
       );
       // The next backup would be of a damaged database.
-      if (!isSound) break;
+      if (outcome === 'failed') break;
     }
   });
 console.log(`${counts.warned} warned of\n${counts.passed} passed, ${counts.failed} failed`);
-finish(counts.failed === 0);
+finish(counts.failed === 0 && counts.passed > 0);
