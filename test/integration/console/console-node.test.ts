@@ -5,7 +5,7 @@ import { commandLinesOf } from '../../docs/command-lines.ts';
 import { pages } from '../../docs/pages.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { claim, deploymentWithClaim, inVolume, volumeOf } from '../../harness/volumes.ts';
+import { claim, deploymentWithClaim, inVolume, mountFileSystem, volumeOf } from '../../harness/volumes.ts';
 import { markup, openPage, startChromium, startConsole } from './harness.ts';
 
 /** The console's logs, terminal and backups with real containers, and the commands of its guide. */
@@ -14,6 +14,8 @@ t.setTimeout(900_000);
 t.jobs = 1;
 
 const node = createTestNode(t);
+// Backups and restores keep a share of the disk free, which the host's disk may not have.
+mountFileSystem(t, 'ext4', 160, join(node.dataDir, 'local-path'));
 const { namespace } = node;
 const [browser] = await Promise.all([startChromium(namespace), node.start()]);
 const start = (...args) => startConsole([`--kubeconfig=${node.kubeconfig}`, ...args], { namespace });
