@@ -15,6 +15,7 @@ import type { ClusterStore } from '../../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../config/backup-config.ts';
 import type { Config } from '../../config/options.ts';
 import { FairMutex } from '../../lib/mutex.ts';
+import { groupSizeOf } from '../../restic/backup-groups.ts';
 import { type Backup, describeUnreadable, type Listing, readListing } from '../../restic/backups.ts';
 import { ResticError } from '../../restic/errors.ts';
 import { whyFilesAreMissing } from '../../restic/missing-files.ts';
@@ -138,6 +139,7 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
     isOfThisIncarnation: backup.isOfThisIncarnation,
     isOfOtherLine: backup.isOfOtherLine,
     doubt: backup.doubt,
+    groupSize: groupSizeOf(backup),
     scheduled: backup.orderedBy === 'schedule',
   });
 }

@@ -223,7 +223,43 @@ await t.test('a claim is backed up, and restored in place and into a new claim',
   t.same(faults, []);
 });
 
+await t.test('claims that were backed up together are restored together, also if one is deleted', async (t) => {
+  const volumes = [{ name: 'wal', persistentVolumeClaim: { claimName: 'wal' } }];
+  const container = { volumeMounts: [{ name: 'wal', mountPath: '/wal' }] };
+  await node.apply(claim('table'), claim('wal'), deploymentWithClaim('table', { volumes, container }));
+  await inVolume(node, 'table', 'echo saved | tee file /wal/file');
+  await node.balsactlOutput('volume', 'backup', 'table');
+  await inVolume(node, 'table', 'echo changed | tee file /wal/file');
+  await node.kubectl(['delete', 'deployment/table', 'pvc/wal']);
+
+  await page.goto(`${running.origin}/#/object/PersistentVolumeClaim/default/table/backups`);
+  await page
+    .getByRole('row', { name: /Instant/ })
+    .first()
+    .getByRole('button')
+    .click();
+  await dialog.getByLabel('Type table to confirm').fill('table');
+  t.match(await dialog.textContent(), /restored together:table from .*wal from .*is created again/);
+  await pressInDialog('Restore');
+  for (const name of ['table', 'wal']) {
+    await page.getByText(`Restore of ${name} finished`).waitFor();
+    t.equal(readFileSync(await fileOf(name), 'utf8'), 'saved\n');
+  }
+
+  await page
+    .getByRole('row', { name: /Instant/ })
+    .first()
+    .getByRole('button')
+    .click();
+  await pressInDialog('Only this claim');
+  await dialog.getByText('Restoring it alone can damage a database').waitFor();
+  await pressInDialog('Cancel');
+  t.same(faults, []);
+});
+
 await t.test('a restore refuses a claim that was recreated after the dialog opened', async (t) => {
+  await page.goto(`${running.origin}/#/object/PersistentVolumeClaim/default/data/backups`);
+  await page.getByRole('row', { name: /Live/ }).waitFor();
   await openRestore();
   await dialog.getByLabel('Type the name of the claim').fill('data');
   await node.kubectl(['delete', 'deployment/data', 'pvc/data']);
