@@ -219,6 +219,17 @@ t.test('the undo of a remembered operation leaves the files that it has installe
   }
 });
 
+t.test("the undo of a group's remembered restore takes back the files that no pod has used", async (t) => {
+  for (const wasUsed of [false, true]) {
+    const { a, amend } = await staged(t, 'Restore');
+    await a.run(install);
+    if (wasUsed) await removeFence(a.options.dataDir, name);
+    await amend({ step: 'Undo', keepsInstalled: true, group: [name, 'pvc-2'] });
+    await a.run(undo);
+    t.equal(a.text(), wasUsed ? 'new' : 'old');
+  }
+});
+
 t.test('a recovery replaces no files that have turned up', async (t) => {
   const { a, amend } = await staged(t, 'Restore');
   await amend({ isRecovery: true });

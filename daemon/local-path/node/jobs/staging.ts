@@ -161,12 +161,22 @@ export async function finish(context: JobContext): Promise<void> {
   await removeStaging(context);
 }
 
+/**
+ * After a restore or reset of the cluster, installed files stay, because pods may have used them. The exception is a
+ * group whose fence still stands: no pod has used those files, and the group's other volumes may have their old ones.
+ */
+async function keepsInstalledFiles({ operation, dataDir, signal }: JobContext): Promise<boolean> {
+  const { id, group, target, generation, keepsInstalled } = operation;
+  if (!keepsInstalled || (await generationOnDisk(target.path, signal)) < generation) return false;
+  return group === undefined || !isInPlace(operation) || (await fenceOf(dataDir, target.volume)) !== id;
+}
+
 /** Before the commit: takes the new files away, and puts the old ones back. */
 export async function undo(context: JobContext): Promise<void> {
   const { kubelet, operation, dataDir, signal } = context;
   const { target } = operation;
   const { incoming, filled, replaced, replacedIdentity } = stagingOf(operation);
-  if (operation.keepsInstalled && (await generationOnDisk(target.path, signal)) >= operation.generation) return;
+  if (await keepsInstalledFiles(context)) return;
   await kubelet.localPaths.exclusive(target.volume, async () => {
     if (!(await exists(context, filled))) return;
     if (!(await exists(context, incoming)) && !(await hasOldFiles(context))) {
