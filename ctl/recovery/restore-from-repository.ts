@@ -53,7 +53,7 @@ function formatPlan(snapshot: Backup, plans: readonly VolumePlan[], { nodeName }
       action === 'restore' && backup?.doubt ? `${namespace}/${claim}: ${backup.doubt}` : [],
     ),
     ...(plans.some(({ action, backup }) => action === 'restore' && backup?.doubt)
-      ? ['To take another backup afterwards: balsactl volume restore <claim> --backup <id>']
+      ? ['To take another backup afterwards: balsactl volume restore <claim> --backup <id> --group']
       : []),
     ...[...staying].map(
       (node) => `If ${node} is lost too: balsactl volume restore --from-node ${node} --to ${nodeName}`,

@@ -142,7 +142,7 @@ export async function planVolumes(options: PlanOptions): Promise<VolumePlan[]> {
   const known = new Set(objects.volumes.map(({ metadata }) => metadata.name));
   for (const backup of backups.filter(({ volume, isAfterSnapshot }) => !known.has(volume) && isAfterSnapshot)) {
     const { namespace = '', claim = '', node = '' } = backup;
-    const note = `its volume is newer than the snapshot. If node ${node} still has its files, balsactl volume list shows them. Else, before you apply its workload: balsactl volume restore ${claim} -n ${namespace} --into ${claim}`;
+    const note = `its volume is newer than the snapshot. If node ${node} still has its files, balsactl volume list shows them. Else, before you apply its workload: balsactl volume restore ${claim} -n ${namespace} --into ${claim} --backup ${shortId(backup)}`;
     plans.push({ namespace, claim, node, backup, action: 'wait', note });
   }
   return plans.sort((a, b) => `${a.namespace}/${a.claim}`.localeCompare(`${b.namespace}/${b.claim}`));

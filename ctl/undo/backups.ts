@@ -2,7 +2,7 @@
 import { credentials, status } from '@grpc/grpc-js';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
-import { lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
+import { groupRestoreCommand, groupSizeOf, lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,
@@ -81,3 +81,11 @@ export function setSourceBackup(claim: PersistentVolumeClaim, backup: VolumeBack
 
 export const describeBackup = (backup: VolumeBackup): string =>
   `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${[backup.consistency, backup.doubt].filter(Boolean).join('; ')})`;
+
+/** Undo fills only deleted claims from backups, so a pod's other claims may have later files. */
+export function groupNotesOn(backup: VolumeBackup): string[] {
+  if (groupSizeOf(backup) === 1) return [];
+  return [
+    `it was backed up together with other claims. If one of those still has later files, a database can be damaged. To restore them together: ${groupRestoreCommand(backup)}`,
+  ];
+}

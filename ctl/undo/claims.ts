@@ -6,7 +6,7 @@ import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts'
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
 import { hasCode } from '../client/errors.ts';
 import { type ApiObject, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
-import { describeBackup, lastBackupOf, setSourceBackup } from './backups.ts';
+import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup } from './backups.ts';
 import type { Step, Steps } from './step.ts';
 
 function whyUnusable(volume: PersistentVolume | undefined | 'forbidden', { metadata }: ApiObject): string | undefined {
@@ -66,7 +66,7 @@ export async function planClaim(
   setSourceBackup(object, isNamedByUser ? undefined : backup);
   if (backup !== undefined && !isNamedByUser) {
     const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; with balsactl undo --no-backup it ${asksFor(object)}`;
-    return { object, backup, steps: [], notes: [note] };
+    return { object, backup, steps: [], notes: [note, ...groupNotesOn(backup)] };
   }
   const other = backup
     ? `. To have the files of ${describeBackup(backup)}: balsactl volume restore ${backup.claim} -n ${backup.namespace} --into <name>`
