@@ -13,7 +13,7 @@ import type { Informer, SharedInformers } from '../../../client/informer.ts';
 import type { BackupConfig } from '../../../config/backup-config.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { backendOf } from '../../../restic/storage/backends.ts';
+import { bypassesGateway } from '../../../restic/storage/backends.ts';
 import { outcomesOf, runsVolumeJobs } from '../../rules/operation.ts';
 import { type BackupReport, publishBackupMetrics } from './backup-report.ts';
 import { type BackupState, changeState, readState, withNewRun } from './backup-state.ts';
@@ -102,10 +102,7 @@ export class BackupController {
       repositoryError: this.#opener.problem,
       scheduleError: this.#scheduler.error,
       savesSnapshots: this.#options.actions.saveSnapshot !== undefined,
-      agentsGetStorageKeys:
-        this.#options.config.trustAgents &&
-        backendOf(this.#options.config.repository) === undefined &&
-        this.#hasAgents(),
+      agentsGetStorageKeys: bypassesGateway(this.#options.config) && this.#hasAgents(),
       verdicts: this.#state === undefined ? [] : this.#volumes.verdicts(state),
       unsupportedClaims: this.#volumes.unsupportedClaims().map(keyOf),
     };

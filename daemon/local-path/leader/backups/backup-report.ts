@@ -38,7 +38,7 @@ const onExternalEtcd =
 const passwordIsKnown =
   "release 0.3.0 gave agents this repository's password and the storage's credentials, which open all backups and the cluster's keys. Replace the credentials, and set a new repository with a new password: balsactl config set backup-config=<file>. The old file still restores the old backups";
 const storageKeysAreShared =
-  "trustAgents gives agents this storage's credentials, so a stolen agent could read and delete all backups, and take over the cluster. Use S3 with an access key, SFTP, a REST server or a directory";
+  "trustAgents gives agents this storage's credentials, so a stolen agent could read and delete all backups, and take over the cluster. It is not needed for S3 with an access key, SFTP, a REST server or a directory, nor for B2, Azure or GCS if every server has rclone";
 
 const row = (name: string, state: ComponentStatus['state'], message: string): ComponentStatus => ({
   name,
