@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Repository } from '../config/backup-config.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import { type Access, withAccess } from './access.ts';
+import { resticEnvironment } from './azure-through-rclone.ts';
 import { withCache } from './cache.ts';
 import { causeOf, errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
@@ -125,10 +126,11 @@ export async function runRestic(
   options: ResticOptions = {},
 ): Promise<string> {
   const { program } = await findRestic(options.signal);
-  return withAccess(repository, ({ env, flags }) =>
-    withCache(options.dataDir, (cache) => {
+  return withAccess(repository, (access) =>
+    withCache(options.dataDir, async (cache) => {
+      const env = await resticEnvironment(repository, access, { program, command: args[0], signal: options.signal });
       const cacheFlags = cache === undefined ? ['--no-cache'] : ['--cache-dir', cache];
-      return runPastLocks({ repository, program, env, flags: [...cacheFlags, ...flags] }, args, options);
+      return runPastLocks({ repository, program, env, flags: [...cacheFlags, ...access.flags] }, args, options);
     }),
   );
 }

@@ -21,11 +21,11 @@ export interface Rclone {
 export const rcloneNeeded = (feature: Feature): ResticError =>
   new ResticError(
     'NotInstalled',
-    `agents reach this storage through rclone: install rclone ${since[feature]} or newer on every server, or use Balsa's archive`,
+    `this storage needs rclone: install rclone ${since[feature]} or newer on every server, or use Balsa's archive`,
   );
 
 /** The rclone on the PATH, if there is one. */
-export async function findRclone(signal: AbortSignal): Promise<Rclone | undefined> {
+export async function findRclone(signal?: AbortSignal): Promise<Rclone | undefined> {
   if (!isInstalled('rclone')) return undefined;
 
   const env = { PATH: programDirectories().join(':'), RCLONE_CONFIG: '/dev/null' };
@@ -34,7 +34,7 @@ export async function findRclone(signal: AbortSignal): Promise<Rclone | undefine
   return { can: (feature) => version.localeCompare(since[feature], 'en', { numeric: true }) >= 0 };
 }
 
-export async function requireRclone(signal: AbortSignal): Promise<Rclone> {
+export async function requireRclone(signal?: AbortSignal): Promise<Rclone> {
   const rclone = await findRclone(signal);
   if (!rclone?.can('anything')) throw rcloneNeeded('anything');
   return rclone;

@@ -14,7 +14,8 @@ const copyArgs = ['copyto', '--copy-links', '--no-check-dest', '--ignore-checksu
 /** Each upload is a process, so a repository has few at a time. Small files have their own turn, as a lock must not wait. */
 const maxPackUploads = 3;
 
-function environmentOf({ env }: Repository, { options }: Remote, access: Access): Record<string, string> {
+/** Configures the remote `storage:`. */
+export function environmentOf({ env }: Repository, { options }: Remote, access: Access): Record<string, string> {
   // restic ignores these variables for this storage, and rclone needs no password.
   const isWithheld = /^(RCLONE|RESTIC|AWS)_/;
   const variables = [
