@@ -20,15 +20,22 @@ export interface TestImage {
   readonly command?: readonly string[];
   readonly entrypoint?: readonly string[];
   readonly architecture?: string;
+  /** The paths of its VOLUME instructions. */
+  readonly volumes?: readonly string[];
 }
 
 async function partsOf(image: TestImage): Promise<{ layer: Buffer; config: string }> {
   const layer = await tarOf(image.files ?? { hello: 'hello' });
   const rootfs = { type: 'layers', diff_ids: [`sha256:${sha256(layer)}`] };
   const platform = { os: 'linux', architecture: image.architecture ?? architecture() };
+  const Volumes = image.volumes && Object.fromEntries(image.volumes.map((path) => [path, {}]));
   return {
     layer,
-    config: JSON.stringify({ ...platform, config: { Cmd: image.command, Entrypoint: image.entrypoint }, rootfs }),
+    config: JSON.stringify({
+      ...platform,
+      config: { Cmd: image.command, Entrypoint: image.entrypoint, Volumes },
+      rootfs,
+    }),
   };
 }
 

@@ -3,8 +3,10 @@ import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import t from 'tap';
 import { labelOf } from '../../../daemon/cluster/backup/snapshot-directory.ts';
+import { dockerArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { listBackups } from '../../../daemon/restic/backups.ts';
+import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { createTestNode, requireRoot } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
 
@@ -84,4 +86,48 @@ t.test("the round goes on when it is back, and prunes none of the user's snapsho
 t.test('backup --all saves the snapshot too', async (t) => {
   t.match(await node.balsactl('volume', 'backup', '--all'), { code: 0, stdout: /cluster's snapshot/ });
   t.match((await listBackups(repository))[0], { kind: 'cluster', orderedBy: 'user' });
+});
+
+const status = async () => (await node.balsactl('status')).stdout;
+const eventOf = (reason) =>
+  until(`there is an event ${reason}`, () =>
+    node.kubectl(['get', 'events', `--field-selector=reason=${reason}`, '-o', 'jsonpath={.items[*].message}']),
+  );
+
+t.test('an emptied volume is reported until the printed command has restored it', async (t) => {
+  await inVolume(node, 'data', 'rm file');
+  const { stdout } = await node.balsactl('volume', 'backup', 'data');
+  const [, restore] = /was emptied.*?balsactl (volume restore [^.]+)/.exec(stdout);
+  t.match(await eventOf('VolumeEmptied'), restore);
+
+  await beginRound();
+  await until('the round has pruned', async () => (await readState()).prune.successes === 3);
+  t.match(await status(), restore);
+
+  t.match(await node.balsactl(...restore.split(' '), '--yes'), { code: 0 });
+  t.equal(await inVolume(node, 'data', 'cat file'), 'second\n');
+  t.notMatch(await status(), /emptied/);
+});
+
+t.test("files that a pod writes to its image's VOLUME, or to a mount in the claim, are reported", async (t) => {
+  const image = 'localhost/db:1';
+  const files = { 'bin/sh': readFileSync(staticBusybox()), 'unwritten/seed': 'of the image' };
+  const volumes = ['/data', '/data/inside', '/beside', '/unwritten', '/tmp'];
+  const archive = join(node.directory, 'image.tar');
+  writeFileSync(archive, await tarOf(await dockerArchive({ name: image, files, volumes })));
+  t.match(await node.balsactl('image', 'import', archive), { code: 0 });
+  const container = { volumeMounts: [{ name: 'wal', mountPath: '/data/wal' }] };
+  await node.apply(
+    claim('db'),
+    deploymentWithClaim('db', { image, container, volumes: [{ name: 'wal', emptyDir: {} }] }),
+  );
+  await inVolume(node, 'db', 'for place in . inside wal /beside /tmp; do echo row >$place/table; done');
+
+  const { stdout } = await node.balsactl('volume', 'backup', 'db');
+  const [, accept, paths] = /kubectl (annotate .*=(\S+))/.exec(stdout);
+  t.same(paths.split(',').sort(), ['/beside', '/data/inside', '/data/wal']);
+  t.match(await eventOf('BackupMissesFiles'), accept);
+  t.match(await status(), accept);
+  await node.kubectl(accept.split(' '));
+  t.notMatch(await status(), /lacks the files/);
 });

@@ -529,6 +529,7 @@ t.test('an emptied volume stays in status after further backups and a change of 
   t.same(await lab.finishAll(), ['db']);
   await lab.changeLeader();
   t.match(backupStatuses(lab.controller.report()), [{ name: 'ns/db/contents', message: /--backup 1a2b3c4d/ }]);
+  t.ok((await backupsInUse(lab.client)).lastOperations.has('full'), 'pruning keeps that backup');
 });
 
 const messageOf = (lab, row) => backupStatuses(lab.controller.report()).find(({ name }) => name === row)?.message;

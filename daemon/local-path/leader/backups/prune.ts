@@ -12,6 +12,7 @@ import { backupNamedBy, operationOf } from '../../rules/operation.ts';
 import { rememberedSnapshots } from '../../rules/remembered-snapshots.ts';
 import { inVolumeRepositories, type RepositoryOptions, runLong, VolumeRepositoriesFailed } from './each-repository.ts';
 import { backupsToForget, type Pruning } from './retention.ts';
+import { contentsOf } from './volume-record.ts';
 
 export interface PruneOptions extends RepositoryOptions {
   readonly origin: () => Promise<Pruning['origin']>;
@@ -44,7 +45,13 @@ export async function backupsInUse(
     ),
     rememberedSnapshots: await rememberedSnapshots(client),
     lastOperations: new Set(
-      items.flatMap((volume) => [lastBackupOperationOf(volume) ?? [], operationOf(volume)?.id ?? []].flat()),
+      items.flatMap((volume) =>
+        [
+          lastBackupOperationOf(volume) ?? [],
+          contentsOf(volume)?.lastFull?.operation ?? [],
+          operationOf(volume)?.id ?? [],
+        ].flat(),
+      ),
     ),
   };
 }

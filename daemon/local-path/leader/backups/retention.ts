@@ -54,8 +54,8 @@ export interface Pruning {
   /** The IDs, or their first digits, of the backups that restores read or wait to read. */
   readonly beingRestored: readonly string[];
   /**
-   * The IDs of the operations that made each volume's latest backup. These backups are kept, even if a wrong clock
-   * makes them look older than others.
+   * The IDs of the operations that made each volume's latest backup, and the last full one of an emptied volume. These
+   * backups are kept, even if a wrong clock makes them look older than others.
    */
   readonly lastOperations: ReadonlySet<string>;
   /** The operations of the last snapshots that the store remembers. */
