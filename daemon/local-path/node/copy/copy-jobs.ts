@@ -36,7 +36,7 @@ export const send = (context: JobContext): Promise<PassResult> =>
   });
 
 export async function receive(context: JobContext): Promise<PassResult> {
-  const { operation, signal, report } = context;
+  const { operation, report } = context;
   const pass = context.input as CopyPass;
   const { doneBytes = 0, totalBytes = 0 } = pass.progress ?? {};
   let receivedBytes = 0;
@@ -49,7 +49,7 @@ export async function receive(context: JobContext): Promise<PassResult> {
     const lists = join(stagingOf(operation).directory, 'lists');
     const run = (signal: AbortSignal): Promise<PassResult> =>
       receivePass({ stream, path, lists, signal, onData }, pass);
-    const received = await (pass.kind === 'Last' ? run(signal) : whileSpaceLasts(context, run));
+    const received = await whileSpaceLasts(context, run);
     if (pass.closes && !received.differs) await closeStaging(context);
     return received;
   });

@@ -1,23 +1,12 @@
 // The facts about a directory that decide how it is copied.
 import { createInterface } from 'node:readline';
-import type { Files } from '../../../lib/isolated-files/isolated-files.ts';
 import { isInstalled } from '../../../lib/program-path.ts';
 import type { CopySize } from '../../rules/copy-pass.ts';
 import type { Wrap } from '../reading/private-mount.ts';
 import { runCopyProgram, shell } from './copy-program.ts';
 
-/** By statfs(2). These change a file's ctime at the first write to a clean page of a shared mapping; tmpfs and shares need not. */
-const trackingTypes = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, f2fs: 0xf2f52010 };
-
 export function requireRsync(): void {
   if (!isInstalled('rsync')) throw new Error('rsync is not installed: install the package rsync');
-}
-
-/** Whether every change of a file in the directory changes its ctime. */
-export async function tracksChanges(path: string, files: Pick<Files, 'stat' | 'statfs'>): Promise<boolean> {
-  const isTrackingType = Object.values(trackingTypes).includes((await files.statfs(path)).type >>> 0);
-  // ext4 with small inodes counts whole seconds.
-  return isTrackingType && (await files.stat(path)).ctimeMs % 1000 !== 0;
 }
 
 /** Counts the bytes in the holes of large sparse files, such as the disks of virtual machines. */
