@@ -74,7 +74,7 @@ const final = { needsClaim: false, onFailure: 'End', isCancellable: false, survi
 
 export const stepTable = {
   /** restic reads the volume. A backup's target is its source, so the target's job `undo` ends restic. */
-  BackUp: { ...undoable, jobs: { 'back-up': 'target' }, survivesRestore: true },
+  BackUp: { ...undoable, jobs: { 'find-missed-paths': 'source', 'back-up': 'target' }, survivesRestore: true },
   /** The new files are gathered beside the volume's path on the target, and synced. */
   Fill: {
     ...undoable,

@@ -123,8 +123,10 @@ t.test("files that a pod writes to its image's VOLUME, or to a mount in the clai
   );
   await inVolume(node, 'db', 'for place in . inside wal /beside /tmp; do echo row >$place/table; done');
 
+  await node.kubectl(['annotate', 'pvc', 'db', 'balsa.io/backup-consistency=Stopped']);
   const { stdout } = await node.balsactl('volume', 'backup', 'db');
-  const [, accept, paths] = /kubectl (annotate .*=(\S+))/.exec(stdout);
+  t.match(stdout, /pods were not stopped/);
+  const [, accept, paths] = /kubectl (annotate .*=([^\s;]+))/.exec(stdout);
   t.same(paths.split(',').sort(), ['/beside', '/data/inside', '/data/wal']);
   t.match(await eventOf('BackupMissesFiles'), accept);
   t.match(await status(), accept);

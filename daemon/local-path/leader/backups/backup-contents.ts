@@ -78,12 +78,16 @@ function unaccepted({ lastFull, missed = [] }: BackupContents, claim: Persistent
 }
 
 /** The node's report goes into an annotation, so only its expected form is kept. */
-function reportedPaths({ missed }: BackupResult): MissedPath[] | undefined {
+function reportedPaths(missed: unknown): MissedPath[] | undefined {
   if (!Array.isArray(missed)) return undefined;
   const known = missed.filter((each) => Object.hasOwn(causes, each?.cause));
   const byPath = new Map(known.map(({ path, cause }) => [plainPath(String(path)), cause]));
   return [...byPath].map(([path, cause]) => ({ path, cause }));
 }
+
+/** Whether stopping the claim's pods would delete files of which the claim does not say that they need no backup. */
+export const hasFilesInImageVolume = (reported: unknown, claim: PersistentVolumeClaim): boolean =>
+  unaccepted({ missed: reportedPaths(reported) }, claim).missed.some(({ cause }) => cause === 'image');
 
 export function afterBackup(
   before: BackupContents,
@@ -91,7 +95,7 @@ export function afterBackup(
   backup: Pick<CountedBackup, 'operation' | 'finishedAt' | 'isInGroup'>,
   claim: PersistentVolumeClaim,
 ): BackupContents {
-  const open = unaccepted({ ...before, missed: reportedPaths(result) ?? before.missed }, claim);
+  const open = unaccepted({ ...before, missed: reportedPaths(result.missed) ?? before.missed }, claim);
   const missed = open.missed.slice(0, maxMissedPaths);
   if (!result.count) return { lastFull: open.lastFull, missed };
 

@@ -21,7 +21,7 @@ import type { StepContext, StepResult } from '../operations/step-context.ts';
 import type { DataSteps } from '../operations/steps.ts';
 import { stopPodsForBackup } from '../operations/stop-pods.ts';
 import { type AgentBackupOptions, prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
-import { afterBackup, beforeRestore, contentWarnings } from './backup-contents.ts';
+import { afterBackup, beforeRestore, contentWarnings, hasFilesInImageVolume } from './backup-contents.ts';
 import { contentsOf, withContents } from './volume-record.ts';
 
 export interface BackupStepOptions extends AgentBackupOptions {
@@ -63,6 +63,21 @@ async function recordRestore({ client, volume, operation }: StepContext, backup:
   await changeVolume(client, operation.target.volume, (stored) => withContents(stored, contents));
 }
 
+/** Only a running pod shows which of its files are outside the volume. `staying` says why a pod was not stopped. */
+async function examineAndStopPods(context: StepContext, claim: PersistentVolumeClaim | undefined) {
+  // compat(0.4.0): A node of release 0.4.0 refuses this job.
+  const missed = (await context.runJob(context.operation.source.node, 'find-missed-paths').catch((error: unknown) => {
+    if (!(error instanceof StepFailed)) throw error;
+  })) as BackupResult['missed'];
+
+  if (claim !== undefined && hasFilesInImageVolume(missed, claim))
+    return {
+      missed,
+      staying: "its pods were not stopped, because that would delete the files in their image's VOLUME",
+    };
+  return { missed, staying: await stopPodsForBackup(context) };
+}
+
 async function backUp(options: BackupStepOptions, context: StepContext): Promise<StepResult> {
   const { readOnly, store, isServer } = options;
   if (readOnly) throw new StepFailed(isReadOnlyMessage);
@@ -89,11 +104,12 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   // The repository is opened first, so that no pod is stopped if it is unreachable, or locked by a prune.
   const prepare = (await isServer(operation.source.node)) ? prepareServerBackup : prepareAgentBackup;
   const runBackup = await prepare(options, context, facts);
-  const staying = operation.stopsPods ? await stopPodsForBackup(context) : undefined;
+  const { staying, missed } = operation.stopsPods ? await examineAndStopPods(context, claim) : {};
   const result = await runBackup({ facts, now: Date.now(), acceptsLive: asked === 'Live' });
   const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
   const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
-  const lacks = claim === undefined ? [] : await recordContents(context, result, claim);
+  const lacks =
+    claim === undefined ? [] : await recordContents(context, { ...result, missed: missed ?? result.missed }, claim);
   const parts = [
     `backup ${result.id} (${result.consistency})`,
     ...lacks,

@@ -1,5 +1,6 @@
 import type { JobName } from '../../rules/step-table.ts';
 import { backUp } from '../backup/back-up.ts';
+import { findMissedPaths } from '../backup/contents.ts';
 import { withGatewayRelay } from '../backup/gateway-relay.ts';
 import { restore } from '../backup/restore.ts';
 import { surveySource, surveyTarget } from '../copy/checks.ts';
@@ -15,6 +16,7 @@ export const jobs: Readonly<Record<JobName, Job>> = {
   'survey-target': surveyTarget,
   send,
   receive,
+  'find-missed-paths': findMissedPaths,
   'back-up': withGatewayRelay(backUp),
   restore: withGatewayRelay(restore),
   'fill-with-nothing': fillWithNothing,
