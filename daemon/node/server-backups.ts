@@ -6,6 +6,7 @@ import { withClusterSnapshot } from '../cluster/backup/repository-snapshots.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
+import { DiskReserve } from '../kubelet/node/disk-reserve.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { BackupController } from '../local-path/leader/backups/backup-controller.ts';
@@ -42,9 +43,11 @@ export async function startVolumeBackups(
           signal,
           lockTimeoutMs: staleLockMs,
         });
+  const fileSystems = { node: config.dataDir, images: config.dataDir };
+  const { thresholds } = kubeletSettings(config).eviction;
   const actions = resticActions({
     ...{ repository, origin, saveSnapshot, dataDir: config.dataDir, client, clock, logger },
-    evictionThresholds: kubeletSettings(config).eviction.thresholds,
+    spaceInDataDir: (signal) => DiskReserve.at(config.dataDir, { fileSystems, thresholds, files: 'temporary', signal }),
     serverNames: () => serverNamesOf({ running }),
     verifySnapshot: (snapshot, signal) =>
       withClusterSnapshot(repository, snapshot, async () => {}, { directory: config.dataDir, signal }),

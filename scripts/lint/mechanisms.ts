@@ -58,6 +58,7 @@ const mechanisms: readonly Mechanism[] = [
     // These call node:fs only on directories that the kubelet made and that have no share mounted.
     allowed: [
       'daemon/kubelet/csi/plugin-registry.ts',
+      'daemon/kubelet/volumes/copied-mounts.ts',
       ...['atomic-writer', 'empty-dir', 'in-memory', 'ownership', 'payload', 'payload-files', 'volume-usage'].map(
         (name) => `daemon/kubelet/volumes/${name}.ts`,
       ),
@@ -75,7 +76,7 @@ const mechanisms: readonly Mechanism[] = [
       ...inLocalPath('disk/project-quota.ts', 'disk/xfs-image.ts'),
       // These keep records, links and mount points in directories that no container has.
       ...inKubelet('container/sub-path.ts', 'container/user-namespace.ts', 'pods/bandwidth.ts', 'pods/old-runs.ts'),
-      ...inKubelet('volumes/device-link.ts', 'volumes/runtime-image-volume.ts'),
+      ...inKubelet('volumes/copied-mounts.ts', 'volumes/device-link.ts', 'volumes/runtime-image-volume.ts'),
       ...inLocalPath('disk/directories.ts', 'disk/disks.ts', 'disk/fence.ts'),
       // These write volumes that containers get read-only.
       ...inKubelet(

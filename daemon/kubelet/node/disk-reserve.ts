@@ -4,13 +4,12 @@ import { amountOf, type EvictionSignal, type EvictionThreshold } from '../../con
 import { sleepUnlessAborted, unlessAborted } from '../../lib/bounded-wait.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../lib/mebibytes.ts';
+import { NotEnoughSpace, type SpareSpace } from '../../lib/spare-space.ts';
 import type { DiskUnit } from './disk-usage.ts';
 import type { FileSystems } from './eviction-signals.ts';
 import { freeSpaceAt } from './free-space.ts';
 
 export type DiskAmounts = Readonly<Record<DiskUnit, number>>;
-
-export class NotEnoughSpace extends Error {}
 
 /**
  * A margin stays free above the eviction threshold, for what is written until a shortage is noticed. It is a share of
@@ -56,7 +55,7 @@ interface Place {
 /** The writes in progress in this process, so that two of them do not count on the same free space. */
 const bookings = new Set<{ readonly disk: string; readonly needed: DiskAmounts; readonly ended: Promise<unknown> }>();
 
-export class DiskReserve {
+export class DiskReserve implements SpareSpace {
   readonly #disk: string;
   readonly #places: readonly Place[];
   readonly #options: ReserveOptions;

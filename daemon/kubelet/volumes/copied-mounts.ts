@@ -1,9 +1,10 @@
 // A copy of a running node's data directory has the files of each mounted volume a second time, in the mount point.
 // When the copy is put back, those files keep a subPath from being mounted, and the pod from being deleted.
-import { mkdir, mkdtemp, readdir, realpath, rename } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { ifMissing } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { renameDurably } from '../../lib/replace-file.ts';
 import { namesIn } from '../files.ts';
 import { isBelow, mountsBelow } from '../mount-table.ts';
 
@@ -37,7 +38,7 @@ async function moveFilesAside(root: string, mountPoint: string, logger: Logger):
 
   await mkdir(copiedMountsDirectory(root), { recursive: true, mode: 0o700 });
   const keptIn = await mkdtemp(join(copiedMountsDirectory(root), `${basename(mountPoint).slice(0, 200)}-`));
-  await rename(mountPoint, keptIn);
+  renameDurably(mountPoint, keptIn);
   // The directory also records that the volume has got its fsGroup.
   await mkdir(mountPoint, { mode: 0o750 });
   logger.warn({ mountPoint, keptIn }, "moved a copy of a volume's files out of its mount point");

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { DiskReserve } from '../../../daemon/kubelet/node/disk-reserve.ts';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
+import { reserveIn } from '../../../daemon/local-path/node/copy/free-space.ts';
 import { sh } from '../../harness/commands.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';
@@ -48,6 +49,15 @@ await t.test('no copy is begun that would cross the eviction threshold for inode
     notes: [/needs 301 inodes.*so that no pod is evicted/],
   });
   t.match(await viewOf(rig, idle), { consistency: 'Instant' }, 'it fits without that threshold');
+});
+
+await t.test('a restore may use the space that no eviction threshold of its disk keeps', async (t) => {
+  const rig = backupOn(t, 'ext4');
+  const spareFor = async (type: string, signal: string) =>
+    (await reserveIn(evictingAtHalf({ ...rig, type }, signal), rig.path, 'lasting')).spareBytes();
+  t.ok((await spareFor('Restore', 'imagefs.available')) > 25 * MiB, 'the images have no disk of their own');
+  t.ok((await spareFor('Restore', 'nodefs.available')) < 20 * MiB);
+  t.ok((await spareFor('Move', 'imagefs.available')) < 20 * MiB);
 });
 
 for (const [signal, fill] of [

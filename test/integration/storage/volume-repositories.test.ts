@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
+import { DiskReserve } from '../../../daemon/kubelet/node/disk-reserve.ts';
 import { systemClock as clock } from '../../../daemon/lib/clock.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { resticActions } from '../../../daemon/local-path/leader/backups/repository-actions.ts';
@@ -28,6 +29,8 @@ const actions = resticActions({
   ...{ repository: main, dataDir, client, clock, logger: createLogger('test', 'silent') },
   origin: async () => origin,
   serverNames: async () => ['server'],
+  spaceInDataDir: (signal) =>
+    DiskReserve.at(dataDir, { fileSystems: { node: dataDir }, thresholds: [], files: 'temporary', signal }),
 });
 const { signal } = new AbortController();
 

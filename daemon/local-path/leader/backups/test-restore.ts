@@ -3,11 +3,10 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Repository } from '../../../config/backup-config.ts';
-import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
-import { DiskReserve, NotEnoughSpace } from '../../../kubelet/node/disk-reserve.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { groupBy } from '../../../lib/group-by.ts';
 import { runProgram } from '../../../lib/run-program.ts';
+import { NotEnoughSpace, type SpareSpace } from '../../../lib/spare-space.ts';
 import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
 import { restoreDirectory, restoreSupport } from '../../../restic/restore.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
@@ -17,7 +16,7 @@ export interface RestoreTestOptions {
   readonly repository: Repository;
   readonly origin: () => Promise<Pruning['origin']>;
   readonly dataDir: string;
-  readonly evictionThresholds?: readonly EvictionThreshold[];
+  spaceInDataDir(signal: AbortSignal): Promise<SpareSpace>;
   /** Fetches a snapshot of the cluster into the data directory, and checks its digest. */
   verifySnapshot(snapshot: Backup, signal: AbortSignal): Promise<unknown>;
 }
@@ -32,18 +31,13 @@ export interface RestoreTestResult {
 const removalTimeoutMs = 3_600_000;
 const noSpace = "no volume's backup fits into the free space of the leader's data directory";
 
-function reserveOf({ dataDir, evictionThresholds: thresholds = [] }: RestoreTestOptions, signal: AbortSignal) {
-  const fileSystems = { node: dataDir, images: dataDir };
-  return DiskReserve.at(dataDir, { fileSystems, thresholds, files: 'temporary', signal });
-}
-
 /**
  * Restores the backup, and returns false if the free space runs out meanwhile. That can happen although the recorded size fits:
  * the size is only what the node reported, and files that shared disk blocks are restored as separate copies.
  */
 async function restoreWithinSpace(options: RestoreTestOptions, backup: Backup, directory: string, given: AbortSignal) {
   const { dataDir } = options;
-  const reserve = await reserveOf(options, given);
+  const reserve = await options.spaceInDataDir(given);
   const restore = async (signal: AbortSignal): Promise<void> => {
     const repository = await repositoryOfBackup(options.repository, backup, { signal, dataDir });
     const restoring = { signal, dataDir, verifies: true, needsNoLock: true, isLowPriority: true, onProgress: () => {} };
@@ -82,7 +76,7 @@ async function restoreVolume(
     );
     if (safe.length === 0)
       return { skipped: "a volume's backup needs a leader that runs as root, and an agent's needs Linux 5.10 there" };
-    const reserve = await reserveOf(options, signal);
+    const reserve = await options.spaceInDataDir(signal);
     const spareBytes = await reserve.spareBytes();
     const fitting = safe.filter(({ usedBytes = 0 }) => Number(usedBytes) < spareBytes);
     const backup = fitting[turn % fitting.length];
@@ -112,7 +106,7 @@ export async function testRestore(
   const result = await restoreVolume(options, latest, turn, signal);
   const snapshot = backups.find(({ kind }) => kind === 'cluster');
   if (result.restored !== undefined || snapshot === undefined) return result;
-  const reserve = await reserveOf(options, signal);
+  const reserve = await options.spaceInDataDir(signal);
   if (Number(snapshot.usedBytes) > (await reserve.spareBytes()))
     return { skipped: "no backup fits into the free space of the leader's data directory" };
   await verifySnapshot(snapshot, signal);

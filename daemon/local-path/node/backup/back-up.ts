@@ -102,7 +102,10 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
   };
   const warnings = [...descent.notes];
   const size = enforcesSize(volume) && sizeToRestore(given.size, usedBytes ?? 0);
-  if (size) warnings.push(`its files share blocks, so a restore needs ${size}: grow the claim first, or use --into`);
+  if (size)
+    warnings.push(
+      `its files share blocks, so a restore needs ${size}: grow the claim first, or use balsactl volume restore --into`,
+    );
   // The backup is good without these checks.
   const noteFailure = (what: string) => (error: unknown) =>
     void warnings.push(`cannot ${what}: ${errorMessage(error)}`);

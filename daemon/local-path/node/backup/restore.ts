@@ -1,7 +1,7 @@
-import { NotEnoughSpace } from '../../../kubelet/node/disk-reserve.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
 import { repeat } from '../../../lib/periodic.ts';
+import { NotEnoughSpace } from '../../../lib/spare-space.ts';
 import { keepCacheAbove } from '../../../restic/cache.ts';
 import type { RestoreInput } from '../../../restic/job-messages.ts';
 import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';

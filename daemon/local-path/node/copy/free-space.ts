@@ -14,14 +14,16 @@ import { openStaging, stagingOf } from '../jobs/staging.ts';
 
 /** The reserve that a full copy of a volume must leave in a directory. */
 export async function reserveIn(
-  { kubelet, signal }: JobContext,
+  { kubelet, operation, signal }: JobContext,
   directory: string,
   files: ReserveOptions['files'],
 ): Promise<DiskReserve> {
-  // The threshold for images applies to a shared disk too, as in the free space that the node reports.
-  const { node, images = node } = await findFileSystems(kubelet)();
+  // The threshold for images applies to a shared disk too, as in the free space that the node reports. But no pod
+  // is evicted for it there, so it must not refuse the restore of files that fitted on a disk of that size before.
+  const found = await findFileSystems(kubelet)();
+  const fileSystems = operation.type === 'Restore' ? found : { images: found.node, ...found };
   const { thresholds } = kubelet.settings.eviction;
-  return DiskReserve.at(directory, { fileSystems: { node, images }, thresholds, files, signal });
+  return DiskReserve.at(directory, { fileSystems, thresholds, files, signal });
 }
 
 export async function reserveAtTarget(context: JobContext): Promise<DiskReserve> {
