@@ -48,6 +48,16 @@ const otherRuntime = {
 };
 
 const rows = {
+  advice: {
+    summary: 'the advice that Balsa prints, followed under PostgreSQL',
+    subjects: ['balsactl', 'storage'],
+    fullRun: [[]],
+    options: {
+      ...{ dist, only, out: out('advice') },
+      timeout: positive('seconds for a complaint to come or to go', 180),
+      list: flag('only list the advice in the source, by its kind of action'),
+    },
+  },
   ageing: {
     summary: 'leaks, in rounds of all that users create and delete',
     subjects: ['daemon'],
