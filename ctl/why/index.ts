@@ -15,6 +15,7 @@ import { HeldFacts, type HeldObjects, type PortCheck } from './held-facts.ts';
 import { withReleaseNote } from './helm-releases.ts';
 import { checkObject, stateOf } from './kinds.ts';
 import { LiveFacts } from './live-facts.ts';
+import { withOneWriter } from './one-writer.ts';
 import { objectsNamed, startObject } from './start-object.ts';
 import { type Suspicion, walkFrom } from './walk.ts';
 import { supposer } from './what-if.ts';
@@ -90,11 +91,12 @@ export async function why(
   const inquiry = { client, start, places, pods, suppose, now: facts.now };
   const noted = result.causes.map((cause) => visited.reduce(withReleaseNote, cause));
   const past = await withChanges(noted, { ...inquiry, subjectOf: (cause) => subjectOf(cause, visited, facts) });
+  const { result: safe } = await facts.settle(() => past.causes.map((cause) => withOneWriter(cause, facts)));
   return conclude(
     {
       object: nameOf(start),
       state,
-      causes: await withTriedCommands(past.causes, client, suppose),
+      causes: await withTriedCommands(safe, client, suppose),
       checked: [...checked, ...past.checked],
       notChecked: [...notChecked, ...past.notChecked],
     },
