@@ -18,7 +18,7 @@ export function hasFinished(object: ApiObject): boolean {
   );
 }
 
-const deletesClaims = (set: ApiObject, when: string): boolean =>
+export const deletesClaims = (set: ApiObject, when: string): boolean =>
   valueAt(set, 'spec', 'persistentVolumeClaimRetentionPolicy', when) === 'Delete';
 const deletesData = (volume: ApiObject): boolean =>
   valueAt(volume, 'spec', 'persistentVolumeReclaimPolicy') === 'Delete';

@@ -16,7 +16,7 @@ import {
   subjectOf,
   type UndoApi,
 } from './api.ts';
-import { caveatsAlone } from './caveats.ts';
+import { caveatsAlone, deletesClaims } from './caveats.ts';
 import { valueAt } from './cluster-fields.ts';
 import { hasContents, inNamespace, listContents, planContents } from './contents.ts';
 import { type EarlierState, NoEarlierStateError, stateAtMoment, stateBeforeLastChange } from './earlier-state.ts';
@@ -67,7 +67,7 @@ async function wayOut(api: UndoApi, { subject, earlier, present }: Candidate, er
   const isImmutable = hasCode(error, status.INVALID_ARGUMENT) && immutableText.test(messageOf(error));
   // Deleting these would delete data.
   const holdsData = hasContents(earlier.object) || groupKind(earlier.object).startsWith('PersistentVolume');
-  return present !== undefined && isImmutable && !holdsData
+  return present !== undefined && isImmutable && !holdsData && !deletesClaims(present, 'whenDeleted')
     ? `. To replace the object, delete it and run: balsactl undo ${subject.target} --to ${earlier.revision}`
     : '';
 }

@@ -1,3 +1,6 @@
+import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
+import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import {
   acceptRequestFor,
@@ -6,12 +9,26 @@ import {
   makeRequestAnnotation,
 } from '../../daemon/local-path/rules/volume.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { patch } from '../objects/objects.ts';
+import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { changeImport, waitForImport } from './imports.ts';
 import { adoptCopy } from './second-copies.ts';
 import { isSecondCopy, listVolumes, notFound, volumeRows } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
+
+/** A running pod keeps the directory that it has mounted, even if that was moved or its disk was detached. */
+async function warnOfRunningPods(client: ControlClient, { spec }: PersistentVolume): Promise<void> {
+  const { namespace = '', name = '' } = spec.claimRef ?? {};
+  const pods = await list<Pod>(client, { resource: 'pods', namespace }).catch((error: unknown) => {
+    process.stderr.write(`Warning: cannot check for pods that still run on the volume: ${errorMessage(error)}\n`);
+    return [];
+  });
+  for (const { metadata, status } of podsUsing(pods, name))
+    if (status?.phase === 'Running')
+      process.stderr.write(
+        `Warning: pod ${namespace}/${metadata.name} still runs. If its directory is no longer at the volume's path, all that it writes is lost at its next start: stop it now\n`,
+      );
+}
 
 /**
  * Asks the node to take what is at a missing volume's path, or else an empty directory, as the volume. `--node` takes
@@ -47,6 +64,7 @@ export async function accept(
   if (operation !== undefined && operation.type !== 'Backup')
     throw new Error(`${name} ${describeOperation(operation)}: wait, or balsactl volume cancel`);
   if (!isMissing(volume)) throw new Error(`${local.node} does not report ${name} as missing: nothing was changed`);
+  await warnOfRunningPods(client, volume);
   const annotations = { [makeRequestAnnotation]: String(acceptRequestFor(volume)) };
   const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
   const target = { resource: 'persistentvolumes', name, namespace: '' };

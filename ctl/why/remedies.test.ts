@@ -1,6 +1,7 @@
 // An administrator runs what `why` offers, so what a namespace's user has written must not choose more than that user may do.
 import t from 'tap';
 import { checkExternalName } from './checks/external-name.ts';
+import { checkFinalizers } from './checks/finalizers.ts';
 import { checkCandidates } from './checks/volume.ts';
 import { conclude } from './conclusion.ts';
 import { thoroughFacts } from './testing/thorough-facts.ts';
@@ -32,6 +33,14 @@ t.test('no command makes a pod or a node the endpoint of an ExternalName Service
   t.match(commandWith('192.0.2.7'), /EndpointSlice/);
   t.equal(commandWith('192.0.2.1'), undefined);
   t.equal(commandWith('10.42.0.9'), undefined);
+});
+
+t.test('no command removes the finalizer that keeps the pods and claims of a deleted owner', async (t) => {
+  const deleted = { ...metadata, deletionTimestamp: '2020-01-01T00:00:00Z', finalizers: ['orphan', 'example.com/own'] };
+  const set = { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: deleted };
+  const [orphan, foreign] = checkFinalizers(set, { facts: thoroughFacts({}) });
+  t.equal(orphan.command, 'balsactl status');
+  t.match(foreign.command.line, /^kubectl patch/);
 });
 
 t.test('a long step is not cut inside a quoted word', async (t) => {

@@ -130,7 +130,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         id: 'PluginFailed',
         summary: `the admission plugin ${name} fails, which blocks new pods`,
         evidence: [error],
-        next: `correct the plugin's code, or remove it with balsactl plugin remove ${name}; see where it fails`,
+        next: `correct the plugin's code, or delete its file from --plugin-dir (if no server has one: balsactl plugin remove ${name}); see where it fails`,
         command: 'balsactl plugin list',
       }),
   ],

@@ -39,6 +39,13 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
       command: commandFor(claim, 'balsactl describe', `pvc/${spec?.claimRef?.name}`),
     };
   },
+  orphan: (owner, { facts }) => ({
+    id: 'Finalizer',
+    severity: since(owner.metadata?.deletionTimestamp, facts) < cleanUpMs ? 'waiting' : 'fault',
+    summary: 'the finalizer orphan blocks its deletion until the objects that it owns are released',
+    next: 'keep the finalizer: without it they are deleted too, with any claims. Check that the garbage collector runs',
+    command: 'balsactl status',
+  }),
   foregroundDeletion: (owner, { facts, follow }) => {
     const { namespace, uid } = owner.metadata ?? {};
     const held = [...(facts.list(replicasets, { namespace }) ?? []), ...(facts.list(pods, { namespace }) ?? [])]

@@ -75,10 +75,11 @@ const immutableChanges = (release: Release, facts: Facts): Finding[] =>
     return (live ? own(immutable, manifest.kind ?? '')! : []).flatMap((path): Finding | [] => {
       const [present, wanted] = [valueAt(live, path), valueAt(manifest, path)];
       if (!wanted || equalJson(present, wanted)) return [];
+      const ownsClaims = valueAt(live, 'spec.persistentVolumeClaimRetentionPolicy.whenDeleted') === 'Delete';
       const wayOut =
         manifest.kind === 'PersistentVolumeClaim'
           ? 'move the data to a new claim'
-          : 'delete that object before the next upgrade, which interrupts it';
+          : `delete that object before the next upgrade, which interrupts it${ownsClaims ? ' and deletes its claims with their data' : ''}`;
       return {
         id: 'Implausible',
         severity: 'fault',
@@ -104,7 +105,7 @@ function state(release: Release, found: readonly Finding[], facts: Facts): Findi
     summary: `its revision ${revision} ${isPending ? `has been ${status} for ${age(time, facts)}${isIdle ? ', with nothing to wait for: helm was interrupted' : ''}` : `has the status ${status}`}`,
     evidence: [description],
     next: isPending
-      ? 'if no helm runs any more, further upgrades are refused until you run helm rollback to a revision that worked, or helm uninstall if there is none'
+      ? 'if no helm runs any more, further upgrades are refused until you run helm rollback to a revision that worked, or, if there is none, helm uninstall, which deletes the claims of the release'
       : 'once the cause is fixed, run helm upgrade again, or helm rollback to a revision that worked',
     command: commandFor(release, 'helm history', release.metadata.name),
   };

@@ -95,5 +95,5 @@ for (const [module, call] of [
   });
 
 t.test('a snapshot that would fill its disk is refused', async (t) => {
-  t.throws(() => requireFreeSpace(t.testdir(), 2 ** 60), /MiB free: free some space/);
+  t.throws(() => requireFreeSpace(t.testdir(), 2 ** 60), /MiB free: free some space.* --every .* --keep /);
 });

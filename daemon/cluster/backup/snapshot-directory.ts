@@ -77,7 +77,7 @@ const spareBytes = 64 * 1024 * 1024;
 export function requireFreeSpace(
   directory: string,
   storeBytes: number,
-  remedy = 'free some space, or choose another with balsactl snapshot schedule --directory',
+  remedy = 'free some space, or choose another with balsactl snapshot schedule --directory <path> --every <duration> --keep <number>',
 ): void {
   const { bavail, bsize, blocks } = statfsSync(directory);
   const needed = 2 * storeBytes + spareBytes;

@@ -76,7 +76,7 @@ export function openMember(options: MemberOptions, newIdentity: () => Identity):
       throw new StoreDamagedError(`${error.message}: ${recoveryAdvice}${liveCopyAdvice(options, error)}`);
     if (!unreadable.test(errorMessage(error))) throw error;
     throw new StoreDamagedError(
-      `${errorMessage(error)}: repair its file system with fsck. Failing that, ${recoveryAdvice}`,
+      `${errorMessage(error)}: unmount its file system and repair it with fsck. Failing that, ${recoveryAdvice}`,
     );
   }
 }

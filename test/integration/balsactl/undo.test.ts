@@ -125,6 +125,22 @@ t.test('content and field managers come back, and no value of a Secret is shown'
   await t.rejects(plan('secret/key'), /immutable.*delete it and run: balsactl undo secret\/key -n default --to \d+/);
 });
 
+t.test('it does not advise deleting a StatefulSet whose claims would go with it', async (t) => {
+  const { selector, template } = web.spec;
+  const spec = { selector, template, replicas: 0, persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } };
+  const set = (serviceName: string) => ({
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name: 'owner' },
+    spec: { ...spec, serviceName },
+  });
+  await cluster.apply(set('old'));
+  const old = await cluster.get('statefulset/owner');
+  await remove('statefulsets', 'owner');
+  await cluster.apply(set('new'));
+  await t.rejects(plan('statefulset/owner', at(old)), /cannot be restored: (?!.*delete it)/s);
+});
+
 t.test("a user's change after the diff stops the undo, and a controller's does not", async (t) => {
   await cluster.apply(web);
   await cluster.waitFor('deployment/web', 'Available');

@@ -77,7 +77,7 @@ export class SnapshotUploads {
     };
     if ((await this.#bucket.list().catch(failed)).some((object) => object.name === name))
       throw apiError('BadRequest', `${path} is there already: choose another name`);
-    requireFreeSpace(config.dataDir, (await store.store.status()).dbSizeInUse);
+    requireFreeSpace(config.dataDir, (await store.store.status()).dbSizeInUse, 'free some space');
     const bytes = snapshotBytes(store, config, { withoutKeys, now: takenAt });
     const size = await withUnnamedSnapshot({ directory: config.dataDir, shownAs: path }, bytes, async (file) => {
       await snapshotLabel(file);
