@@ -6,6 +6,7 @@ import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption } from '../output/output.ts';
 import { accept } from '../volumes/accept.ts';
 import { cancel } from '../volumes/cancel.ts';
+import { type ConvertFlags, convert } from '../volumes/convert.ts';
 import { withVolumes } from '../volumes/follow.ts';
 import { printVolumes } from '../volumes/list.ts';
 import { type MoveFlags, move } from '../volumes/move.ts';
@@ -41,8 +42,19 @@ export function addVolume(program: Command): void {
       await withVolumes(program, (client) => move(client, claims, flags));
     });
   volume
+    .command('convert <claim>')
+    .description(
+      'make a claim file-backed, so that backups freeze its pods only briefly; its pods restart, and its size is enforced',
+    )
+    .option('--size <quantity>', "the size to enforce (default: the claim's, or more if its files need it)")
+    .option('--force', 'also delete pods that no controller would create again')
+    .option('-y, --yes', 'do not ask')
+    .addOption(new NamespaceOption())
+    .addOption(outputOption())
+    .action((claim: string, flags: ConvertFlags) => withVolumes(program, (client) => convert(client, claim, flags)));
+  volume
     .command('cancel <claim>')
-    .description('stop and undo the backup, restore or move of a claim')
+    .description('stop and undo the backup, restore, move or conversion of a claim')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
     .action((claim: string, flags: OutputFlags) => withVolumes(program, (client) => cancel(client, claim, flags)));

@@ -115,6 +115,7 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
     ['Restore it together with the other claims of its pod', 'balsactl volume restore db --group'],
   ],
   'volume move': [["Move a claim's files to another node", 'balsactl volume move db --to node-2']],
+  'volume convert': [['Give the backups of a large database a short freeze', 'balsactl volume convert db --size 50Gi']],
   'volume cancel': [['Stop a move that takes too long', 'balsactl volume cancel db']],
   'volume accept': [
     ['Give up the lost files of a volume, so that its pod starts', 'balsactl volume accept pvc-1a2b3c4d'],

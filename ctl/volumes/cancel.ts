@@ -12,7 +12,8 @@ export async function cancel(
   const request = { namespace: flags.namespace ?? 'default', claim, id: '' };
   const undoing = await call<VolumeOperation>((done) => client.cancelOperation(request, done));
   const { namespace, type, error, message } = await follow(client, undoing);
-  if (error === '') throw new Error(`the ${type.toLowerCase()} of ${namespace}/${claim} had already finished`);
-  const text = `the ${type.toLowerCase()} of ${namespace}/${claim} was cancelled${message && `; ${message}`}`;
+  const noun = type === 'Convert' ? 'conversion' : type.toLowerCase();
+  if (error === '') throw new Error(`the ${noun} of ${namespace}/${claim} had already finished`);
+  const text = `the ${noun} of ${namespace}/${claim} was cancelled${message && `; ${message}`}`;
   tell(flags, text, { namespace, claim, type });
 }

@@ -2,6 +2,7 @@ import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import { systemClock } from '../lib/clock.ts';
 import { cloneSteps } from '../local-path/leader/copy/clone-steps.ts';
+import { convertSteps } from '../local-path/leader/copy/convert-steps.ts';
 import { importSteps } from '../local-path/leader/copy/import-steps.ts';
 import { moveSteps } from '../local-path/leader/copy/move-steps.ts';
 import { VolumeOperationController } from '../local-path/leader/operations/operation-controller.ts';
@@ -54,7 +55,7 @@ export async function startVolumeOperations(
     client,
     informers,
     kubelets: { client, agent, dialerFor: api.kubeletDialer, ownJobs },
-    dataSteps: { ...moveSteps, ...cloneSteps, ...importSteps, ...secondCopySteps, ...backups },
+    dataSteps: { ...moveSteps, ...convertSteps, ...cloneSteps, ...importSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

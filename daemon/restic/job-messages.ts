@@ -32,6 +32,9 @@ export interface MissedPath {
   readonly cause: 'image' | 'pod' | 'node';
 }
 
+/** What would give a volume's backups a short freeze. */
+export type FreezeRemedy = { readonly action: 'Convert' } | { readonly action: 'Grow'; readonly bytes: number };
+
 export interface BackupResult {
   /** Short. */
   readonly id: string;
@@ -45,6 +48,9 @@ export interface BackupResult {
   readonly missed?: readonly MissedPath[] | undefined;
   /** The earlier backups that the volume's disk remembers. Absent if it does not remember this one, as up to release 0.4.0. */
   readonly remembered?: readonly string[] | undefined;
+  readonly frozenMs?: number | undefined;
+  /** Only after a live copy or a long freeze. */
+  readonly remedy?: FreezeRemedy | undefined;
 }
 
 export interface RestoreInput extends RepositoryInput {

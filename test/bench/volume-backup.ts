@@ -1,109 +1,121 @@
-// `balsactl volume backup` beside plain restic: the same files, each into a new repository on the same disk.
+// Backs up a PostgreSQL under pgbench: on a claim of the default class, and after the command that the backup's warning
+// prints. Then it restores the last backup, and checks the database.
+//
+// `--databases <directory>` keeps the generated databases there, for the next run.
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freezeOfPods } from '../../daemon/local-path/node/reading/freezer.ts';
-import { createTestNode, eventually } from '../harness/test-node.ts';
-import { claim, deploymentWithClaim, inVolume, volumeOf } from '../harness/volumes.ts';
+import { createTestNode, eventually, type TestNode } from '../harness/test-node.ts';
+import { claim, inVolume, volumeOf } from '../harness/volumes.ts';
 import { cgroups } from '../integration/storage/view-rig.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
-import { anonymousMebibytes, cpuSeconds } from './common/processes.ts';
+import {
+  checkDatabase,
+  countTransactions,
+  createDatabase,
+  hourMs,
+  postgresDeployment,
+  postgresUser,
+  underLoad,
+} from './common/pgbench.ts';
 import { sized } from './common/size.ts';
-import { volumeLoads } from './common/volume-loads.ts';
 
-const options = new Options(['percent', 'only']);
-const loads = volumeLoads(options.count('percent', sized(100, 1)));
-const password = 'benchmark';
+const options = new Options(['mebibytes', 'backups', 'databases']);
 
-/** The files are read first, so that both sides find as much of them in memory. */
-async function secondsOf(path: string, work: () => Promise<unknown>): Promise<number> {
-  execFileSync('sh', ['-ec', 'sync; find "$1" -type f -exec cat {} + >/dev/null', 'sh', path]);
-  const began = performance.now();
-  await work();
-  return (performance.now() - began) / 1000;
+const balsactl = (node: TestNode, ...args: string[]): Promise<string> =>
+  node.namespace.exec([...node.programs.balsactl, `--kubeconfig=${node.kubeconfig}`, ...args], { timeout: hourMs });
+
+/** Starts PostgreSQL on the claim, and returns the directory of its socket. */
+async function serve(node: TestNode, name: string): Promise<string> {
+  const sockets = join(node.directory, name);
+  mkdirSync(sockets);
+  chmodSync(sockets, 0o777);
+  await node.apply(postgresDeployment(name, sockets));
+  return sockets;
 }
 
-/** The pod's pre hook rewrites a hundredth of the volume in whole files, which the freeze then has to copy. */
-const changes = {
-  large: `for f in $(ls log.* | head -n ${Math.ceil(loads.largeMiB / 1600)}); do dd if=/dev/zero of=$f bs=1M count=16; done`,
-  small: 'touch */0',
-};
+async function fillVolume(path: string, mebibytes: number): Promise<void> {
+  const [draft, kept] = [join(path, 'draft'), options.text('databases')];
+  const generated = kept === undefined ? draft : join(kept, String(mebibytes));
+  if (!existsSync(generated)) await createDatabase(generated, mebibytes);
+  if (generated !== draft) execFileSync('cp', ['-a', generated, draft]);
+  execFileSync('chown', ['-R', `${postgresUser}:${postgresUser}`, draft]);
+  execFileSync('sync', ['-f', draft]);
+  renameSync(draft, join(path, 'pgdata'));
+}
 
-/** Returns the end of the watch, which returns for how many seconds the pod was frozen. */
-function watchFreeze(uid: string): () => number {
+/** Runs a backup, and watches for how long the pod's cgroup is frozen. */
+async function backUp(node: TestNode): Promise<{ text: string; frozenSeconds: number }> {
+  const uid = await node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[0].metadata.uid}']);
   const [file] = freezeOfPods([uid], cgroups).paths;
   let [frozenMs, polledAt] = [0, performance.now()];
   const timer = setInterval(() => {
     if (!/^(THAWED|0)/.test(readFileSync(file, 'utf8'))) frozenMs += performance.now() - polledAt;
     polledAt = performance.now();
   }, 20);
-  return () => {
-    clearInterval(timer);
-    return frozenMs / 1000;
-  };
+  const text = await balsactl(node, 'volume', 'backup', 'db').finally(() => clearInterval(timer));
+  return { text, frozenSeconds: frozenMs / 1000 };
 }
 
-printNote(
-  `${execFileSync('restic', ['version'], { encoding: 'utf8' }).trim()}. Goal: a first backup takes at most 1.5x, and freezes its pod for under 2 s.`,
-);
-printHeader([
-  'volume',
-  'restic s',
-  'Balsa s',
-  'ratio',
-  'frozen s',
-  'CPU s of balsad and its restic',
-  'MiB of balsad: before, peak',
-]);
-for (const name of options.choices('only', ['large', 'small'] as const))
+const fileSystem = execFileSync('findmnt', ['-no', 'FSTYPE', '-T', tmpdir()], { encoding: 'utf8' }).trim();
+printNote(`On ${fileSystem}. Goal: an Instant backup with a freeze under 2 s, at once or after the printed command.`);
+printHeader(['MiB', 'step', 'result', 's', 'frozen s', 'longest stall s', 'transactions a second', 'load average']);
+
+for (const mebibytes of options.counts('mebibytes', sized([1024, 10_240], [15])))
   await withCleanUp(async (scope) => {
     const node = createTestNode(scope, '--eviction-hard=nodefs.available<1Gi');
-    const [ours, plain, config] = ['ours', 'plain', 'backup.yaml'].map((each) => join(node.directory, each));
-    const restic = (...args: string[]) =>
-      node.namespace.exec(
-        ['env', `RESTIC_PASSWORD=${password}`, 'restic', `--repo=${plain}`, `--cache-dir=${plain}-cache`, ...args],
-        {
-          timeout: 3_600_000,
-        },
-      );
-    await restic('init');
-    // The same key takes both as long to open.
-    execFileSync('cp', ['-a', plain, ours]);
-    writeFileSync(config, JSON.stringify({ repository: ours, password, keep: 'all' }));
-    await node.start(90_000, [`--backup-config=${config}`]);
-    const podAnnotations = {
-      'pre.hook.backup.velero.io/command': JSON.stringify(['sh', '-ec', `cd /data; ${changes[name]}`]),
-    };
-    await node.apply(
-      claim(name, { annotations: { 'balsa.io/backup': 'false' } }),
-      deploymentWithClaim(name, { podAnnotations }),
-    );
-    await inVolume(node, name, 'true');
-    const { path } = await volumeOf(node, name);
-    const hasSnapshot = async () => (await restic(`--repo=${ours}`, '--no-lock', 'list', 'snapshots')) !== '';
-    await eventually("the schedule's first round has ended", hasSnapshot, 120_000, 1000);
-    loads[name].fill(path);
+    const [repository, config] = ['repository', 'backup.yaml'].map((each) => join(node.directory, each));
+    writeFileSync(config, JSON.stringify({ repository, password: 'benchmark', keep: 'all' }));
+    await node.start(300_000, [`--backup-config=${config}`]);
 
-    const resticSeconds = await secondsOf(path, () => restic('backup', '--quiet', path));
-    rmSync(plain, { recursive: true });
-    const [before, cpu] = [anonymousMebibytes(node.pid), cpuSeconds(node.pid)];
-    let peak = before;
-    const sampler = setInterval(() => {
-      peak = Math.max(peak, anonymousMebibytes(node.pid));
-    }, 500);
-    const endWatch = watchFreeze(await node.kubectl(['get', 'pods', '-o', 'jsonpath={.items[0].metadata.uid}']));
-    const command = [...node.programs.balsactl, `--kubeconfig=${node.kubeconfig}`, 'volume', 'backup', name];
-    const seconds = await secondsOf(path, () => node.namespace.exec(command, { timeout: 3_600_000 })).finally(() =>
-      clearInterval(sampler),
+    // The files exceed the request, as they may in the default class. The schedule leaves the claim to the benchmark.
+    await node.apply(claim('db', { size: '1Gi', annotations: { 'balsa.io/backup': 'false' } }));
+    const sockets = await serve(node, 'db');
+    await inVolume(node, 'db', 'true');
+    await fillVolume((await volumeOf(node, 'db')).path, mebibytes);
+
+    async function measure(step: string, work: () => Promise<{ text: string; frozenSeconds?: number }>) {
+      const { value, stallSeconds, rate } = await underLoad(sockets, async () => {
+        const began = performance.now();
+        return { ...(await work()), seconds: (performance.now() - began) / 1000 };
+      });
+      const { text, seconds, frozenSeconds = 0 } = value;
+      console.error(text.trim());
+      const result = /(?<=\()\w+(?=\))|\d+Gi/.exec(text)?.[0] ?? '';
+      printRow([
+        `${mebibytes}`,
+        step,
+        result,
+        ...[seconds, frozenSeconds, stallSeconds, rate, loadavg()[0]].map(figure),
+      ]);
+      return text;
+    }
+
+    const warning = await measure('first backup', () => backUp(node));
+    const [, advice] = /: balsactl ([^;\n]+)/.exec(warning) ?? [];
+    if (advice !== undefined) await measure(advice, async () => ({ text: await balsactl(node, ...advice.split(' ')) }));
+
+    let committed = 0;
+    for (let count = 0; count < options.count('backups', sized(3, 1)); count++) {
+      committed = await countTransactions(sockets);
+      await measure('next backup', () => backUp(node));
+    }
+
+    await node.kubectl(['delete', 'deployment/db', 'pvc/db', '--wait=false']);
+    await eventually(
+      'the volume is deleted',
+      async () => (await node.kubectl(['get', 'pv', '-o', 'name'])) === '',
+      hourMs,
+      2000,
     );
-    printRow([
-      loads[name].title,
-      ...[resticSeconds, seconds].map(figure),
-      `${(seconds / resticSeconds).toFixed(2)}x`,
-      figure(endWatch()),
-      figure(cpuSeconds(node.pid) - cpu),
-      `${Math.round(before)}, ${Math.round(peak)}`,
-    ]);
+    await balsactl(node, 'volume', 'restore', 'db', '--into=restored');
+    const restored = await serve(node, 'restored');
+    const found = await countTransactions(restored);
+    if (found < committed) throw new Error(`the backup has ${found} of ${committed} earlier transactions`);
+    await checkDatabase(restored);
+    printRow([`${mebibytes}`, 'restore and check', `${found} transactions`, '', '', '', '', '']);
   });

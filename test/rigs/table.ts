@@ -252,7 +252,7 @@ const rows = {
   volumes: {
     summary: 'faults in each step of a volume operation, under PostgreSQL',
     subjects: ['storage'],
-    fullRun: [['--seeds=31']],
+    fullRun: [['--seeds=38']],
     options: { ...series, dist, only, out: out('volumes'), trials: list('these trials, as the log names them') },
   },
 } satisfies Record<string, Omit<Rig, 'name' | 'file'> & { file?: string }>;

@@ -16,7 +16,7 @@ import { retry } from '../../lib/retry.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import type { FreeSpaceReport } from '../../local-path/node/disk/free-space-report.ts';
 import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
-import { volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
+import { volumeJobsAnnotation, volumeJobsVersion } from '../../local-path/rules/operation.ts';
 import { identitiesAnnotation, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ObjectReader, WatchedObjects } from '../watched-objects.ts';
@@ -175,7 +175,7 @@ export class NodeRegistration {
     const ofVolumes = {
       [localPathRootAnnotation]: localPathRoot,
       [identitiesAnnotation]: 'true',
-      [volumeJobsAnnotation]: 'true',
+      [volumeJobsAnnotation]: String(volumeJobsVersion),
     };
     try {
       const node = await client.get(nodes, { name: nodeName });

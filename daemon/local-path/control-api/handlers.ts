@@ -1,6 +1,7 @@
 import type { VolumesServer } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { type CallAdapters, requireAdministrator } from '../../cluster/control/call-adapters.ts';
+import { requestConversion } from './convert.ts';
 import { fill, type RunVolumeJob } from './fill.ts';
 import { requestMoves } from './move.ts';
 import { cancelOperation, getOperation } from './operations.ts';
@@ -16,6 +17,7 @@ export const volumeHandlers = (
   move: unary(async ({ identity }, { claims, node, force, dryRun }) => ({
     operations: await requestMoves(client(), identity, claims, node, { force, dryRun }),
   })),
+  convert: unary(({ identity }, request) => requestConversion(client(), identity, request)),
   fill: duplex(({ identity }, call) => {
     requireAdministrator(identity, 'import volumes');
     return fill(client(), runJob, call);

@@ -1,17 +1,9 @@
 import t from 'tap';
 import { startTestingServer } from '../../api/testing/server.ts';
-import { pod } from '../../apimachinery/testing/objects.ts';
-import {
-  nodes,
-  persistentvolumeclaims,
-  persistentvolumes,
-  pods,
-  serviceaccounts,
-  storageclasses,
-} from '../../apimachinery/types/resources.ts';
-import { operationOf, volumeJobsAnnotation } from '../rules/operation.ts';
-import { localPathObject, localPathRootAnnotation } from '../rules/volume.ts';
+import { persistentvolumes, serviceaccounts, storageclasses } from '../../apimachinery/types/resources.ts';
+import { operationOf } from '../rules/operation.ts';
 import { requestMoves } from './move.ts';
+import { objectMakers } from './testing/objects.ts';
 
 const server = await startTestingServer();
 t.teardown(() => server.stop());
@@ -21,34 +13,7 @@ const namespace = 'default';
 const hostname = 'kubernetes.io/hostname';
 await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
 
-async function addNode(name: string, { spec = {}, ready = 'True', isOld = false } = {}) {
-  const annotations = { [localPathRootAnnotation]: `/${name}`, ...(!isOld && { [volumeJobsAnnotation]: '1' }) };
-  const status = { conditions: [{ type: 'Ready', status: ready }], allocatable: { cpu: '2' } };
-  await client.create(nodes, { metadata: { name, annotations, labels: { [hostname]: name } }, status });
-  await client.patch(nodes, { name }, { spec: { taints: null, ...spec } }, { type: 'merge' });
-}
-
-async function addClaim(name: string, storageClassName = '', isLocalPath = true) {
-  const [volume, accessModes, storage] = [`pvc-${name}`, ['ReadWriteOnce'], { storage: '1' }];
-  const spec = { accessModes, volumeName: volume, resources: { requests: storage } };
-  const { uid } = (await client.create(persistentvolumeclaims, { metadata: { namespace, name }, spec })).metadata;
-  const object = localPathObject(
-    { volume, node: 'a', path: `/a/${volume}_default_${name}` },
-    { capacity: storage, accessModes, storageClassName, claimRef: { namespace, name, uid } },
-  );
-  await client.create(persistentvolumes, isLocalPath ? object : { ...object, metadata: { name: volume } });
-  const bound = { status: { phase: 'Bound' } };
-  await client.patch(persistentvolumes, { name: volume }, bound, { type: 'merge', subresource: 'status' });
-}
-
-async function addPod(name: string, claims: string[], fields = {}, isOwned = true) {
-  const volumes = claims.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } }));
-  const object = pod(name, { nodeName: 'a', volumes, ...fields });
-  object.metadata.labels = { app: name };
-  const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid: name, controller: true };
-  if (isOwned) object.metadata.ownerReferences = [owner];
-  await client.create(pods, object);
-}
+const { addNode, addClaim, addPod } = objectMakers(client);
 
 const move = (claims: string[], node = 'b', options = {}, caller = administrator) =>
   requestMoves(

@@ -45,7 +45,7 @@ interface Move extends LocalClaim {
 
 const refusal = (text: string): Error => apiError('BadRequest', text);
 
-const goesWithPod = ({ metadata }: PersistentVolumeClaim): boolean =>
+export const goesWithPod = ({ metadata }: PersistentVolumeClaim): boolean =>
   metadata.ownerReferences?.some(({ kind, controller }) => kind === 'Pod' && controller) === true;
 
 async function targetOf({ client, node }: Request, { volume, local }: LocalClaim): Promise<LocalPath> {

@@ -41,7 +41,7 @@ export async function cancelOperation(client: ApiClient, caller: Identity, reque
   const { volume: read, local } = await localClaim(client, caller, 'update', request);
   const { id, type } = inFlight(read, request) ?? {};
   if (id === undefined) throw noOperation(request);
-  if (type === 'Move')
+  if (type === 'Move' || type === 'Convert')
     await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
   await changeVolume(client, local.volume, (volume) => {
     const operation = operationOf(volume);

@@ -17,7 +17,8 @@ export const consistencyOf = (claim: PersistentVolumeClaim): (typeof choices)[nu
 
 export const badConsistencyNote = `the annotation ${consistencyAnnotation} is ignored: it must be one of ${choices.join(', ')}`;
 
-export const liveCopyWarning = `a database may be damaged in it, because its files were copied at different times. To stop the pods for backups, annotate the claim with ${consistencyAnnotation}=Stopped; to accept such copies, with ${consistencyAnnotation}=Live`;
+/** A backup that freezes its pods for longer than this says so. */
+export const longFreezeMs = 2000;
 
 /**
  * Returns the group that is backed up at the same point in time as `claim`: the claim itself, each of `others` that

@@ -96,7 +96,7 @@ export async function failUnlessInstalled(client: ApiClient, name: string, id: s
 
 export type OperationSpec = Pick<
   VolumeOperation,
-  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery'
+  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery' | 'size'
 > & {
   readonly id?: string;
   /** The generation of the new files. Default: the volume's next generation. */

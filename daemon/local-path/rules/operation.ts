@@ -1,7 +1,9 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volume-operations.md has the protocol.
+
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import { asFileBacked } from './conversion.ts';
 import { nextStepOf, type OperationStep, type OperationType, ruleOf, stepsOf, type VolumeCase } from './step-table.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './volume.ts';
 
@@ -13,6 +15,8 @@ export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
 export const leftoversAnnotation = 'balsa.io/volume-leftovers';
 /** Annotation of a Node whose release runs the jobs of operations. */
 export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
+/** Its value. compat(0.4.0): Releases that cannot convert a volume write "true". */
+export const volumeJobsVersion = 2;
 
 /** The group and kind with which a claim's `dataSourceRef` names a backup by its ID. The API serves no objects of this kind. */
 export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
@@ -51,6 +55,8 @@ export interface VolumeOperation {
   readonly generation: number;
   /** The ID of the restic snapshot to restore. */
   readonly backup?: string;
+  /** For a conversion, the volume's capacity afterwards. Unless the user has chosen it, `Fill` sets it. */
+  readonly size?: string;
   /** For an import, the volume's directory in the old cluster. An import's `source` equals its `target`. */
   readonly oldDirectory?: OldDirectory;
   /** True if an administrator has given up on the import's data. The import then ends with an empty volume. */
@@ -145,6 +151,12 @@ export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string
 
 export const runsVolumeJobs = (node: Node): boolean => reportedAnnotation(node, volumeJobsAnnotation) !== undefined;
 
+export const convertsVolumes = (node: Node): boolean => Number(reportedAnnotation(node, volumeJobsAnnotation)) >= 2;
+
+/** Returns the volume with the size and the backing that the operation's new files get. */
+export const volumeAfter = (volume: PersistentVolume, { size }: VolumeOperation): PersistentVolume =>
+  size === undefined ? volume : asFileBacked(volume, size);
+
 /** Whether the operation gives a new volume its first files. */
 export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
 
@@ -154,9 +166,11 @@ export const awaitedDirectoryOf = (operation: VolumeOperation | undefined): OldD
     ? operation.oldDirectory
     : undefined;
 
-/** Whether the operation is a restore that replaces an existing volume's files on the same node. */
+/** Whether the operation replaces an existing volume's files on the same node. */
 export const isInPlace = (operation: VolumeOperation): boolean =>
-  operation.type === 'Restore' && !fillsNewVolume(operation) && operation.source.node === operation.target.node;
+  ['Restore', 'Convert'].includes(operation.type) &&
+  !fillsNewVolume(operation) &&
+  operation.source.node === operation.target.node;
 
 export const stagingName = '.balsa-operations';
 
@@ -176,6 +190,7 @@ export const participles: Readonly<Record<OperationType, string>> = {
   Clone: 'cloned',
   Import: 'imported',
   Move: 'moved',
+  Convert: 'converted',
   Adopt: 'switched to another copy',
   Discard: 'rid of a copy',
 };
@@ -193,10 +208,11 @@ export function blockingOperationOf(volume: PersistentVolume): VolumeOperation |
  * Returns the PersistentVolume with the node, path and generation of the operation's target. Writing this object
  * commits the operation.
  */
-export function committed(volume: PersistentVolume, { target, generation }: VolumeOperation): PersistentVolume {
+export function committed(volume: PersistentVolume, operation: VolumeOperation): PersistentVolume {
+  const { target, generation } = operation;
   const { spec } = localPathObject(target, volume.spec, volume.spec.local === undefined ? 'hostPath' : 'local');
   const annotations = { ...volume.metadata.annotations, [generationAnnotation]: String(generation) };
-  return { ...volume, metadata: { ...volume.metadata, annotations }, spec };
+  return volumeAfter({ ...volume, metadata: { ...volume.metadata, annotations }, spec }, operation);
 }
 
 /**

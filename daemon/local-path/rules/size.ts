@@ -1,14 +1,14 @@
 // The size of a local-path volume, as the controllers and the kubelet agree on it; docs/internals/storage.md has the protocol.
+
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { enforceSizeAnnotation } from './conversion.ts';
 import { operationOf } from './operation.ts';
+
+export { enforceSizeAnnotation };
 
 /** Parameter of a StorageClass: "true" or "false". */
 export const enforceSizeParameter = 'enforceSize';
-/**
- * Annotation of a volume: "true" if its class enforced sizes when it was provisioned. The node chooses how to enforce the size.
- */
-export const enforceSizeAnnotation = 'balsa.io/enforce-size';
 /** Annotation of a volume: the controller's request to grow it to that quantity. */
 export const growRequestAnnotation = 'balsa.io/grow-to';
 /** Annotation of a volume: the size to which its node has last grown it. */

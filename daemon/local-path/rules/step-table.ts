@@ -8,6 +8,8 @@ export const stepsOf = {
   /** Fills a new volume with the files of another cluster's volume, which balsactl sends. */
   Import: ['Fill', 'Install', 'Commit', 'CleanUp'],
   Move: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
+  /** Copies the files into an image file on the same node, which makes the volume file-backed. */
+  Convert: ['Fill', 'Filled', 'Stop', 'Sync', 'Install', 'Commit', 'CleanUp'],
   /** A copy on another node, the target, becomes the volume. */
   Adopt: ['Stop', 'Install', 'Commit', 'CleanUp'],
   /** A copy on another node, the source, is deleted. */
@@ -83,6 +85,7 @@ export const stepTable = {
       'survey-target': 'target',
       send: 'source',
       receive: 'target',
+      'copy-locally': 'target',
       restore: 'target',
       'fill-with-nothing': 'target',
     },
@@ -93,7 +96,11 @@ export const stepTable = {
   /** The pods are evicted, and the source node writes a fence file, which keeps it from starting pods on the volume. */
   Stop: { ...undoable, jobs: { 'confirm-loss': 'source', fence: 'source' }, holdsPods: always },
   /** The changes since `Fill` are copied. */
-  Sync: { ...undoable, jobs: { 'survey-source': 'source', send: 'source', receive: 'target' }, holdsPods: always },
+  Sync: {
+    ...undoable,
+    jobs: { 'survey-source': 'source', send: 'source', receive: 'target', 'copy-locally': 'target' },
+    holdsPods: always,
+  },
   /** The new files are renamed to the volume's path, and get the next generation. */
   Install: { ...undoable, jobs: { install: 'target', 'adopt-copy': 'target' }, holdsPods: always },
   /**

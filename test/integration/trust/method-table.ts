@@ -102,6 +102,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Volumes/GetOperation', admits: writers, request: claim },
   { method: 'Volumes/CancelOperation', admits: writers, request: claim },
   { method: 'Volumes/Move', admits: writers, request: { claims: [claim], ...node } },
+  { method: 'Volumes/Convert', admits: writers, request: claim },
   { method: 'Volumes/Fill', admits: administrator, request: { volume: 'none', job: 'receive', input: '{}' } },
 
   { method: 'Backups/List', admits: writers, request: claim },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
 import { persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
+import { fileBackedAnnotation, isConverted } from '../../../daemon/local-path/rules/conversion.ts';
 import { bytesOf, enforcesSize } from '../../../daemon/local-path/rules/size.ts';
 import { stepsOf } from '../../../daemon/local-path/rules/step-table.ts';
 import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
@@ -134,6 +135,25 @@ const move: Operation['prepare'] = async (site, database, source, random) => {
   };
 };
 
+const convert: Operation['prepare'] = async (site, database, source) => {
+  // Without its annotation, a volume that an earlier trial has converted is copied into a new image again.
+  const { name, annotations } = (await database.volume()).metadata;
+  if (annotations[fileBackedAnnotation])
+    await site.server.kubectl(['annotate', 'pv', name, `${fileBackedAnnotation}-`]);
+  const size = (await database.volume()).spec.capacity.storage;
+  return {
+    database,
+    source,
+    target: source,
+    run: (signal) => site.balsactl(['volume', 'convert', database.claim, `--size=${size}`], signal),
+    outcome: () => database.outcome(),
+    async check(hasSucceeded) {
+      assert.equal(isConverted(await database.volume()), hasSucceeded);
+      return hasSucceeded;
+    },
+  };
+};
+
 const growthBytes = 64 * 2 ** 20;
 
 const grow: Operation['prepare'] = async ({ client }, database, source) => {
@@ -201,6 +221,13 @@ export const operations: Readonly<Record<string, Operation>> = {
       Install: ['cancel'],
     },
     prepare: move,
+  },
+  convert: {
+    type: 'Convert',
+    steps: [...stepsOf.Convert, 'Undo'],
+    parts: ['leader', 'target', 'balsactl'],
+    partsIn: { Fill: ['rsync', 'cancel'], Stop: ['cancel'], Sync: ['rsync', 'cancel'], Install: ['cancel'] },
+    prepare: convert,
   },
   import: {
     type: 'Import',

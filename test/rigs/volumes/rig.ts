@@ -1,6 +1,6 @@
 // A trial, such as move:Install:cut-source-offline:100:plain, hits one step of a volume operation with a fault while
 // two databases take writes. They must keep every acknowledged row and pass pg_amcheck, and a volume's processes must
-// never run on two nodes. The seed chooses the file system, and one server or three. Any 31 consecutive seeds cover all
+// never run on two nodes. The seed chooses the file system, and one server or three. Any 38 consecutive seeds cover all
 // pairs of step and fault. Restores use the commands that the guide and balsactl print, and half of those in place are
 // of a third database, which has two claims.
 import { execFileSync } from 'node:child_process';
@@ -38,7 +38,9 @@ const shuffled = chosen
 
 function trialsOf(seed: number, random: Random): string[] {
   const first = (seed - 1) * trialsPerSeed;
-  const names = listed ?? Array.from({ length: trialsPerSeed }, (_, i) => shuffled[(first + i) % shuffled.length]);
+  const drawn = Array.from({ length: trialsPerSeed }, (_, i) => shuffled[(first + i) % shuffled.length]);
+  // Conversions come last, because other trials need a volume that is a plain directory.
+  const names = listed ?? drawn.sort((a, b) => Number(a.startsWith('convert:')) - Number(b.startsWith('convert:')));
   return names.map((name) => {
     const percent = random.pick([0, 100, random.between(1, 99), random.between(1, 99)]);
     // A backup of a sized volume freezes its file system, and no process.

@@ -10,7 +10,7 @@ import { type Backup, type BackupFacts, hasId, listBackups, scheduleUser } from 
 import { ResticError } from '../../../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../../../restic/job-messages.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
-import { badConsistencyNote, consistencyOf, liveCopyWarning } from '../../rules/backup-consistency.ts';
+import { badConsistencyNote, consistencyOf } from '../../rules/backup-consistency.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
 import { claimMetadataNote, encodeClaimMetadata } from '../../rules/claim-metadata.ts';
 import type { SecretInput } from '../../rules/job.ts';
@@ -22,6 +22,7 @@ import type { DataSteps } from '../operations/steps.ts';
 import { stopPodsForBackup } from '../operations/stop-pods.ts';
 import { type AgentBackupOptions, prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
 import { afterBackup, beforeRestore, contentWarnings, hasFilesInImageVolume } from './backup-contents.ts';
+import { liveCopyWarning, longFreezeWarning } from './freeze-warnings.ts';
 import { contentsOf, withContents } from './volume-record.ts';
 
 export interface BackupStepOptions extends AgentBackupOptions {
@@ -107,13 +108,17 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   const { staying, missed } = operation.stopsPods ? await examineAndStopPods(context, claim) : {};
   const result = await runBackup({ facts, now: Date.now(), acceptsLive: asked === 'Live' });
   const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
-  const warning = (result.consistency === 'Live' || isApart) && asked !== 'Live' ? liveCopyWarning : undefined;
   const lacks =
     claim === undefined ? [] : await recordContents(context, { ...result, missed: missed ?? result.missed }, claim);
+  const isUnwantedLive = (result.consistency === 'Live' || isApart) && asked !== 'Live';
+  const warning = isUnwantedLive ? liveCopyWarning(result, { namespace, name }) : undefined;
+  const longFreeze = isUnwantedLive ? undefined : longFreezeWarning(result, { namespace, name });
+  if (longFreeze !== undefined) context.warn('LongFreeze', longFreeze);
   const parts = [
     `backup ${result.id} (${result.consistency})`,
     ...lacks,
     warning,
+    longFreeze,
     isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
     claim && asked === undefined && badConsistencyNote,
     claim && claimMetadataNote(claim),

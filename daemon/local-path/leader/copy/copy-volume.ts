@@ -5,7 +5,7 @@ import type { JobName } from '../../rules/step-table.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext } from '../operations/step-context.ts';
 import { type JobEnd, joinJobs } from './job-stream.ts';
-import { type CopyEnds, copyInOnePass, copyLive, copyRest } from './passes.ts';
+import { type CopyEnds, copyInOnePass, copyLive, copyLiveLocally, copyRest } from './passes.ts';
 
 /**
  * Runs one rsync pass, and returns the receiver's result. Its `interruption` is set if the sender or the receiver was
@@ -48,13 +48,15 @@ async function runPass(context: StepContext, input: CopyPass): Promise<PassResul
  */
 export async function copyVolume(context: StepContext, { isFinal }: { readonly isFinal: boolean }): Promise<undefined> {
   const { operation, runJob, signal } = context;
+  const isLocal = operation.type === 'Convert';
   const ends: CopyEnds = {
     signal,
     surveySource: (input) => runJob(operation.source.node, 'survey-source', input) as Promise<CopySource>,
     surveyTarget: (size) => runJob(operation.target.node, 'survey-target', size),
-    runPass: (pass) => runPass(context, pass),
+    runPass: (pass) =>
+      isLocal ? (runJob(operation.target.node, 'copy-locally', pass) as Promise<PassResult>) : runPass(context, pass),
     report: (progress) => context.report({ progress }),
   };
-  if (!isFinal) await copyLive(ends);
-  else await (operation.type === 'Move' ? copyRest(ends) : copyInOnePass(ends));
+  if (!isFinal) await (isLocal ? copyLiveLocally(ends) : copyLive(ends));
+  else await (operation.type === 'Clone' ? copyInOnePass(ends) : copyRest(ends));
 }

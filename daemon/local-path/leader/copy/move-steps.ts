@@ -6,13 +6,13 @@ import type { DataSteps } from '../operations/steps.ts';
 import { copyVolume } from './copy-volume.ts';
 
 /** The copy may have taken hours, so the target is checked again before any pod stops. */
-async function fill(context: StepContext): Promise<undefined> {
+export async function copyWhilePodsRun(context: StepContext): Promise<undefined> {
   await copyVolume(context, { isFinal: false });
   const problem = whyNodeTakesNoVolume(await context.client.get(nodes, { name: context.operation.target.node }));
   if (problem !== undefined) throw new StepFailed(problem);
 }
 
 export const moveSteps: DataSteps = {
-  'Move/Fill': fill,
+  'Move/Fill': copyWhilePodsRun,
   'Move/Sync': (context) => copyVolume(context, { isFinal: true }),
 };

@@ -54,16 +54,25 @@ export async function copyBulk(ends: CopyEnds): Promise<void> {
   await ends.report({ ...progress, doneBytes: progress.totalBytes });
 }
 
-/** Copies a source that may be written to, so that little is left for `copyRest`. */
-export async function copyLive(ends: CopyEnds): Promise<void> {
-  await copyBulk(ends);
+async function repeatLivePasses(ends: CopyEnds, progress?: Progress): Promise<void> {
   let previousMs = Number.POSITIVE_INFINITY;
   for (let catchUps = 0; catchUps <= maxCatchUps; catchUps++) {
-    const { transferMs = 0 } = await completePass(ends, { kind: 'Live' });
+    const { transferMs = 0 } = await completePass(ends, { kind: 'Live', ...(progress && { progress }) });
     // Stop when a pass is short, or when the pods write so fast that the passes no longer get shorter.
     if (transferMs < longPassMs || transferMs > previousMs * 0.75) return;
     previousMs = transferMs;
   }
+}
+
+/** Copies a source that may be written to, so that little is left for `copyRest`. */
+export async function copyLive(ends: CopyEnds): Promise<void> {
+  await copyBulk(ends);
+  await repeatLivePasses(ends);
+}
+
+/** As `copyLive`, within one node. No connection can break there, so no `Bulk` pass is needed. */
+export async function copyLiveLocally(ends: CopyEnds): Promise<void> {
+  await repeatLivePasses(ends, (await checkEnds(ends)).progress);
 }
 
 /** Completes the copy of a source that nothing writes to. The new files can be installed afterwards. */

@@ -110,6 +110,7 @@ class StepRun {
           { signal, onAnswer: (progress, waitingFor) => this.#report({ progress, waitingFor }) },
         ),
       report: (state) => this.#report(state),
+      warn: (reason, message) => this.#event('Warning', reason, message),
       nextChange: followChanges(signal),
     };
   }

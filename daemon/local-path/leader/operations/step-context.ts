@@ -17,6 +17,8 @@ export interface StepContext {
   runJob(node: string, job: JobName, input?: unknown): Promise<unknown>;
   /** Shows how far the step is, or what it waits for. A step that calls this is alive, so its timeout starts again. */
   report(state: { readonly progress?: Progress | undefined; readonly waitingFor?: string }): Promise<void>;
+  /** Gives the claim a warning event, whose reason begins with the operation's type. */
+  warn(reason: string, message: string): void;
   /** Resolves when a pod or a volume has changed since the last call, or after a second. */
   nextChange(): Promise<void>;
 }

@@ -21,7 +21,7 @@ async function pointClaimAtTarget({ client, volume, operation: { target } }: Ste
   await unlessNotFound(client.patch(persistentvolumeclaims, { namespace, name }, patch, { type: 'merge' }));
 }
 
-async function cleanUp(context: StepContext): Promise<undefined> {
+export async function cleanUp(context: StepContext): Promise<undefined> {
   const { type, source, target } = context.operation;
   await waitForCommits(context);
   // This job fails unless the target has the new files, so the source is not deleted if the target has lost them.

@@ -13,6 +13,7 @@ import { type GroupSeat, joinGroup } from '../reading/group-copy.ts';
 import { lock } from '../reading/locks.ts';
 import { type Comparison, withReadOnlyMount } from '../reading/read-volume.ts';
 import { countFiles, findMissedPaths } from './contents.ts';
+import { freezeRemedyFor } from './freeze-remedy.ts';
 import { rememberOnDisk } from './remembered-backups.ts';
 
 const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
@@ -109,9 +110,13 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
   // The backup is good without these checks.
   const noteFailure = (what: string) => (error: unknown) =>
     void warnings.push(`cannot ${what}: ${errorMessage(error)}`);
+  let frozenMs = 0;
+  const onThaw = (ms: number): void => {
+    frozenMs = ms;
+  };
   const { value, consistency, notes } = await withReadOnlyMount(
     context,
-    { steady: true, acceptsLive, seat },
+    { steady: true, acceptsLive, seat, onThaw },
     async (mount) => {
       const { path, wrap, expected } = mount;
       const comparison = parent === undefined ? 'Content' : await mount.comparisonWith(shortId(parent));
@@ -139,6 +144,8 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
     count,
     missed,
     remembered: descent.remembered,
+    frozenMs,
+    remedy: acceptsLive ? undefined : await freezeRemedyFor(context, { consistency, frozenMs }),
   };
 }
 

@@ -34,7 +34,7 @@ export async function surveySource(context: JobContext): Promise<CopySource> {
     return { size, isSparse: isSparse(size, holeBytes) };
   };
   const measured = measures ? (await withReadOnlyMount(context, { steady: false }, measure)).value : undefined;
-  if (operation.type === 'Move') await requireMovable(context);
+  if (operation.type === 'Move' || operation.type === 'Convert') await requireMovable(context);
   const timestamps = await timestampsAt(path, isolatedFiles(path, { signal }));
   return { tracksChanges: timestamps === 'exact', ...measured };
 }

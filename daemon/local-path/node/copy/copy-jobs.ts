@@ -18,12 +18,16 @@ const overStream = async (
 ): Promise<PassResult> =>
   stream === undefined ? { interruption: 'the node has restarted' } : work(stream).catch(ifInterrupted(stream));
 
+export async function requireFence({ operation, dataDir }: JobContext): Promise<void> {
+  if ((await fenceOf(dataDir, operation.source.volume)) !== operation.id)
+    throw new Error('the volume is no longer locked against pods, so a pod may be writing to it');
+}
+
 export const send = (context: JobContext): Promise<PassResult> =>
   overStream(context, async (stream) => {
-    const { operation, dataDir } = context;
+    const { operation } = context;
     const pass = context.input as CopyPass;
-    if (pass.kind === 'Last' && (await fenceOf(dataDir, operation.source.volume)) !== operation.id)
-      throw new Error('the volume is no longer locked against pods, so a pod may be writing to it');
+    if (pass.kind === 'Last') await requireFence(context);
     let isBegun = false;
     const steady = operation.type === 'Clone';
     const { consistency, notes } = await withReadOnlyMount(context, { steady }, ({ path, wrap, signal }) => {

@@ -6,11 +6,18 @@ import { findFileSystems } from '../../../kubelet/node/file-systems.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
+import { KeyedMutex } from '../../../lib/mutex.ts';
+import { isConverted } from '../../rules/conversion.ts';
 import type { CopySize } from '../../rules/copy-pass.ts';
+import { imageBytesFor } from '../../rules/image-size.ts';
+import { volumeAfter } from '../../rules/operation.ts';
 import { enforcesSize, sizeOf } from '../../rules/size.ts';
 import { measureLocalPath, type VolumeSize } from '../disk/measure.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { openStaging, stagingOf } from '../jobs/staging.ts';
+
+/** For each directory of volumes. An image file takes its space at once, so two must not count on the same space. */
+const reservations = new KeyedMutex();
 
 /** The reserve that a full copy of a volume must leave in a directory. */
 export async function reserveIn(
@@ -37,12 +44,14 @@ export async function reserveAtTarget(context: JobContext): Promise<DiskReserve>
 
 /** A volume of enforced size may take all its space when it is made. Rejects unless that fits, or has happened. */
 export async function requireEnforcedSize(context: JobContext, reserve: DiskReserve): Promise<void> {
-  const { operation, volume } = context;
+  const { operation } = context;
+  const volume = volumeAfter(context.volume, operation);
   if (!enforcesSize(volume)) return;
 
   const files = isolatedFiles(operation.target.path, context);
   const isBegun = await files.lstat(stagingOf(operation).incoming).then(() => true, ifMissing(false));
-  if (!isBegun) await reserve.require({ bytes: sizeOf(volume), inodes: 0 });
+  const bytes = isConverted(volume) ? imageBytesFor(sizeOf(volume)) : sizeOf(volume);
+  if (!isBegun) await reserve.require({ bytes, inodes: 0 });
 }
 
 /** Rejects unless the volume fits. Returns the bytes that an interrupted attempt has copied. */
@@ -50,11 +59,14 @@ export async function requireFreeSpace(
   context: JobContext,
   { usedBytes, inodesUsed = 0 }: CopySize & Partial<VolumeSize>,
 ): Promise<number> {
-  const { operation, volume, signal } = context;
+  const { operation, signal } = context;
+  const volume = volumeAfter(context.volume, operation);
   const reserve = await reserveAtTarget(context);
-  await requireEnforcedSize(context, reserve);
+  const incoming = await reservations.run(dirname(operation.target.path), async () => {
+    await requireEnforcedSize(context, reserve);
+    return openStaging(context, usedBytes);
+  });
 
-  const incoming = await openStaging(context, usedBytes);
   const { usedBytes: stagedBytes, inodesUsed: stagedInodes } = await measureLocalPath(incoming, { signal });
   const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
   if (!enforcesSize(volume))

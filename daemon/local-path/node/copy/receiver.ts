@@ -18,6 +18,16 @@ export interface Receiver {
   onData(bytes: number): void;
 }
 
+export type StagedCopy = Pick<Receiver, 'path' | 'lists' | 'signal'>;
+
+/** Where a pass gets its files from: a stream, or a directory of this node. */
+export interface PassSource {
+  storeListing(): Promise<void>;
+  /** Returns how long rsync ran. `tolerated` are exit codes. */
+  transfer(scope: 'all' | 'some', tolerated: readonly number[]): Promise<number>;
+  skipTransfer?(): void;
+}
+
 /**
  * rsync writes in place, so that an interrupted file is resumed, and a changed one needs no extra space and only its
  * changed blocks written.
@@ -46,11 +56,7 @@ shift
 RSYNC_OLD_ARGS=1 exec rsync "$@"`;
 
 /** Runs a script of staged-copy.ts, and returns its output. */
-export async function run(
-  { path, lists, signal }: Pick<Receiver, 'path' | 'lists' | 'signal'>,
-  script: string,
-  ...args: string[]
-): Promise<string> {
+export async function run({ path, lists, signal }: StagedCopy, script: string, ...args: string[]): Promise<string> {
   const exit = await runCopyProgram(shell(script, path, lists, ...args), signal);
   return printable(succeeded('cannot compare the files', exit));
 }
@@ -104,9 +110,9 @@ async function receiveBulk(receiver: Receiver, pass: CopyPass): Promise<PassResu
 }
 
 /** Whether the entries that the pass has copied are as in the source. The others were so after an earlier pass. */
-async function isEqual(receiver: Receiver, { isRepeated }: CopyPass): Promise<boolean> {
+async function isEqual(copy: StagedCopy, { isRepeated }: CopyPass): Promise<boolean> {
   const field = isRepeated ? fields.essentials : fields.attributes;
-  const difference = await run(receiver, scripts.findDifference, String(field), printRecord);
+  const difference = await run(copy, scripts.findDifference, String(field), printRecord);
   if (difference !== '' && isRepeated)
     throw new Error(
       `the file system does not keep the type, mode, owner or size of a file, which became: ${difference}`,
@@ -114,17 +120,29 @@ async function isEqual(receiver: Receiver, { isRepeated }: CopyPass): Promise<bo
   return difference === '';
 }
 
-export async function receivePass(receiver: Receiver, pass: CopyPass): Promise<PassResult> {
+/** Runs a `Live` or `Last` pass. */
+export async function copyDifferences(copy: StagedCopy, source: PassSource, pass: CopyPass): Promise<PassResult> {
   const { kind, comparesAll, closes } = pass;
-  if (kind === 'Bulk') return receiveBulk(receiver, pass);
-  await run(receiver, scripts.begin);
-  const listings = await Promise.allSettled([receiveListing(receiver), run(receiver, scripts.listStaged)]);
+  await run(copy, scripts.begin);
+  const listings = await Promise.allSettled([source.storeListing(), run(copy, scripts.listStaged)]);
   for (const listing of listings) if (listing.status === 'rejected') throw listing.reason;
-  const scope = await run(receiver, scripts.plan, comparesAll ? 'all' : '');
+
+  const scope = await run(copy, scripts.plan, comparesAll ? 'all' : '');
   const tolerated = kind === 'Live' ? [rsyncExits.vanished] : [];
-  if (scope === 'none') receiver.stream.write('\n');
-  const transferMs = scope === 'none' ? 0 : await transfer(receiver, pass, scope === 'all' ? 'all' : 'some', tolerated);
-  const differs = kind === 'Last' && scope !== 'none' && !(await isEqual(receiver, pass));
-  await run(receiver, differs || (!closes && scope !== 'none') ? scripts.record : scripts.end);
+  if (scope === 'none') source.skipTransfer?.();
+  const transferMs = scope === 'none' ? 0 : await source.transfer(scope === 'all' ? 'all' : 'some', tolerated);
+
+  const differs = kind === 'Last' && scope !== 'none' && !(await isEqual(copy, pass));
+  await run(copy, differs || (!closes && scope !== 'none') ? scripts.record : scripts.end);
   return { transferMs, differs };
+}
+
+export function receivePass(receiver: Receiver, pass: CopyPass): Promise<PassResult> {
+  if (pass.kind === 'Bulk') return receiveBulk(receiver, pass);
+  const source: PassSource = {
+    storeListing: () => receiveListing(receiver),
+    transfer: (scope, tolerated) => transfer(receiver, pass, scope, tolerated),
+    skipTransfer: () => void receiver.stream.write('\n'),
+  };
+  return copyDifferences(receiver, source, pass);
 }

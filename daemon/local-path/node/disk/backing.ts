@@ -7,6 +7,7 @@ import { argv } from '../../../lib/argv.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../../lib/run-program.ts';
+import { isConverted } from '../../rules/conversion.ts';
 import { stagingName } from '../../rules/operation.ts';
 import { enforcesSize, sizeOf } from '../../rules/size.ts';
 import { isAccepted } from '../../rules/volume.ts';
@@ -89,7 +90,8 @@ export async function makeDirectory(
   await files.mkdir(dirname(dirname(path)), { recursive: true });
   await files.mkdir(dirname(path), { recursive: true, mode: 0o700 });
   if (enforcesSize(volume) && (await imageOf(path, signal)) === undefined) {
-    if (await hasProjectQuotas(rootOf(path), signal)) return makeWithQuota(path, bytes, signal);
+    if (!isConverted(volume) && (await hasProjectQuotas(rootOf(path), signal)))
+      return makeWithQuota(path, bytes, signal);
     if (await removeIfEmpty(path, signal)) await linkNewImage(path, rootOf(path), volume.metadata.name ?? '', signal);
   }
   const image = await imageOf(path, signal);

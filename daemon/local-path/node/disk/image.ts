@@ -28,7 +28,7 @@ export interface VolumeImage {
 /** One lock for each image file, keyed by the name of its directory. */
 const locks = new KeyedMutex();
 
-function imageIn(directory: string): VolumeImage {
+export function imageIn(directory: string): VolumeImage {
   const mountPoint = join(directory, 'mount');
   return { directory, file: join(directory, 'image'), mountPoint, files: join(mountPoint, 'files') };
 }

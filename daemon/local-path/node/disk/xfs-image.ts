@@ -51,7 +51,8 @@ export async function formatImage(file: string, bytes: number, signal?: AbortSig
   if ((await files.statfs(file)).type >>> 0 === btrfsType) await runProgram('chattr', argv`+C ${file}`, { signal });
   await reserve(file, imageBytesFor(bytes), signal);
   // -K: a discard would release the reserved space. Sectors of 4 KiB suit every disk that the image may be copied to.
-  const args = argv`-q -K -s size=${blockBytes} -m rmapbt=0 -l size=${logFor(bytes)} ${file}`;
+  // cowextsize: during a backup, XFS would otherwise set 128 KiB aside for each page that a database overwrites.
+  const args = argv`-q -K -s size=${blockBytes} -m rmapbt=0,reflink=1 -d cowextsize=1 -l size=${logFor(bytes)} ${file}`;
   await runXfsProgram('mkfs.xfs', args, { signal }).catch((error: unknown) => {
     if (!(error instanceof ProgramError) || logFor(bytes) === regularLogBytes) throw error;
     return runXfsProgram('mkfs.xfs', argv`--unsupported ${args}`, { signal });

@@ -5,6 +5,7 @@ import { withGatewayRelay } from '../backup/gateway-relay.ts';
 import { restore } from '../backup/restore.ts';
 import { surveySource, surveyTarget } from '../copy/checks.ts';
 import { receive, send } from '../copy/copy-jobs.ts';
+import { copyLocally } from '../copy/local-pass.ts';
 import type { Job } from './job.ts';
 import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
@@ -17,6 +18,7 @@ export const jobs: Readonly<Record<JobName, Job>> = {
   send,
   receive,
   'find-missed-paths': findMissedPaths,
+  'copy-locally': copyLocally,
   'back-up': withGatewayRelay(backUp),
   restore: withGatewayRelay(restore),
   'fill-with-nothing': fillWithNothing,

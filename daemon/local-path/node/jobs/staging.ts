@@ -5,7 +5,7 @@ import { argv } from '../../../lib/argv.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../../lib/run-program.ts';
-import { isInPlace, stagingDirectoryOf, type VolumeOperation } from '../../rules/operation.ts';
+import { isInPlace, stagingDirectoryOf, type VolumeOperation, volumeAfter } from '../../rules/operation.ts';
 import { generationOf, localPathOf } from '../../rules/volume.ts';
 import { makeDirectory, openDirectory, removeDirectory, renameDirectory, whyNotRenamed } from '../disk/backing.ts';
 import { recordDirectory, recordParent, removeRecord } from '../disk/directories.ts';
@@ -33,7 +33,7 @@ export function stagingOf(operation: VolumeOperation) {
     incoming: join(directory, 'incoming'),
     /** An empty directory that says that the new files are whole. */
     filled: join(directory, 'filled'),
-    /** The old files of a restore in place, until the commit. */
+    /** The old files of a conversion or a restore in place, until the commit. */
     replaced: join(directory, 'replaced'),
     replacedIdentity: join(directory, 'replaced-identity'),
   };
@@ -83,7 +83,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
   await filesOf(context).mkdir(dirname(path), { recursive: true });
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);
-  await makeDirectory(incoming, volume, signal, neededBytes);
+  await makeDirectory(incoming, volumeAfter(volume, operation), signal, neededBytes);
   return filesOf(context).realpath(incoming);
 }
 
@@ -123,7 +123,7 @@ export function install(context: JobContext): Promise<void> {
       await renameIfThere(context, identityFile(target.path), replacedIdentity);
       await renameDirectory(incoming, target.path, signal);
     } else if (await hasOldFiles(context))
-      throw new Error(`the new files have vanished from ${incoming}: restore again`);
+      throw new Error(`the new files have vanished from ${incoming}: ${operation.type.toLowerCase()} again`);
     await openDirectory(target.path, volume, signal);
     await recordDisk(dataDir, target);
     await writeIdentity(target, generation);

@@ -25,6 +25,7 @@ export interface PointInTimeOptions {
   readonly record: UndoRecord;
   readonly watch: DirectoryWatch;
   readonly notes: string[];
+  readonly onThaw?: ((frozenMs: number) => void) | undefined;
 }
 
 export const noSnapshot = (cause: unknown): string => `no snapshot of the volume was taken: ${errorMessage(cause)}`;
@@ -133,6 +134,7 @@ export async function takeFrozen(volumes: readonly Prepared[], record: UndoRecor
       const frozenAtMs = Date.now();
       await allEnded(volumes.map((each) => takeOne(each, signal)));
       await allEnded(volumes.map((each) => requireUnchanged(each, frozenAtMs, signal)));
+      if (uids.length > 0) for (const { options } of volumes) options.onThaw?.(Date.now() - frozenAtMs);
     };
     const freezesPods = volumes.length > 1 || method.freezes === 'pods';
     await kubelet.freezes.during(uids, () =>

@@ -10,6 +10,7 @@ import { inspectVolume, whyMissing } from '../disk/identity.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { withHooks } from './backup-hooks.ts';
 import { type Comparison, comparisonWith, mappedInodes, rememberBackup } from './changes.ts';
+import { cloneInImage } from './clone-in-image.ts';
 import { copySnapshot } from './copy-snapshot.ts';
 import { type GroupSeat, NotTogether } from './group-copy.ts';
 import { hookOf } from './hook-annotations.ts';
@@ -181,7 +182,10 @@ async function methodsOf(context: JobContext, options: PointInTimeOptions, users
     hasWriter(users) &&
     !wanted.acceptsLive &&
     !(mayFsfreeze && wanted.seat === undefined && (await hasOwnFileSystem(place, context.dataDir)));
-  return [...(await methodsFor(place)), ...(isCopied ? [copySnapshot(context, options)] : [])];
+  return [
+    ...(await methodsFor(place)),
+    ...(isCopied ? [...cloneInImage(context, options), copySnapshot(context, options)] : []),
+  ];
 }
 
 /**
@@ -229,6 +233,8 @@ export interface ReadOptions {
   readonly steady: boolean;
   /** If true, and the file system has no snapshots, the live files are read instead of a temporary copy. */
   readonly acceptsLive?: boolean | undefined;
+  /** Is told for how long a snapshot has frozen the pods. */
+  readonly onThaw?: (frozenMs: number) => void;
   /** Set if the volume is backed up together with the other claims of its pods. */
   readonly seat?: GroupSeat | undefined;
 }
@@ -256,7 +262,7 @@ export async function withReadOnlyMount<T>(
   const guard = new ScratchGuard(context, place.scratch);
   const record = UndoRecord.open(dataDir, name);
   const watch = kubelet.freezes.watch(source.path);
-  const options = { place, timestamps, guard, record, watch, notes };
+  const options = { place, timestamps, guard, record, watch, notes, onThaw: wanted.onThaw };
   try {
     const reading = steady
       ? await read(context, options, wanted, use)

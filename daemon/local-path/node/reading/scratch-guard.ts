@@ -34,8 +34,14 @@ export class ScratchGuard {
     await reserve.require({ bytes: 0, inodes: 0 });
 
     this.#watch = new AbortController();
+    this.watch(reserve);
+  }
+
+  /** Adds space to watch, until `stop`. A copy inside a file-backed volume takes that volume's space. */
+  watch(reserve: Pick<DiskReserve, 'shortage'>): void {
+    if (this.#watch === undefined) return;
     this.#removeAtShortage(reserve, this.#watch.signal).catch((err: unknown) =>
-      kubelet.logger.warn({ err, path: this.#scratch }, 'cannot remove the copy of a volume yet'),
+      this.#context.kubelet.logger.warn({ err, path: this.#scratch }, 'cannot remove the copy of a volume yet'),
     );
   }
 
@@ -65,7 +71,7 @@ export class ScratchGuard {
     await removeScratch(this.#scratch, signal).finally(unlock);
   }
 
-  async #removeAtShortage(reserve: DiskReserve, until: AbortSignal): Promise<void> {
+  async #removeAtShortage(reserve: Pick<DiskReserve, 'shortage'>, until: AbortSignal): Promise<void> {
     if ((await reserve.shortage(until)) === undefined) return;
     this.#full.abort(diskIsFull);
     await this.remove();

@@ -1,4 +1,5 @@
 // The ways in which a file system can take a point-in-time copy of a volume.
+
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { isBelow, mountOf } from '../../../kubelet/mount-table.ts';
@@ -6,6 +7,7 @@ import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import { identitiesDirectory } from '../disk/identity.ts';
+import { imageIn } from '../disk/image.ts';
 import { snapshotsName } from './paths.ts';
 import { type MountSource, mountsDirectory, runBriefly, wrapperFor } from './private-mount.ts';
 
@@ -36,7 +38,7 @@ export interface SnapshotSource {
 const fileSystems = { xfs: 0x58465342, btrfs: 0x9123683e, bcachefs: 0xca451a4e };
 const subvolumeInode = 256;
 /** The most files that can be cloned during a freeze. With more, the pods are not frozen for an attempt. */
-const maxClonedFiles = 20_000;
+export const maxClonedFiles = 20_000;
 
 /** The file behind a loop device; empty for any other device. */
 const backingFileOf = async (device: string): Promise<string> =>
@@ -54,6 +56,9 @@ export async function placeOf(path: string, name: string, signal: AbortSignal): 
 }
 
 export const snapshotIn = (scratch: string): string => join(scratch, 'snapshot');
+
+/** A symbolic link to a second scratch directory, which is inside the image of a file-backed volume. */
+export const linkIntoImage = (scratch: string): string => join(scratch, 'in-image');
 
 /** The root of the btrfs subvolume that holds a directory, unless a mount hides it. */
 async function subvolumeOf({ directory, signal }: SnapshotSource): Promise<string | undefined> {
@@ -87,7 +92,7 @@ const cloneScript = `cd "$1"
 { find "./$2" -type f -printf '%i:%C@ %T@ %s %P\\0' >"$3/files" || rm -f "$3/files"; } 2>/dev/null &
 cp -a --preserve=xattr --reflink=always -T "./$2" "$3/snapshot" && wait`;
 
-function reflinkCopy({ directory, scratch, signal }: SnapshotSource): Method {
+export function reflinkCopy({ directory, scratch, signal }: SnapshotSource): Method {
   // Before Linux 5.18 a reflink needs both files in one mount. This one lacks the mounts below the volume.
   const parent = join(mountsDirectory, 'volumes');
   const wrap = wrapperFor({ directory: dirname(directory), isWritable: true }, parent);
@@ -155,10 +160,23 @@ export async function hasOwnFileSystem({ directory, image }: SnapshotSource, dat
   );
 }
 
+/** Rejects while the image exists and is not mounted. */
+async function removeScratchInImage(scratch: string, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(scratch, { signal });
+  const inImage = await files.readlink(linkIntoImage(scratch)).catch(ifMissing(undefined));
+  if (inImage === undefined) return;
+
+  const image = imageIn(join(inImage, '../../..'));
+  if ((await files.stat(image.file).catch(ifMissing(undefined))) === undefined) return;
+  await files.stat(image.files);
+  await removeDirectory(inImage, signal);
+}
+
 /** Rejects while the disk is not mounted, so that the snapshot is not forgotten. */
 export async function removeScratch(scratch: string, signal?: AbortSignal): Promise<void> {
   const files = isolatedFiles(scratch, { signal });
   await files.stat(dirname(scratch)).catch(() => files.stat(identitiesDirectory(dirname(scratch))));
+  await removeScratchInImage(scratch, signal);
   const snapshot = await files.lstat(snapshotIn(scratch)).catch(ifMissing(undefined));
   // Much faster than `rm`, which would go through all files of the subvolume.
   if (snapshot?.ino === subvolumeInode && (await files.statfs(scratch)).type >>> 0 === fileSystems.btrfs)

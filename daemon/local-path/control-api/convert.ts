@@ -1,0 +1,139 @@
+// Checks and requests the conversion of a claim, and of the claims that are backed up with it, into file-backed volumes.
+
+import {
+  type ConvertRequest,
+  type ConvertResponse,
+  VolumeOperation as OperationReply,
+} from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
+import { podsUsing } from '../../apimachinery/claim-users.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
+import { controlPlaneLabel } from '../../apimachinery/node-roles.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { claimsAtOneMoment } from '../rules/backup-consistency.ts';
+import { isConverted } from '../rules/conversion.ts';
+import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
+import { convertsVolumes, operationOf, outcomesOf } from '../rules/operation.ts';
+import { newOperationId, operationFor, requestOperation } from '../rules/operation-writes.ts';
+import { bytesOf, sizeOf } from '../rules/size.ts';
+import { isMissing, localPathOf } from '../rules/volume.ts';
+import { boundClaims } from './backups.ts';
+import { type LocalClaim, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
+import { goesWithPod } from './move.ts';
+import { requirePodsFollow } from './move-pods.ts';
+import { replyFor } from './operations.ts';
+
+const refusal = (text: string): Error => apiError('BadRequest', text);
+
+const nameOf = ({ claim: { metadata } }: LocalClaim) => ({
+  namespace: metadata.namespace ?? '',
+  claim: metadata.name ?? '',
+});
+
+const capacityOf = ({ volume }: LocalClaim): string => volume.spec.capacity?.['storage'] ?? '0';
+
+/** A conversion reserves disk space that no ResourceQuota counts, so the right to update the claim is not enough. */
+async function allowedClaim(client: ApiClient, caller: Identity, namespace: string, claim: string) {
+  const found = await localClaim(client, caller, 'update', { namespace, claim });
+  await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: found.local.volume });
+  return found;
+}
+
+/** Returns the other claims that a backup copies in the same freeze. Any of them can make that freeze long. */
+async function frozenWith(client: ApiClient, named: LocalClaim, neighbours: readonly Pod[]) {
+  const { bound } = await boundClaims(client, nameOf(named).namespace);
+  const candidates = bound
+    .filter(({ claim, leftOutBecause }) => leftOutBecause === undefined && !goesWithPod(claim))
+    .filter(({ volume }) => localPathOf(volume)?.node === named.local.node)
+    .map(({ claim }) => claim);
+  return claimsAtOneMoment(named.claim, candidates, neighbours).filter((claim) => claim !== named.claim);
+}
+
+function requireSize(named: LocalClaim, size: string): void {
+  const subject = `the claim ${keyOf(named.claim)}`;
+  if (!(bytesOf(size) > 0)) throw refusal('--size takes a quantity, such as 20Gi');
+  if (bytesOf(size) < sizeOf(named.volume)) throw refusal(`${subject} has ${capacityOf(named)}, and cannot shrink`);
+
+  const inFlight = operationOf(named.volume);
+  if (inFlight?.type === 'Convert' && bytesOf(inFlight.size) !== bytesOf(size))
+    throw apiError('Conflict', `${subject} is being converted to another size: wait, or balsactl volume cancel`);
+  if (isConverted(named.volume) && bytesOf(size) > sizeOf(named.volume))
+    throw refusal(`${subject} is file-backed already: to grow it, raise its storage request`);
+}
+
+function requireConvertible({ claim, volume }: LocalClaim, orderedBy: string): void {
+  const subject = `the claim ${keyOf(claim)}`;
+  if (claim.metadata.deletionTimestamp !== undefined) throw refusal(`${subject} is being deleted`);
+  if (goesWithPod(claim)) throw refusal(`${subject} is ephemeral: it would be deleted with its pod`);
+  if (isMissing(volume)) throw refusal(`${subject} cannot be converted: ${volume.status?.message}`);
+  // Throws if the volume is busy with another operation.
+  operationFor(volume, { type: 'Convert', orderedBy });
+}
+
+/** Returns the node, if it can convert a volume and take its pods back afterwards. */
+async function requireCapableNode(client: ApiClient, name: string) {
+  const node = await requireReadyNode(client, name);
+  const problem = whyNodeTakesNoVolume(node);
+  if (problem !== undefined) throw refusal(problem);
+
+  // compat(0.4.0): A node or a leader of that release takes a volume that is being converted for an idle one.
+  const servers = await client.list(nodes, { labelSelector: controlPlaneLabel });
+  const old = [node, ...servers.items].find((each) => !convertsVolumes(each));
+  if (old !== undefined) throw refusal(`the balsad of node ${old.metadata.name} is too old for this: upgrade it`);
+  return node;
+}
+
+/** If an earlier call has reached only some of the volumes, the others get the same ID. */
+function operationIdFor(members: readonly LocalClaim[]): string {
+  const [id = newOperationId()] = members.flatMap(({ volume }) => operationOf(volume)?.id ?? []);
+  if (members.some(({ volume }) => outcomesOf(volume).some((outcome) => outcome.id === id)))
+    throw apiError('Conflict', 'an earlier conversion of these claims is failing: wait, or balsactl volume cancel');
+  return id;
+}
+
+/** `client` acts as the administrator. */
+export async function requestConversion(
+  client: ApiClient,
+  caller: Identity,
+  request: ConvertRequest,
+): Promise<ConvertResponse> {
+  const { size, force, dryRun } = request;
+  const namespace = request.namespace || 'default';
+  const named = await allowedClaim(client, caller, namespace, request.claim);
+  if (size !== '') requireSize(named, size);
+
+  const all = (await client.list(pods)).items.filter(
+    ({ status }) => !['Succeeded', 'Failed'].includes(status?.phase ?? ''),
+  );
+  const neighbours = all.filter(({ metadata }) => metadata.namespace === namespace);
+  const together = [named];
+  for (const { metadata } of await frozenWith(client, named, neighbours))
+    together.push(await allowedClaim(client, caller, namespace, metadata.name ?? ''));
+
+  // The volumes are sorted, so that concurrent requests write to the same one first, and go on with its ID.
+  const members = together.filter(({ volume }) => !isConverted(volume));
+  members.sort((a, b) => (a.local.volume < b.local.volume ? -1 : 1));
+  if (members.length === 0) return { conversions: [], pods: [] };
+
+  for (const member of members) requireConvertible(member, caller.name);
+  const node = await requireCapableNode(client, named.local.node);
+  const stopping = new Set(members.flatMap((member) => podsUsing(neighbours, nameOf(member).claim)));
+  await requirePodsFollow(client, { moving: stopping, all, node, force });
+
+  const group = members.map(({ local }) => local.volume);
+  const order = { type: 'Convert', orderedBy: caller.name, force, ...(group.length > 1 && { group }) } as const;
+  const conversions: ConvertResponse['conversions'] = [];
+  let id = operationIdFor(members);
+  for (const member of members) {
+    const chosen = member === named && size !== '' ? { size } : undefined;
+    const operation = dryRun
+      ? OperationReply.create({ ...nameOf(member), type: 'Convert' })
+      : replyFor(nameOf(member), await requestOperation(client, member.local.volume, { ...order, ...chosen, id }));
+    conversions.push({ operation, leastSize: chosen?.size ?? capacityOf(member) });
+    id = operation.id;
+  }
+  return { conversions, pods: [...stopping].map(({ metadata }) => metadata.name ?? '') };
+}
