@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
 import { freezeRemedyFor } from '../../../daemon/local-path/node/backup/freeze-remedy.ts';
+import { surveySource } from '../../../daemon/local-path/node/copy/checks.ts';
 import { makeDirectory } from '../../../daemon/local-path/node/disk/backing.ts';
 import { imageOf, mountImageOf } from '../../../daemon/local-path/node/disk/image.ts';
 import { unmountImage } from '../../../daemon/local-path/node/disk/xfs-image.ts';
@@ -109,4 +110,10 @@ await t.test('a clone that a power cut has left is removed once the image is mou
   t.equal(clones().length, 1);
   await removeScratch(place.scratch);
   t.same([clones(), fs.existsSync(place.scratch)], [[], false]);
+});
+
+await t.test('the last copy of a move mounts the image, as after a reboot', async (t) => {
+  const { rig, mountPoint } = await fileBacked(t, '20Mi');
+  await unmountImage(mountPoint);
+  t.match(await surveySource(contextOf({ ...rig, type: 'Move' })), { tracksChanges: true });
 });

@@ -3,6 +3,7 @@
 import { mountsBelow } from '../../../kubelet/mount-table.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { CopySize, CopySource } from '../../rules/copy-pass.ts';
+import { openDirectory } from '../disk/backing.ts';
 import { measureLocalPath } from '../disk/measure.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { withReadOnlyMount } from '../reading/read-volume.ts';
@@ -15,6 +16,8 @@ import { timestampsAt } from './timestamps.ts';
 async function requireMovable(context: JobContext): Promise<void> {
   const { operation, signal } = context;
   const { source, step } = operation;
+  // After a reboot, nothing has mounted the image of a file-backed volume whose pods are stopped.
+  await openDirectory(source.path, context.volume, signal);
   const files = isolatedFiles(source.path, { signal });
   const directory = await files.realpath(source.path);
   const mounted = (await mountsBelow(directory, files)).find((point) => point !== directory);
