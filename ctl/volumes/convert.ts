@@ -24,7 +24,9 @@ function printPlan({ conversions, pods }: ConvertResponse, named: string, flags:
   if (pods.length > 0) {
     const forGood = flags.force ? ' A pod without a controller does not come back.' : '';
     const subject = `${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
-    lines.push(`This stops ${subject} while the last changes are copied.${forGood}`);
+    lines.push(
+      `This stops ${subject} while the changed files are copied again: minutes, for a large database.${forGood}`,
+    );
   }
   process.stderr.write(`${lines.join('\n')}\n`);
 }
