@@ -1,6 +1,8 @@
 import { type Command, Option } from 'commander';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { claimUserLosses } from '../losses/pods.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { outputOption } from '../output/output.ts';
 import { type BackupClients, type BackupFlags, backUp } from '../volumes/backup.ts';
 import { type BackupsFlags, printBackups, withBackups } from '../volumes/backups.ts';
@@ -56,7 +58,7 @@ export function addVolumeBackups(program: Command, volume: Command): void {
     .option('-y, --yes', 'do not ask')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
-    .action((claim: string | undefined, flags: RestoreFlags & Partial<RestoreNodeFlags>) => {
+    .action(async (claim: string | undefined, flags: RestoreFlags & Partial<RestoreNodeFlags>) => {
       const { fromNode, to } = flags;
       if (claim === undefined && fromNode && to)
         return withServer(program, (control) =>
@@ -66,6 +68,8 @@ export function addVolumeBackups(program: Command, volume: Command): void {
         throw new UsageError('either name a claim, or give --from-node <node> --to <node>');
       // An unset variable in a script must not turn into a restore in place, or of another backup.
       if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
+      if (flags.into === undefined)
+        warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
       return withClients((clients) => restore(clients, claim, flags));
     });
 }

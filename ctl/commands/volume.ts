@@ -51,7 +51,10 @@ export function addVolume(program: Command): void {
     .option('-y, --yes', 'do not ask')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
-    .action((claim: string, flags: ConvertFlags) => withVolumes(program, (client) => convert(client, claim, flags)));
+    .action(async (claim: string, flags: ConvertFlags) => {
+      warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
+      await withVolumes(program, (client) => convert(client, claim, flags));
+    });
   volume
     .command('cancel <claim>')
     .description('stop and undo the backup, restore, move or conversion of a claim')

@@ -43,6 +43,7 @@ const namesLosses: Readonly<Record<string, readonly [file: string, code: string]
   'snapshot restore': ['ctl/commands/snapshot.ts', 'the previous data is kept in'],
   'volume restore': ['ctl/volumes/restore.ts', 'confirm('],
   'volume move': ['ctl/commands/volume.ts', 'claimUserLosses('],
+  'volume convert': ['ctl/commands/volume.ts', 'claimUserLosses('],
   'volume remove': ['ctl/volumes/remove.ts', 'warnOfLosses('],
   'migrate export': ['ctl/migrate/export/export.ts', 'warnOfLosses('],
   'migrate import': ['ctl/migrate/import/import.ts', 'that it created are removed'],

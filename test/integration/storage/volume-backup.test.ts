@@ -58,7 +58,9 @@ const failuresIn = (namespace: string) =>
 
 /** Saves a snapshot with these tags, and returns its ID. */
 const forge = (tags: string): string =>
-  /snapshot (\w+) saved/.exec(restic('backup', '--tag', `balsa=volume,${tags}`, join(path, 'deep')))[1];
+  /snapshot (\w+) saved/.exec(
+    restic('backup', '--tag', `balsa=volume,cluster=other,volume=other,${tags}`, join(path, 'deep')),
+  )[1];
 
 /** A claim that needs no pod to be filled. */
 const claimFrom = (name: string, id: string) => ({

@@ -38,6 +38,7 @@ export const notFollowed: Readonly<Record<string, string>> = {
   'balsactl uninstall': needsSystemd,
   'balsactl uninstall --clean': needsOldCluster,
   'balsactl upgrade': needsSystemd,
+  'balsactl volume convert': 'the benchmark of backups follows it, and the rig for volumes runs it with faults',
   'balsactl volume move':
     "it is advised under disk pressure, and the nodes share the host's disk; cordoned-target runs it",
   'balsactl volume restore': 'the rigs for backups and volumes follow it',
