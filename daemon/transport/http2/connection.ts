@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { errorMessage } from '../../lib/errors.ts';
+import { requestBytes, unauthenticatedConnections } from '../connection-limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { defaultWindow, errorCode, frameFlag, frameType, Http2Error, largestWindow, preface } from './frames.ts';
@@ -277,7 +278,14 @@ export class Http2Connection {
             : errorCode.internal;
       this.close(code, errorMessage(error));
     }
+    unauthenticatedConnections.onBuffered(this.#socket, this.#bufferedBytes);
   }
+
+  readonly #bufferedBytes = (): number => {
+    let bytes = this.#reader.bufferedBytes + this.writer.gathered + this.#socket.writableLength;
+    for (const stream of this.#streams.values()) bytes += stream.receivedBytes + stream.backlog;
+    return bytes;
+  };
 
   #take(type: number, flags: number, id: number, payload: Buffer, length: number): void {
     switch (type) {
@@ -346,6 +354,7 @@ export class Http2Connection {
     const stream = this.#streamOf(id);
     if (stream === undefined || !this.#accepts(stream, bytes.length, ends)) return;
     stream.receiveWindow -= length;
+    stream.receivedBytes += length;
     if (stream.receiveWindow < 0) throw new Http2Error(errorCode.flowControl, 'more data than the window allows');
     if (bytes.length > 0) stream.handler.onData(bytes);
     if (ends) this.#remoteEnd(stream);
@@ -410,6 +419,10 @@ export class Http2Connection {
     if (announced !== undefined) stream.unsentBytes = Number(announced);
     if (!this.#accepts(stream, 0, ends)) return;
     stream.remoteEnded = ends;
+    if (unauthenticatedConnections.has(this.#socket)) {
+      unauthenticatedConnections.onRequest(this.#socket);
+      stream.receivedBytes = requestBytes(Object.entries(headers).flat().map(String));
+    }
     stream.handler = onStream(stream, headers);
     if (ends) this.#remoteEnd(stream);
   }

@@ -47,6 +47,11 @@ export class FrameReader {
     this.#onFrame = onFrame;
   }
 
+  /** The memory of an incomplete frame or header block. Each part keeps the chunk alive that it came in. */
+  get bufferedBytes(): number {
+    return (this.#kept?.length ?? 0) + (this.#block?.parts.length ?? 0) * maxFrameBytes;
+  }
+
   /** Throws Http2Error. */
   read(chunk: Buffer): void {
     const kept = this.#kept;

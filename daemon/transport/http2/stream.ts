@@ -38,6 +38,8 @@ export class Http2Stream {
   paused = false;
   /** Bytes that a request has announced and not sent yet. */
   unsentBytes: number | undefined;
+  /** The headers and the body that have arrived, which the handler may still hold. */
+  receivedBytes = 0;
   /** This side has begun its response. */
   isAnswered = false;
   #waiting: Uint8Array[] = [];
