@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { CallRecord, RecordCall } from '../apimachinery/balsa/call-filters.ts';
 import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import type { Resource } from '../apimachinery/resource.ts';
@@ -18,9 +19,11 @@ import type { AccessOptions } from './access.ts';
 import type { ClusterAddresses } from './admission/address-owners.ts';
 import type { TraefikOptions } from './admission/traefik-objects.ts';
 import type { AggregatedResources } from './aggregation/aggregated-resources.ts';
-import type { AuditRotation } from './audit/audit-file.ts';
 import { AuditedClient } from './audit/audited-client.ts';
+import { recordCall } from './audit/call-record.ts';
+import type { AuditOptions } from './audit/configured-log.ts';
 import type { TokenSettings } from './authentication/service-account-token.ts';
+import type { ServingApi } from './filters/call-filters.ts';
 import { InProcessFlow } from './flowcontrol/in-process-flow.ts';
 import type { Exchange } from './http/exchange.ts';
 import type { ListenerOptions } from './http/tls-listener.ts';
@@ -66,15 +69,8 @@ export interface ApiServerOptions {
   readonly serviceCidr: string;
   readonly nodePortRange: { readonly from: number; readonly to: number };
   readonly clusterDomain: string;
-  /**
-   * The audit policy (audit.k8s.io/v1), and the file the events go to. Absent: no audit log. The default policy is that
-   * of `--profile cis`.
-   */
-  readonly audit?: {
-    readonly policyFile?: string | undefined;
-    readonly logPath: string;
-    readonly rotation?: AuditRotation;
-  };
+  /** Absent: no audit log. */
+  readonly audit?: AuditOptions;
   /** An EncryptionConfiguration: what is sealed in the store, and with which keys. Absent: nothing is. */
   readonly encryptionConfig?: string;
   /** Absent: the changes of objects are not recorded. */
@@ -108,8 +104,10 @@ export interface ApiServerOptions {
   readonly shutdownDelayMs?: number;
   /** The status that the agents are told through their tunnels, besides whether this server is ready. */
   readonly statusForAgents?: () => Pick<ServerStatus, 'isLeader' | 'settings'>;
-  /** Takes the requests below a path from the handler chain. It authenticates them itself. */
-  readonly ownRoute?: { readonly path: string; handle(exchange: Exchange): Promise<void> };
+  /** Takes the requests below a path from the handler chain. It has credentials of its own, and tells `record` the user. */
+  readonly ownRoute?: { readonly path: string; handle(exchange: Exchange, record: CallRecord): Promise<void> };
+  /** Gets the filters when the port opens, and undefined when it closes. */
+  readonly onServing?: (api: ServingApi | undefined) => void;
   readonly divert?: ListenerOptions['divert'];
   /** For the `etcd-readiness` check of `/readyz`: says why the store cannot serve requests, if so. */
   readonly storeProblem?: () => string | undefined;
@@ -128,6 +126,7 @@ export interface ApiServer {
   readonly url: string;
   /** A client in this process, as `identity`. With the leader's fence its requests are background work, and its writes fail once another holds the fence. */
   clientFor(identity: Identity, fence?: Fence): ApiClient;
+  readonly recordCall: RecordCall;
   /** The custom resources that are served now, each in one version. */
   customResources(): readonly Resource[];
   aggregatedResources(): AggregatedResources;
@@ -160,15 +159,16 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const url = httpsUrl(host, parts.get('listener').address.port);
   logger.info({ url, ms: Math.round(performance.now() - startedAt) }, 'the API server is ready');
 
+  const audit = parts.get('audit');
   return {
     url,
     signToken: (claims) => parts.get('auth').tokens.signClaims(claims),
     clientFor(identity, fence) {
       const flow = new InProcessFlow(parts.get('fairness'), identity, fence === undefined ? undefined : backgroundWork);
       const client = new InProcessClient(parts.get('resources').api, identity, flow, fence);
-      const audit = parts.get('audit');
       return audit === undefined ? client : new AuditedClient(client, audit);
     },
+    recordCall: (head) => recordCall(() => audit, head),
     customResources: () => parts.get('extensions').customResources.handles(),
     aggregatedResources: () => parts.get('extensions').aggregator.resources(),
     forgetServer: (address) => parts.get('kubernetes-service').forget(address),

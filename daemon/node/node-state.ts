@@ -1,4 +1,5 @@
 import type { ApiServer } from '../api/api-server.ts';
+import type { ServingApi } from '../api/filters/call-filters.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
 import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
@@ -18,6 +19,8 @@ export class NodeState {
   isPausedByImport = false;
   /** Undefined on an external etcd. */
   isOnlyServer: (() => Promise<boolean>) | undefined;
+  /** Undefined while the API server is down. */
+  servingApi: ServingApi | undefined;
   /** Undefined while the API server is down. */
   removal: NodeRemoval | undefined;
   /** Undefined while the API server is down. */

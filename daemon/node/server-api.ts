@@ -54,7 +54,7 @@ export async function startApi(
     log,
     signal,
     onStop,
-  }: NodeContext<'acceptJoin' | 'acceptControl' | 'isLeader' | 'removal' | 'leaderWatchdog'>,
+  }: NodeContext<'acceptJoin' | 'acceptControl' | 'isLeader' | 'removal' | 'leaderWatchdog', 'servingApi'>,
   dial?: ApiServerOptions['dial'],
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
@@ -79,6 +79,9 @@ export async function startApi(
   const api = await startApiServer({
     ...apiOptionsOf(config),
     divert: (serverName, socket) => router.divert(serverName, socket),
+    onServing(serving) {
+      state.servingApi = serving;
+    },
     store: encryptedStore(running.store, needs['secrets-encryption'], log('secrets-encryption')),
     externalAddresses: nodeExternalIpsOf(config),
     withoutPodNetwork: !config.role.includes('agent'),
@@ -117,13 +120,15 @@ export async function startApi(
     }),
     ownRoute: {
       path: gatewayPath,
-      async handle(exchange) {
+      async handle(exchange, record) {
         const client = state.removal?.client;
         if (client === undefined) return exchange.respond(503, {}, 'this server is starting');
         gateway ??= import('./server-backup-gateway.ts').then(({ createBackupGateway }) =>
           createBackupGateway({ client, config, secret: () => gatewaySecretOf(pki), logger: log('backup-gateway') }),
         );
-        await (await gateway).handle(exchange);
+        await (await gateway).handle(exchange, (name) =>
+          record.authenticated({ name: `system:node:${name}`, groups: ['system:nodes', 'system:authenticated'] }),
+        );
       },
     },
     storeProblem: () => running.problem(),

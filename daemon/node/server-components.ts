@@ -55,7 +55,7 @@ export const serverComponents = {
   'early-control': on('server', {
     needs: ['certificates', 'secrets-encryption', 'store', 'snapshots'],
     ignores: isApiError,
-    reads: ['removal', 'kubeletDialer', 'serverSettings', 'sharedPlugins', 'plugins'],
+    reads: ['servingApi', 'removal', 'kubeletDialer', 'serverSettings', 'sharedPlugins', 'plugins'],
     writes: ['acceptControl'],
     start: fromServer(({ control }) => control.startEarlyControl),
   }),
@@ -90,6 +90,7 @@ export const serverComponents = {
     needs: ['applied-settings', 'plugins', 'certificates', 'store', 'secrets-encryption'],
     ignores: isApiError,
     reads: ['acceptJoin', 'acceptControl', 'isLeader', 'removal', 'leaderWatchdog'],
+    writes: ['servingApi'],
     start: fromServer(({ api }) => api.startApi),
     children: (server) => server.components(),
   }),
@@ -161,7 +162,8 @@ export const controlComponents = {
     health: (join) => join.problem,
   }),
   manifests: on('server', {
-    needs: ['certificates', 'store', 'api'],
+    needs: ['store', 'api'],
+    reads: ['servingApi'],
     start: fromServer(({ control }) => control.startManifests),
     children: (manifests) => manifests.failures(),
   }),

@@ -1,11 +1,13 @@
 import { join } from 'node:path';
+import { authenticated } from '../api/authentication/authenticator.ts';
+import { ApiCallFilters } from '../api/filters/call-filters.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { startSnapshotSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { isExternal, requireEmbedded } from '../cluster/cluster-store.ts';
 import type { ControlServerOptions } from '../cluster/control/control-server.ts';
 import { openControlEarly } from '../cluster/control/early-control.ts';
-import { createRestCallers, type RestEndpoint } from '../cluster/control/rest-caller.ts';
+import { inProcessCaller, type RestEndpoint } from '../cluster/control/rest-caller.ts';
 import { storeJoinSecrets } from '../cluster/join/join-secrets.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import { ManifestDirectory } from '../cluster/manifests/manifest-directory.ts';
@@ -19,6 +21,7 @@ import { version } from '../lib/version.ts';
 import { runCallersJob } from '../local-path/leader/copy/job-stream.ts';
 import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
+import { auditOptionsOf } from './audit-options.ts';
 import { administrator } from './identities.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf } from './server-api.ts';
@@ -50,10 +53,21 @@ export function startEarlyControl(
     node,
     state,
     log,
-  }: NodeContext<'removal' | 'kubeletDialer' | 'serverSettings' | 'sharedPlugins' | 'plugins', 'acceptControl'>,
+    onStop,
+  }: NodeContext<
+    'servingApi' | 'removal' | 'kubeletDialer' | 'serverSettings' | 'sharedPlugins' | 'plugins',
+    'acceptControl'
+  >,
 ): EarlyControl {
   const { pki, removedNodes } = needs.certificates;
   const externalIp = config.nodeExternalIp.find((ip) => !isIpv6(ip) && ip !== config.nodeIp);
+  const filters = new ApiCallFilters({
+    trust: live({ clientCa: () => pki.cas.ca.cert, isRevoked: () => removedNodes.isRevoked }),
+    api: () => state.servingApi,
+    audit: () => auditOptionsOf(config),
+    logger: log('control'),
+  });
+  onStop(() => filters.stop());
   const control = openControlEarly({
     config,
     snapshots: needs.snapshots,
@@ -67,7 +81,7 @@ export function startEarlyControl(
     api: ownApi(config, pki),
     store: needs.store.running,
     rotation: needs.certificates.rotation,
-    isRevoked: removedNodes.isRevoked,
+    filters,
     removal: () => state.removal,
     // A server that waits for a file of the settings says so before that row runs.
     components: () => [...node.components(), ...(state.serverSettings?.problems() ?? [])],
@@ -120,6 +134,7 @@ export async function startJoin(
   // Before the port opens: a waiting node takes a refusal as final.
   const problem = await storeJoinSecrets({ files: config, client, isReadableInEtcd, logger });
   const server = await startJoinServer({
+    recordCall: needs.api.recordCall,
     storedSettings: () => settings.remembered.values,
     listen: { host: config.bindAddress, port: config.joinPort },
     config,
@@ -140,18 +155,21 @@ export async function startJoin(
   return { ...server, problem };
 }
 
-/** Manifests are applied through the API's port, where discovery knows every version of every kind. */
+/** Manifests are applied in the API's wire form, where discovery knows every version of every kind. */
 export function startManifests(
-  { certificates: { pki }, store }: NodeNeeds<'certificates' | 'store' | 'api'>,
-  { config, logger, onStop }: NodeContext,
+  { store }: NodeNeeds<'store' | 'api'>,
+  { config, state, logger }: NodeContext<'servingApi'>,
 ): ManifestDirectory {
-  const callers = createRestCallers(ownApi(config, pki));
-  onStop(() => callers.close());
+  const user = authenticated({ ...administrator, name: 'system:balsa-manifests' });
+  const api = inProcessCaller(user, () => {
+    if (state.servingApi === undefined) throw apiError('ServiceUnavailable', 'the API server is restarting');
+    return state.servingApi.connect({ user });
+  });
   return new ManifestDirectory({
     directory: config.manifestsDir || join(config.dataDir, 'manifests'),
     claim: (manifest, isRewritten) => claimManifest(store.running.store, config.nodeName, manifest, isRewritten),
     create: !config.manifestsDir,
-    api: callers.as({ ...administrator, name: 'system:balsa-manifests' }),
+    api,
     logger,
   });
 }

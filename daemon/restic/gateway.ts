@@ -176,7 +176,8 @@ export class BackupGateway {
     this.#options = options;
   }
 
-  async handle(exchange: GatewayExchange): Promise<void> {
+  /** `onAuthenticated` gets the node whose token the request has, before its body is read. */
+  async handle(exchange: GatewayExchange, onAuthenticated?: (node: string) => void): Promise<void> {
     const ended = new AbortController();
     exchange.onClose(() => ended.abort());
     const timer = setTimeout(() => exchange.abort(), transferTimeoutMs).unref();
@@ -185,6 +186,7 @@ export class BackupGateway {
       const token = tokenOf(exchange.headers);
       access = await this.#options.authorize(token);
       if (access === undefined) throw new Refusal(401, 'no backup or restore in flight has this token');
+      onAuthenticated?.(access.node);
       const [path, folder = '', name = ''] = pathPattern.exec(exchange.url.slice(gatewayPath.length)) ?? [];
       if (path === undefined) throw new Refusal(403, 'this path is not valid in a restic repository');
       const request = { exchange, token, access, folder, name, path, signal: ended.signal };

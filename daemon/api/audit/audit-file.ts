@@ -48,6 +48,7 @@ export class AuditFile {
   #bytes = 0;
   /** The unwritten bytes of all streams, because the stream of a rotated file may still be writing. */
   #waitingBytes = 0;
+  #isClosed = false;
   #writeFailedAt: number | undefined;
   #renameFailedAt = Number.NEGATIVE_INFINITY;
   /** Closing of former files, and pruning. */
@@ -63,6 +64,11 @@ export class AuditFile {
   }
 
   write(line: string): void {
+    // A call may end after the server has stopped.
+    if (this.#isClosed) {
+      countLostEvent();
+      return;
+    }
     // An error ends a stream for good.
     if (this.#writeFailedAt !== undefined && performance.now() - this.#writeFailedAt > retryDelayMs) {
       this.#open();
@@ -92,6 +98,7 @@ export class AuditFile {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all([this.#background, endOf(this.#stream)]);
   }
 

@@ -11,7 +11,7 @@ import type { Exchange } from '../http/exchange.ts';
 import { auditIdOf } from '../http/response.ts';
 import { decodeObject, isEnvelope } from '../protobuf/envelope.ts';
 import { AuditFile, type AuditRotation, noRotation } from './audit-file.ts';
-import { eventLine, originOf, referenceOf, userOf } from './event.ts';
+import { eventLine, type Outcome, originOf, referenceOf, userOf } from './event.ts';
 import { countEvent, countLevel } from './metrics.ts';
 import { type AuditNotes, openNotes } from './notes.ts';
 import { type AuditDecision, type AuditPolicy, type AuditStage, decide } from './policy.ts';
@@ -24,7 +24,17 @@ export interface AuditLog {
   begin(exchange: Exchange, info: RequestInfo, caller: Identity | undefined): AuditedRequest;
   /** Begins the record of a request that a part of this daemon makes without a connection; undefined: it is not recorded. */
   beginInProcess(info: RequestInfo, url: string, identity: Identity, body: unknown): InProcessRecord | undefined;
+  /** Writes one event of a `CallRecord`, if the policy asks for it. */
+  writeCallEvent(event: CallEvent): void;
   close(): Promise<void>;
+}
+
+interface CallEvent {
+  readonly info: RequestInfo;
+  readonly user: Identity | undefined;
+  readonly stage: AuditStage;
+  readonly about: object;
+  readonly outcome: Outcome;
 }
 
 export interface AuditedRequest {
@@ -91,6 +101,12 @@ export function openAuditLog(
         started: () => record('ResponseStarted', 200),
         end: (code, object) => record('ResponseComplete', code, object),
       };
+    },
+    writeCallEvent({ info, user = nobody, stage, about, outcome }) {
+      const decision = decide(policy, user, info);
+      if (stage === 'ResponseComplete') countLevel(decision);
+      if (decision.level === 'None' || decision.omitStages.has(stage)) return;
+      write(eventLine({ ...decision, level: 'Metadata' }, stage, about, outcome));
     },
     close: () => file.close(),
   };

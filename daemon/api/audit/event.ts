@@ -1,13 +1,14 @@
 // An Event of audit.k8s.io/v1, and its parts.
 
 import { isIP } from 'node:net';
+import type { CallHead } from '../../apimachinery/balsa/call-filters.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import { clientAddressOf } from '../../transport/client-address.ts';
 import { type RequestInfo, selectedResource } from '../filters/request-info.ts';
-import type { Exchange } from '../http/exchange.ts';
 import type { AuditDecision, AuditStage } from './policy.ts';
 
 /** The outcome of a request, as far as it is known at an audit stage. */
@@ -78,7 +79,7 @@ export function userOf({ name, uid, groups, extra }: Identity): object {
 const longestUserAgent = 1024;
 
 /** `sourceIPs` and `userAgent`. Only the last address is known to be true: the others are what headers say. */
-export function originOf({ headers, socket }: Exchange): object {
+export function originOf({ headers, socket }: CallHead): object {
   const addresses = (header: unknown) =>
     String(header ?? '')
       .split(',')
@@ -86,9 +87,9 @@ export function originOf({ headers, socket }: Exchange): object {
       .filter((address) => isIP(address) !== 0);
   const sourceIPs = addresses(headers['x-forwarded-for']);
   sourceIPs.push(...addresses(headers['x-real-ip']).filter((address) => !sourceIPs.includes(address)));
-  const peer = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
+  const peer = clientAddressOf(socket);
   if (peer !== undefined && sourceIPs.at(-1) !== peer) sourceIPs.push(peer);
-  const agent = headers['user-agent'] ?? '';
+  const agent = String(headers['user-agent'] ?? '');
   const userAgent = agent.length > longestUserAgent ? `${agent.slice(0, longestUserAgent)}...TRUNCATED` : agent;
   return { sourceIPs, userAgent: userAgent || undefined };
 }

@@ -56,7 +56,7 @@ export function noteDecision(exchange: Exchange, { allowed, reason }: Decision):
 /** Takes what admission notes: for the audit log's record of the request, if there is one, and for its metrics. */
 export function notesOn(exchange: Exchange): RequestNotes {
   return {
-    socket: exchange.socket,
+    socket: exchange.caller?.credentials?.socket ?? exchange.socket,
     annotate(key, value, showsContent = false) {
       const notes = recorded.get(exchange);
       if (notes === undefined || (showsContent && notes.level === 'Metadata') || qualifiedName(key).length > 0) return;

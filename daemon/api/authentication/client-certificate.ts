@@ -70,6 +70,15 @@ export class ClientCertificateAuthenticator implements Authenticator {
     return !isWithin(known.chain, now) || this.#trust.isRevoked?.(known) === true ? 'invalid' : known.identity;
   }
 
+  /** Says why `authenticate` has refused the certificate of this connection. */
+  whyInvalid(socket: TLSSocket): string {
+    const shown = this.#shown.get(socket);
+    if (typeof shown?.identity !== 'object')
+      return 'the client certificate names no user, or the CAs were rotated: copy admin.kubeconfig again, or get a new certificate';
+    if (this.#trust.isRevoked?.(shown)) return `the node ${shown.node} was removed from the cluster`;
+    return "the client certificate has expired, or is not valid yet by the server's clock";
+  }
+
   /** Ends a removed node's connections at each of `changes`: its watches would go on for weeks. Returns the function that stops this. */
   disconnectRevoked(changes: Renewals): () => void {
     const sockets = new Set<TLSSocket>();

@@ -1,4 +1,5 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
+import type { CallRecord } from '../../apimachinery/balsa/call-filters.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
@@ -52,14 +53,19 @@ export class NodeTunnels {
   }
 
   /** Takes over a connection that has asked for the tunnel protocol. */
-  accept(socket: TLSSocket): void {
+  accept(socket: TLSSocket, record?: CallRecord): void {
     const source = socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
     const node = this.#nodeOf(socket);
     if (node === undefined) {
       this.#logger.warn({ source }, 'refused a tunnel without a valid node certificate');
+      record?.end(401);
       socket.destroy();
       return;
     }
+    record?.authenticated({ name: `system:node:${node}`, groups: ['system:nodes', 'system:authenticated'] });
+    record?.started();
+    socket.once('close', () => record?.end(200));
+
     const validFrom = Date.parse(socket.getPeerCertificate().valid_from);
     const connection = acceptTunnel(socket, () => this.#remove(tunnel));
     const tunnel: NodeTunnel = { node, connection, socket, source, validFrom };

@@ -7,9 +7,10 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { workFor } from '../../lib/thread-turns.ts';
 import { StoreError } from '../../store/store.ts';
+import { markAuthenticated } from '../../transport/connection-limits.ts';
 import type { AuditedRequest, AuditLog } from '../audit/audit-log.ts';
 import { noteDecision } from '../audit/notes.ts';
-import type { AuthenticatorChain, Credentials } from '../authentication/authenticator.ts';
+import { type AuthenticatorChain, anonymous, type Credentials } from '../authentication/authenticator.ts';
 import { type Impersonated, impersonate } from '../authentication/impersonation.ts';
 import { type Attributes, type AuthorizerChain, type Decision, forbiddenError } from '../authorization/authorizer.ts';
 import { readByteText } from '../codec/byte-text.ts';
@@ -137,13 +138,16 @@ export class HandlerChain {
     known: (caller: Identity | undefined) => AuditedRequest | undefined,
   ): Promise<void> {
     const { authenticators, authorizer, resources, paths, aggregated } = this.#options;
-    const credentials = credentialsOf(exchange);
-    const caller = await authenticators.authenticate(credentials, info.path);
+    const credentials = exchange.caller?.credentials ?? credentialsOf(exchange);
+    const caller = exchange.caller?.user ?? (await authenticators.authenticate(credentials, info.path));
     attempts.authentication[caller === undefined ? 'error' : 'success']++;
     const audited = known(caller);
     if (caller === undefined) throw unauthorized();
+    if (caller !== anonymous) markAuthenticated(exchange.socket);
     const { identity, constraint }: Impersonated =
-      exchange.headers['impersonate-user'] === undefined && !asksForImpersonation(exchange)
+      exchange.caller === undefined &&
+      exchange.headers['impersonate-user'] === undefined &&
+      !asksForImpersonation(exchange)
         ? { identity: caller }
         : await impersonate(impersonatedRequest(caller, info), credentials, authorizer);
     if (identity !== caller) audited?.impersonates(identity, constraint);

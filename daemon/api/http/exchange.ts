@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
+import type { Identity } from '../../apimachinery/identity.ts';
+import type { Credentials } from '../authentication/authenticator.ts';
 
 export type ResponseHeaders = Record<string, string | number | readonly string[]>;
 
@@ -21,6 +23,13 @@ export interface Http1Pair {
   readonly head?: Buffer;
 }
 
+/** The user for whom a part of this process makes a request. */
+export interface InProcessCaller {
+  readonly user: Identity;
+  /** The connection and the impersonation headers of the user's own call. Absent when the daemon acts by itself. */
+  readonly credentials?: Credentials;
+}
+
 /** One request and its response, over HTTP/1.1 or a stream of HTTP/2. */
 export interface Exchange {
   readonly method: string;
@@ -30,6 +39,8 @@ export interface Exchange {
   /** Returns each value of a header that may be repeated. */
   valuesOf(name: string): readonly string[];
   readonly socket: TLSSocket;
+  /** Set for a request from within this process, whose `socket` has no TLS. */
+  readonly caller?: InProcessCaller;
   /** Reads the whole body. Fails with 413 beyond `limit` bytes. */
   readBody(limit: number): Promise<Buffer>;
   /** `encoding`: of a string; `latin1` of one that is a `ByteText`. */

@@ -1,19 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { readTextFile } from '../../apimachinery/text-file.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 import { live } from '../../transport/tls/live.ts';
 import type { ServerStatus } from '../../transport/tunnel/server-status.ts';
 import type { ApiServerOptions } from '../api-server.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
-import { openAuditLog } from '../audit/audit-log.ts';
-import { parseAuditPolicy } from '../audit/policy.ts';
-import { cisAuditPolicy } from '../cis-profile.ts';
+import { recordCall } from '../audit/call-record.ts';
+import { openConfiguredLog } from '../audit/configured-log.ts';
 import { NodeTunnels } from '../egress/node-tunnels.ts';
 import { HandlerChain } from '../filters/handler-chain.ts';
 import { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
 import { seatsOf } from '../flowcontrol/work-estimate.ts';
+import type { Exchange } from '../http/exchange.ts';
 import { type HealthChecks, serverHealth } from '../http/health.ts';
+import { InProcessListener } from '../http/in-process-listener.ts';
 import { k3sPublicTexts } from '../http/k3s-paths.ts';
 import { createOpenApiHandler } from '../http/openapi-handler.ts';
 import { createPathHandler } from '../http/paths.ts';
@@ -25,17 +25,15 @@ import type { ApiContext, ApiNeeds } from './components.ts';
 import { cachesOf } from './storage.ts';
 
 const stopGraceMs = 5000;
+const clientClosedRequest = 499;
+/** A tunnel has no request line. This one stands for it in the audit log. */
+const tunnelRequest = { method: 'CONNECT', url: '/balsa-tunnel', headers: {} };
 
 const requestTimeoutOf = (options: ApiServerOptions): number => options.requestTimeoutMs ?? 60_000;
 
 export function openAudit(_: unknown, { options, logger, onStop }: ApiContext): AuditLog | undefined {
   if (options.audit === undefined) return undefined;
-  const { policyFile, logPath, rotation } = options.audit;
-  const policy =
-    policyFile === undefined
-      ? cisAuditPolicy
-      : parseAuditPolicy(readTextFile(policyFile), policyFile, (warning) => logger.warn(warning));
-  const audit = openAuditLog(policy, logPath, logger, rotation);
+  const audit = openConfiguredLog(options.audit, logger);
   onStop(async () => {
     // A connection's last response learns of its end one turn of the event loop later, and belongs in the log too.
     await delay(1);
@@ -94,6 +92,20 @@ export async function startListener(
     fairness,
   } = needs;
   let chain: HandlerChain | undefined;
+  function onExchange(exchange: Exchange): void {
+    if (chain === undefined) return;
+    const { ownRoute } = options;
+    if (ownRoute === undefined || !exchange.url.startsWith(ownRoute.path)) {
+      inBackground(logger, chain.handle(exchange));
+      return;
+    }
+    const record = recordCall(() => audit, exchange);
+    inBackground(
+      logger,
+      ownRoute.handle(exchange, record).finally(() => record.end(exchange.status || clientClosedRequest)),
+    );
+  }
+  const inProcess = new InProcessListener(onExchange, logger);
   const listener = await listen({
     ...options.listen,
     tls: live<ListenerTls>({
@@ -104,16 +116,20 @@ export async function startListener(
     }),
     tlsMinVersion: options.tlsMinVersion,
     divert: options.divert,
-    onTunnel: (socket) => needs.tunnels.accept(socket),
-    onExchange(exchange) {
-      const { ownRoute } = options;
-      const handler = ownRoute !== undefined && exchange.url.startsWith(ownRoute.path) ? ownRoute : chain;
-      if (chain !== undefined && handler !== undefined) inBackground(logger, handler.handle(exchange));
-    },
+    onTunnel: (socket) =>
+      needs.tunnels.accept(
+        socket,
+        recordCall(() => audit, { ...tunnelRequest, socket }),
+      ),
+    onExchange,
     logger,
   });
   // At a restart nobody has ended the watches, and no new connection is accepted while they last.
-  onStop(() => listener.close(phase.isStopping ? stopGraceMs : 0));
+  onStop(async () => {
+    options.onServing?.(undefined);
+    const graceMs = phase.isStopping ? stopGraceMs : 0;
+    await Promise.all([listener.close(graceMs), inProcess.close(graceMs)]);
+  });
   chain = new HandlerChain({
     authenticators: auth.authenticators,
     authorizer: auth.authorizer,
@@ -136,5 +152,6 @@ export async function startListener(
     aggregated: (request) => extensions.aggregator.serve(request),
     logger,
   });
+  options.onServing?.({ ...auth, audit, connect: (caller) => inProcess.connect(caller) });
   return listener;
 }

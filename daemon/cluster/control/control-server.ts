@@ -1,25 +1,17 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { Server } from '@grpc/grpc-js';
 import {
-  type AuthoritiesServer,
   AuthoritiesService,
   type RotateAuthoritiesRequest,
   type RotateAuthoritiesStep,
   type TakeStepRequest,
 } from '../../../proto/generated/balsa/control/v1/authorities.ts';
 import { BackupsService } from '../../../proto/generated/balsa/control/v1/backups.ts';
-import {
-  type ControlServer,
-  ControlService,
-  type LogsRequest,
-  type Plugin,
-} from '../../../proto/generated/balsa/control/v1/control.ts';
-import { type ImagesServer, ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { ControlService, type LogsRequest, type Plugin } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import {
   type DrainNodeRequest,
-  type NodesServer,
   NodesService,
   type NodeVolumesRequest,
   type RemoveNodeRequest,
@@ -29,27 +21,18 @@ import {
   type ExchangeKeysRequest,
   type RotateSecretsKeyRequest,
   type RotateSecretsKeyStep,
-  type SecretsEncryptionServer,
   SecretsEncryptionService,
 } from '../../../proto/generated/balsa/control/v1/secrets.ts';
 import {
   type ChangeSettingsRequest,
   type RemovePluginRequest,
-  type SettingsServer,
   SettingsService,
 } from '../../../proto/generated/balsa/control/v1/settings.ts';
-import {
-  type NodeReportRequest,
-  type SupportServer,
-  SupportService,
-} from '../../../proto/generated/balsa/control/v1/support.ts';
-import {
-  type UpgradeStep,
-  type UpgradesServer,
-  UpgradesService,
-} from '../../../proto/generated/balsa/control/v1/upgrades.ts';
+import { type NodeReportRequest, SupportService } from '../../../proto/generated/balsa/control/v1/support.ts';
+import { type UpgradeStep, UpgradesService } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import type { CallFilters } from '../../apimachinery/balsa/call-filters.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -58,26 +41,27 @@ import type { RunVolumeJob } from '../../local-path/control-api/fill.ts';
 import { volumeHandlers } from '../../local-path/control-api/handlers.ts';
 import { volumesOn } from '../../local-path/control-api/stranded.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
-import { listenForGrpcJs } from '../../transport/grpc/grpc-js-listener.ts';
+import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
-import type { ClientTrust } from '../../transport/tls/client-trust.ts';
+import { live } from '../../transport/tls/live.ts';
+import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { RunningSchedule } from '../backup/snapshot-schedule.ts';
 import { rotateCas } from '../ca-rotation/rotate.ts';
 import { answerStep, type OwnServer, stepSender } from '../ca-rotation/servers.ts';
 import { type ClusterStore, isExternal, refuseOnTestCluster, requireEmbedded } from '../cluster-store.ts';
 import { createToken, deleteToken, listTokens } from '../join/bootstrap-tokens.ts';
 import { caHash, formatToken } from '../join/token.ts';
-import { type GrpcServerTls, serverCredentials } from '../pki/grpc-credentials.ts';
 import type { ServerRotation } from '../pki/rotation.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
-import { type CallAdapters, callAdapters, requireAdministrator } from './call-adapters.ts';
+import { administrative, duplex, type Handlers, streaming, unary } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
+import { adapterShim } from './grpc-js-handlers.ts';
 import { importImages, listImages, removeImage } from './images.ts';
 import { importHandlers } from './imports.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
@@ -86,7 +70,8 @@ import { type NodeRemoval, removeNode } from './node-removal.ts';
 import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects, writeObject } from './objects.ts';
 import type { PeerAccess } from './peer-control.ts';
 import { exec, portForward } from './pod-streams.ts';
-import { createRestCallers, type RestCaller, type RestEndpoint } from './rest-caller.ts';
+import type { RestCaller, RestEndpoint } from './rest-caller.ts';
+import { serveService } from './serve-call.ts';
 import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
 import { clusterStatus } from './status.ts';
@@ -95,8 +80,10 @@ import { routeUpgradeStep } from './upgrades.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
-  readonly tls: GrpcServerTls & { readonly clientCa: string };
-  readonly api: RestEndpoint;
+  readonly tls: { readonly cert: string; readonly key: string; readonly clientCa: string; readonly renewals: Renewals };
+  readonly filters: CallFilters;
+  /** The API's port and this server's credentials, for calls to other servers. */
+  readonly api: Pick<RestEndpoint, 'port' | 'tls'>;
   readonly store: ClusterStore;
   /** Undefined on an external etcd. */
   readonly snapshots: RunningSchedule | undefined;
@@ -113,7 +100,6 @@ export interface ControlServerOptions {
   readonly kubeletDialer?: KubeletDialer;
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
-  readonly isRevoked: ClientTrust['isRevoked'];
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
   readonly externalJoinAddress?: string | undefined;
@@ -160,9 +146,8 @@ function requireHiddenFromEtcd({ store, secretsKeys }: ControlServerOptions): vo
   );
 }
 
-function controlHandlers(options: ControlServerOptions, adapters: CallAdapters): ControlServer {
+function controlHandlers(options: ControlServerOptions): Handlers<ControlService> {
   const { store, version } = options;
-  const { unary, administrative, streaming, duplex } = adapters;
   const snapshots = (): RunningSchedule => {
     requireEmbedded(store, 'snapshots');
     return options.snapshots!;
@@ -210,10 +195,10 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
     promoteMember: administrative(changeMembers, ({ member }) => promoteMember(store, member)),
     demoteMember: administrative(changeMembers, ({ member }) => demoteMember(store, member)),
     transferLeader: administrative(changeMembers, ({ member }) => transferLeader(store, member)),
-    saveSnapshot: streaming((caller, request) => {
-      requireAdministrator(caller.identity, 'take snapshots of the store');
-      return saveSnapshot(requireEmbedded(store, 'snapshots'), options.config, request);
-    }),
+    saveSnapshot: streaming(
+      (_, request) => saveSnapshot(requireEmbedded(store, 'snapshots'), options.config, request),
+      { onlyAdministrators: 'take snapshots of the store' },
+    ),
     listSnapshots: administrative('see snapshots of the store', () => listSnapshots(snapshots())),
     scheduleSnapshots: administrative('schedule snapshots of the store', (schedule, caller) =>
       scheduleSnapshots(caller, snapshots(), schedule),
@@ -236,14 +221,13 @@ function controlHandlers(options: ControlServerOptions, adapters: CallAdapters):
       refuseOnTestCluster(store, 'certificate files');
       return { certificates: [...certificatesIn(join(options.config.dataDir, 'pki'))] };
     }),
-    daemonLogs: streaming((caller, request, signal) => {
-      requireAdministrator(caller.identity, "read this server's logs");
-      return daemonLogs(request, signal);
+    daemonLogs: streaming((_, request, signal) => daemonLogs(request, signal), {
+      onlyAdministrators: "read this server's logs",
     }),
   };
 }
 
-function caHandlers(options: ControlServerOptions, { administrative, streaming }: CallAdapters): AuthoritiesServer {
+function caHandlers(options: ControlServerOptions): Handlers<AuthoritiesService> {
   const { store, rotation } = options;
   const ownServer = (): OwnServer => {
     refuseOnTestCluster(store, 'CA rotation');
@@ -252,27 +236,22 @@ function caHandlers(options: ControlServerOptions, { administrative, streaming }
   return {
     rotate: streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>(
       (caller, { force }, signal) => {
-        requireAdministrator(caller.identity, 'rotate the CAs');
         const own = ownServer();
         const send = stepSender(own, peersOf(options));
         return rotateCas({ client: own.client, caller, store, send, force, signal });
       },
-      { outlivesCertificate: true },
+      { onlyAdministrators: 'rotate the CAs', outlivesCredential: true },
     ),
     takeStep: administrative('rotate the CAs', (request: TakeStepRequest) => answerStep(ownServer(), request)),
   };
 }
 
-/** Nodes, images, the CAs and the keys of Secrets. */
-function addAdministrationServices(server: Server, options: ControlServerOptions, adapters: CallAdapters): void {
-  const { store, secretsKeys: keys } = options;
-  const { callerOf, unary, administrative, streaming, duplex } = adapters;
-  const nodes: NodesServer = {
-    remove: (call) =>
-      streaming<RemoveNodeRequest, RemoveNodeStep>(
-        (_, request) => removeNode(removalOf(options), callerOf(call), request),
-        { outlivesCertificate: true },
-      )(call),
+function nodeHandlers(options: ControlServerOptions): Handlers<NodesService> {
+  return {
+    remove: streaming<RemoveNodeRequest, RemoveNodeStep>(
+      ({ identity }, request) => removeNode(removalOf(options), identity, request),
+      { outlivesCredential: true },
+    ),
     drain: administrative('drain nodes', async ({ node, seconds }: DrainNodeRequest) => ({
       left: [...(await drain(removalOf(options).client, node, seconds))],
     })),
@@ -280,27 +259,32 @@ function addAdministrationServices(server: Server, options: ControlServerOptions
       volumes: await volumesOn(removalOf(options).client, node),
     })),
   };
-  server.addService(NodesService, nodes);
-  const images: ImagesServer = { list: unary(listImages), import: duplex(importImages), remove: unary(removeImage) };
-  server.addService(ImagesService, images);
-  server.addService(AuthoritiesService, caHandlers(options, adapters));
+}
+
+const imageHandlers: Handlers<ImagesService> = {
+  list: unary(listImages),
+  import: duplex(importImages),
+  remove: unary(removeImage),
+};
+
+function secretsEncryptionHandlers(options: ControlServerOptions): Handlers<SecretsEncryptionService> {
+  const { store, secretsKeys: keys } = options;
   const exchange = exchangeKeys(keys, store.memberId, peersOf(options));
   const encryption = { store: store.store, keys, exchange };
   const manageKeys = 'manage the keys of Secrets';
-  const secretsEncryption: SecretsEncryptionServer = {
+  return {
     status: administrative(manageKeys, () => secretsStatus(encryption)),
-    rotate: streaming<RotateSecretsKeyRequest, RotateSecretsKeyStep>((caller, _, signal) => {
-      requireAdministrator(caller.identity, manageKeys);
-      return rotateSecretsKey(encryption, signal);
-    }),
+    rotate: streaming<RotateSecretsKeyRequest, RotateSecretsKeyStep>(
+      (_caller, _, signal) => rotateSecretsKey(encryption, signal),
+      { onlyAdministrators: manageKeys },
+    ),
     exchangeKeys: administrative(manageKeys, async (request: ExchangeKeysRequest) =>
       answerExchange(keys, store.memberId, request),
     ),
   };
-  server.addService(SecretsEncryptionService, secretsEncryption);
 }
 
-function settingsHandlers(options: ControlServerOptions, { administrative }: CallAdapters): SettingsServer {
+function settingsHandlers(options: ControlServerOptions): Handlers<SettingsService> {
   const started = <T>(part: T | undefined): T => {
     refuseOnTestCluster(options.store, 'stored settings');
     if (part === undefined)
@@ -334,48 +318,50 @@ const routingOf = (options: ControlServerOptions): Omit<ReportRouting, 'ownRepor
   kubeletDialer: options.kubeletDialer,
 });
 
-const supportHandlers = (options: ControlServerOptions, { administrative }: CallAdapters): SupportServer => ({
+const supportHandlers = (options: ControlServerOptions): Handlers<SupportService> => ({
   collect: administrative("collect nodes' logs and settings", (request: NodeReportRequest, caller) => {
     refuseOnTestCluster(options.store, 'logs or hosts of nodes');
     return routeReportRequest({ ...routingOf(options), ownReport: options.ownReport }, caller, request);
   }),
 });
 
-function upgradeHandlers(options: ControlServerOptions, { administrative }: CallAdapters): UpgradesServer {
+function upgradeHandlers(options: ControlServerOptions): Handlers<UpgradesService> {
   const routing = { ...routingOf(options), upgrader: new NodeUpgrader(options) };
   return {
     step: administrative('upgrade nodes', (step: UpgradeStep, caller) => routeUpgradeStep(routing, caller, step)),
   };
 }
 
-/** Serves `balsa.control.v1` over mTLS. Every call acts as the certificate's subject, through the Kubernetes API. */
+/** Serves `balsa.control.v1` to every user of the Kubernetes API, with that user's rights. */
 export async function startControlServer(
   options: ControlServerOptions,
 ): Promise<{ port: number; accept: AcceptConnection; stop(): Promise<void> }> {
   const { logger, listen, tls } = options;
-  const callers = createRestCallers(options.api);
-  const adapters = callAdapters(callers, tls, options.isRevoked, logger);
-  const server = new Server();
-  server.addService(ControlService, controlHandlers(options, adapters));
-  server.addService(SettingsService, settingsHandlers(options, adapters));
-  addAdministrationServices(server, options, adapters);
-  server.addService(
-    VolumesService,
-    volumeHandlers(() => removalOf(options).client, options.runVolumeJob, adapters),
-  );
-  const backupServer = () => ({ client: removalOf(options).client, config: options.config, store: options.store });
-  server.addService(BackupsService, backupHandlers(backupServer, adapters));
-  server.addService(ImportsService, importHandlers(options.store.store, logger, adapters));
-  server.addService(UpgradesService, upgradeHandlers(options, adapters));
-  server.addService(SupportService, supportHandlers(options, adapters));
-  const { port, accept, stop } = await listenForGrpcJs(server, serverCredentials(tls), listen, logger);
-  logger.info({ port }, 'control API serving');
-  return {
-    port,
-    accept,
-    async stop() {
-      await stop();
-      callers.close();
-    },
-  };
+  const client = () => removalOf(options).client;
+  const backupServer = () => ({ client: client(), config: options.config, store: options.store });
+  const methods = new Map([
+    ...serveService(ControlService, controlHandlers(options), options),
+    ...serveService(SettingsService, settingsHandlers(options), options),
+    ...serveService(NodesService, nodeHandlers(options), options),
+    ...serveService(ImagesService, imageHandlers, options),
+    ...serveService(AuthoritiesService, caHandlers(options), options),
+    ...serveService(SecretsEncryptionService, secretsEncryptionHandlers(options), options),
+    ...serveService(VolumesService, volumeHandlers(client, options.runVolumeJob, adapterShim) as never, options),
+    ...serveService(BackupsService, backupHandlers(backupServer, adapterShim) as never, options),
+    ...serveService(ImportsService, importHandlers(options.store.store, logger), options),
+    ...serveService(UpgradesService, upgradeHandlers(options), options),
+    ...serveService(SupportService, supportHandlers(options), options),
+  ]);
+
+  const { address, accept, stop } = await startGrpcServer({
+    ...listen,
+    tls: live({ cert: () => tls.cert, key: () => tls.key, ca: () => tls.clientCa, renewals: () => tls.renewals }),
+    methods,
+    methodsAuthenticate: true,
+    maxMessageBytes: 4 * 1024 * 1024,
+    maxStreams: 1000,
+    logger,
+  });
+  logger.info({ port: address.port }, 'control API serving');
+  return { port: address.port, accept, stop };
 }

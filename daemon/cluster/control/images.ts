@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type {
   ImagesResponse,
   ImportImagesRequest,
@@ -7,6 +6,7 @@ import type {
   RemoveImageRequest,
 } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { type ControlCall, firstRequest } from './call-adapters.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 import { boundedText, isUnknownPath, lostMessage, type RestResponse } from './rest-response.ts';
 
@@ -76,26 +76,15 @@ export const removeImage = (caller: RestCaller, { node, name }: RemoveImageReque
 /** Passes the archive on as fast as the node takes it; nothing is stored on the way. */
 export async function importImages(
   caller: RestCaller,
-  call: ServerDuplexStream<ImportImagesRequest, ImagesResponse>,
+  call: ControlCall<ImportImagesRequest, ImagesResponse>,
 ): Promise<void> {
-  const ended = new AbortController();
-  call.on('cancelled', () => ended.abort());
-  // The call still has to carry the answer when its input has ended.
-  const messages: AsyncIterableIterator<ImportImagesRequest> = call.iterator({ destroyOnReturn: false });
-  const first = await messages.next();
-  if (first.done === true) throw apiError('BadRequest', 'the first message must name the node');
-  const { node, name, grants, chunk } = first.value;
+  const { node, name, grants, chunk } = await firstRequest(call);
   async function* chunks(): AsyncIterable<Buffer> {
     yield chunk;
-    for await (const message of messages) yield message.chunk;
+    for await (const message of call.requests) yield message.chunk;
   }
   const upload = Readable.from(chunks(), { objectMode: false });
-  try {
-    const query = { name: name || undefined, grants: grants.join() || undefined };
-    const request = { method: 'POST', query, upload, signal: ended.signal } as const;
-    call.write(await askKubelet(node, (path) => caller.stream({ ...request, path })));
-  } finally {
-    // An upload that was refused before its end.
-    if (!upload.readableEnded) ended.abort();
-  }
+  const query = { name: name || undefined, grants: grants.join() || undefined };
+  const request = { method: 'POST', query, upload, signal: call.signal } as const;
+  await call.send(await askKubelet(node, (path) => caller.stream({ ...request, path })));
 }

@@ -1,18 +1,18 @@
 import type {
   BeginImportRequest,
   FinishImportRequest,
-  ImportsServer,
+  ImportsService,
 } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { readImportRecord } from '../../store/import-record.ts';
 import type { Store } from '../../store/store.ts';
 import { abortImport, beginImport, finishImport } from '../import-hold.ts';
-import type { CallAdapters } from './call-adapters.ts';
+import { administrative, type Handlers } from './call-adapters.ts';
 
 const what = 'import a cluster';
 
-export function importHandlers(store: Store, logger: Logger, { administrative }: CallAdapters): ImportsServer {
+export function importHandlers(store: Store, logger: Logger): Handlers<ImportsService> {
   return {
     get: administrative(what, async () => {
       const { id = '', state = '', file = '' } = (await readImportRecord(store)).record ?? {};

@@ -1,4 +1,3 @@
-import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { WebSocket } from 'ws';
 import type {
   ExecExit,
@@ -10,8 +9,8 @@ import type {
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
+import { type ControlCall, firstRequest } from './call-adapters.ts';
 import type { RestCaller } from './rest-caller.ts';
-import { writeReply } from './write-reply.ts';
 
 /** Channels of a WebSocket of `v4.channel.k8s.io`: the first byte of each message. 255 closes another, from v5 on. */
 const channels = { stdin: 0, stdout: 1, stderr: 2, error: 3, resize: 4, close: 255 } as const;
@@ -60,14 +59,6 @@ async function* messagesOf(socket: WebSocket): AsyncGenerator<Buffer> {
   }
 }
 
-/** The first request, which says what is wanted, and an iterator over the others. */
-async function begin<In>(call: ServerDuplexStream<In, unknown>): Promise<{ first: In; rest: AsyncIterator<In> }> {
-  const rest = (call as AsyncIterable<In>)[Symbol.asyncIterator]();
-  const { value, done } = await rest.next();
-  if (done === true) throw apiError('BadRequest', 'the first request must say what to start');
-  return { first: value, rest };
-}
-
 /** How a command ended, as the runtime says it on the error channel: a Status. */
 function exitOf(text: string): ExecExit {
   const status = JSON.parse(text) as Status;
@@ -99,42 +90,41 @@ function execQuery({ container, command, stdin, tty }: ExecStart): URLSearchPara
   return query;
 }
 
-export async function exec(caller: RestCaller, call: ServerDuplexStream<ExecRequest, ExecResponse>): Promise<void> {
-  const { first, rest } = await begin(call);
+export async function exec(caller: RestCaller, call: ControlCall<ExecRequest, ExecResponse>): Promise<void> {
+  const first = await firstRequest(call);
   if (first.request?.$case !== 'start') throw apiError('BadRequest', 'the first request is `start`');
   const start = first.request.value;
   const { namespace, pod, command } = start;
   const path = podPath(namespace, pod, command.length === 0 ? 'attach' : 'exec');
   const socket = await caller.webSocket(path, execQuery(start), protocols);
-  call.on('cancelled', () => socket.terminate());
+  call.signal.addEventListener('abort', () => socket.terminate());
   // An input error closes the socket, and the code below reports that.
-  passInput(socket, rest).catch(() => socket.terminate());
+  passInput(socket, call.requests).catch(() => socket.terminate());
   let exit: ExecExit = { code: 1, message: 'the connection to the container ended before the command did' };
   for await (const message of messagesOf(socket)) {
     const data = message.subarray(1);
     if (message[0] === channels.stdout && data.length > 0)
-      await writeReply(call, { response: { $case: 'stdout', value: data } });
+      await call.send({ response: { $case: 'stdout', value: data } });
     if (message[0] === channels.stderr && data.length > 0)
-      await writeReply(call, { response: { $case: 'stderr', value: data } });
+      await call.send({ response: { $case: 'stderr', value: data } });
     if (message[0] === channels.error && data.length > 0) exit = exitOf(data.toString('utf8'));
   }
-  await writeReply(call, { response: { $case: 'exit', value: exit } });
+  await call.send({ response: { $case: 'exit', value: exit } });
 }
 
 export async function portForward(
   caller: RestCaller,
-  call: ServerDuplexStream<PortForwardRequest, PortForwardResponse>,
+  call: ControlCall<PortForwardRequest, PortForwardResponse>,
 ): Promise<void> {
-  const { first, rest } = await begin(call);
+  const first = await firstRequest(call);
   if (first.request?.$case !== 'start') throw apiError('BadRequest', 'the first request is `start`');
   const start = first.request.value;
   const { namespace, pod, port } = start;
   const query = new URLSearchParams({ ports: String(port) });
   const socket = await caller.webSocket(podPath(namespace, pod, 'portforward'), query, [protocols[1]]);
-  call.on('cancelled', () => socket.terminate());
+  call.signal.addEventListener('abort', () => socket.terminate());
   const passData = async (): Promise<void> => {
-    for (let next = await rest.next(); next.done !== true; next = await rest.next())
-      if (next.value.request?.$case === 'data') await send(socket, 0, next.value.request.value);
+    for await (const { request } of call.requests) if (request?.$case === 'data') await send(socket, 0, request.value);
     socket.close();
   };
   passData().catch(() => socket.terminate());
@@ -144,7 +134,7 @@ export async function portForward(
     const channel = message[0] ?? 0;
     const data = message.subarray(1);
     if (!begun.has(channel)) begun.add(channel);
-    else if (channel === 0) await writeReply(call, { data });
+    else if (channel === 0) await call.send({ data });
     else if (data.length > 0) throw apiError('ServiceUnavailable', data.toString('utf8').trim());
   }
 }

@@ -49,6 +49,17 @@ function isRemoved(context: JoinContext, held: X509Certificate): boolean {
   return context.removedNodes.isRevoked({ node: nodeOf(held)?.name, validFrom: Date.parse(held.validFrom) });
 }
 
+/** Returns the name of the node that has signed `text`, if it belongs to the cluster. */
+export function memberThatSigned(
+  context: JoinContext,
+  certificate: string,
+  text: string,
+  signature: Buffer,
+): string | undefined {
+  const { node, held } = identifyNode(context, certificate, text, signature);
+  return isRemoved(context, held) ? undefined : node.name;
+}
+
 /** Returns the node that owns the certificate, even if that node was removed. */
 function identifyNode(
   context: JoinContext,
@@ -81,10 +92,10 @@ export async function checkMembership(
   const { node, held } = identifyNode(context, certificate, certificate, signature);
   const { store } = context;
   if (await succeeds(store, clusterId)) return { removed: true, reason: replacedReason(context), settings: undefined };
-  const removed = isRemoved(context, held);
+  if (isRemoved(context, held)) return { removed: true, reason: '', settings: undefined };
   const settings = await clusterSettings(context);
-  if (!removed && clusterId !== 0n && !isExternal(store)) await requireMember(context, store, node, clusterId);
-  return { removed, reason: '', settings };
+  if (clusterId !== 0n && !isExternal(store)) await requireMember(context, store, node, clusterId);
+  return { removed: false, reason: '', settings };
 }
 
 /** Refuses a server of whose end there is no record, as after an interrupted removal or a restore that went back further. */

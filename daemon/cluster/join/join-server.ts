@@ -1,10 +1,13 @@
 import { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
 import {
   JoinService,
   type ProveSecretRequest,
   type ProveSecretResponse,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import type { CallHead, RecordCall } from '../../apimachinery/balsa/call-filters.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { StoreError } from '../../store/store.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
@@ -12,10 +15,12 @@ import { type CallStatus, GrpcError, grpcStatus } from '../../transport/grpc/sta
 import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
 import { live } from '../../transport/tls/live.ts';
 import { UnfinishedRequests } from '../../transport/unfinished-requests.ts';
+import { httpCodeOf } from '../control/call-status.ts';
 import { confirmRotationStep, joinAgent, renewAgent } from './add-agent.ts';
 import { joinServer } from './add-server.ts';
-import { checkMembership } from './authenticate-node.ts';
-import { proofKeys } from './bootstrap-tokens.ts';
+import { textOf } from './agent-certificates.ts';
+import { checkMembership, memberThatSigned } from './authenticate-node.ts';
+import { admittedRole, proofKeys } from './bootstrap-tokens.ts';
 import type { JoinContext, JoinServerOptions } from './join-context.ts';
 import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
@@ -53,30 +58,75 @@ interface JoinMethod<In, Out> {
   readonly responseSerialize: (response: Out) => Buffer;
 }
 
-function unary<In, Out>(
-  { path, requestDeserialize, responseSerialize }: JoinMethod<In, Out>,
-  handle: (request: In, caller: Caller) => Promise<Out>,
-): [string, GrpcMethod] {
-  const decode = (bytes: Buffer): In => {
-    try {
-      return requestDeserialize(bytes);
-    } catch (error) {
-      throw new Refusal(grpcStatus.invalidArgument, `the request cannot be read: ${errorMessage(error)}`);
-    }
-  };
-  return [path, { unary: async (bytes, caller) => responseSerialize(await handle(decode(bytes), caller)) }];
+function decode<In>(method: JoinMethod<In, never>, bytes: Buffer): In {
+  try {
+    return method.requestDeserialize(bytes);
+  } catch (error) {
+    throw new Refusal(grpcStatus.invalidArgument, `the request cannot be read: ${errorMessage(error)}`);
+  }
 }
 
-const methodsOf = (context: JoinContext): Map<string, GrpcMethod> =>
-  new Map([
+function methodsOf(context: JoinContext, recordCall: RecordCall | undefined): Map<string, GrpcMethod> {
+  /** A join's credential is in its request. `userOf` reads it for the audit log, and `handle` decides what it allows. */
+  function unary<In extends object, Out>(
+    method: JoinMethod<In, Out>,
+    handle: (request: In, caller: Caller) => Promise<Out>,
+    userOf?: (request: In) => Promise<Identity | undefined> | Identity | undefined,
+  ): [string, GrpcMethod] {
+    async function serve(bytes: Buffer, caller: Caller): Promise<Buffer> {
+      const headers = caller.headers as CallHead['headers'];
+      const record = recordCall?.({ method: 'POST', url: method.path, headers, socket: caller.socket as TLSSocket });
+      try {
+        const request = decode(method, bytes);
+        record?.noteTarget(request);
+        const user = await userOf?.(request);
+        if (user !== undefined) record?.authenticated(user);
+
+        const reply = method.responseSerialize(await handle(request, caller));
+        record?.end(200);
+        return reply;
+      } catch (error) {
+        record?.end(error instanceof Refusal ? httpCodeOf(error.code) : 500);
+        throw error;
+      }
+    }
+    return [method.path, { unary: serve }];
+  }
+
+  async function tokenUser({ token }: { token: string }): Promise<Identity | undefined> {
+    const found = await admittedRole(context.client, token);
+    return found && { name: `system:bootstrap:${found.id}`, groups: ['system:bootstrappers', 'system:authenticated'] };
+  }
+
+  function nodeUser({ certificate, signature }: { certificate: string; signature: Buffer }, signedText: string) {
+    const node = memberThatSigned(context, certificate, signedText, signature);
+    return node === undefined
+      ? undefined
+      : { name: `system:node:${node}`, groups: ['system:nodes', 'system:authenticated'] };
+  }
+
+  return new Map([
     unary(JoinService.proveSecret, (request, caller) => proveSecret(context, request, caller)),
-    unary(JoinService.joinAgent, (request, caller) => joinAgent(context, request, sourceOf(caller))),
-    unary(JoinService.joinServer, (request) => joinServer(context, request)),
-    unary(JoinService.renewAgent, (request, caller) => renewAgent(context, request, sourceOf(caller))),
-    unary(JoinService.belong, (request) => checkMembership(context, request)),
+    unary(JoinService.joinAgent, (request, caller) => joinAgent(context, request, sourceOf(caller)), tokenUser),
+    unary(JoinService.joinServer, (request) => joinServer(context, request), tokenUser),
+    unary(
+      JoinService.renewAgent,
+      (request, caller) => renewAgent(context, request, sourceOf(caller)),
+      (request) => nodeUser(request, textOf(request.requests)),
+    ),
+    unary(
+      JoinService.belong,
+      (request) => checkMembership(context, request),
+      (request) => nodeUser(request, request.certificate),
+    ),
     unary(JoinService.checkReplaced, ({ clusterId }) => checkReplaced(context, clusterId)),
-    unary(JoinService.confirmStep, (request) => confirmRotationStep(context, request)),
+    unary(
+      JoinService.confirmStep,
+      (request) => confirmRotationStep(context, request),
+      (request) => nodeUser(request, request.authorityStep),
+    ),
   ]);
+}
 
 function statusOfFailure({ logger }: JoinContext, error: unknown): CallStatus {
   const message = errorMessage(error);
@@ -90,7 +140,7 @@ function statusOfFailure({ logger }: JoinContext, error: unknown): CallStatus {
 
 /** Serves `balsa.join.v1`: TLS, with the CA in the chain, and no client certificate: a token admits the caller. */
 export async function startJoinServer(
-  options: JoinServerOptions,
+  options: JoinServerOptions & { readonly recordCall?: RecordCall },
 ): Promise<{ port: number; accept: AcceptConnection; stop(): Promise<void> }> {
   const { listen, pki, logger } = options;
   const context: JoinContext = { ...options, addresses: new NodeAddresses(options.client, options.natAddressOf) };
@@ -102,7 +152,8 @@ export async function startJoinServer(
       ca: () => null,
       renewals: () => pki.renewals,
     }),
-    methods: methodsOf(context),
+    methods: methodsOf(context, options.recordCall),
+    methodsAuthenticate: true,
     // Anybody may connect, so a connection may hold little memory, and not for long.
     maxMessageBytes: 256 * 1024,
     maxStreams: 16,

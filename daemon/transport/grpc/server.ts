@@ -2,9 +2,11 @@ import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { createServer as createTlsServer, type SecureContextOptions, TLSSocket } from 'node:tls';
+import { within } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
+import { admitConnection, markAuthenticated, unauthenticatedConnections } from '../connection-limits.ts';
 import { serverKeepAliveMs } from '../http/stale-connection.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { preface } from '../http2/frames.ts';
@@ -13,12 +15,14 @@ import { encodeHeaders } from '../http2/hpack.ts';
 import { servePlain } from '../http2/plain-exchange.ts';
 import { type Http2Stream, ignoring, type StreamHandler } from '../http2/stream.ts';
 import type { AcceptConnection } from '../shared-port/port-router.ts';
+import { keepPeerChains, peerChainOf } from '../tls/peer-chain.ts';
 import { followRenewals, type Renewals } from '../tls/renewals.ts';
 import { isClientRevoked, type Revocations } from '../tls/revocations.ts';
 import { commonNameOf } from '../tls/subject.ts';
 import { trackSockets } from '../track-sockets.ts';
 import type { UnfinishedRequests } from '../unfinished-requests.ts';
 import { frame, Unframer } from './framing.ts';
+import { ServerCall } from './server-call.ts';
 import { type CallStatus, encodeMessage, GrpcError, grpcStatus, statusOf, unimplemented } from './status.ts';
 
 /** The client of a call. */
@@ -55,6 +59,11 @@ export interface GrpcCall {
 }
 
 export type StreamMethod = (call: GrpcCall) => void;
+/** A method of any kind that looks at the headers before it reads a message. */
+export interface OnDemandMethod {
+  onDemand(call: ServerCall, headers: Headers, socket: Socket): void;
+}
+
 export type GrpcMethod = { readonly unary: UnaryMethod } | { readonly stream: StreamMethod };
 
 /** A request that is no gRPC, over either protocol. */
@@ -87,7 +96,12 @@ export interface GrpcServerOptions {
       }
     | undefined;
   /** By path: `/package.Service/Method`. */
-  readonly methods: ReadonlyMap<string, GrpcMethod>;
+  readonly methods: ReadonlyMap<string, GrpcMethod | OnDemandMethod>;
+  /**
+   * Anybody may connect, and the methods authenticate each call. A client certificate is optional then, and a connection
+   * stays under the limits for unknown clients until a method frees it.
+   */
+  readonly methodsAuthenticate?: boolean;
   /** Bytes one message may have. */
   readonly maxMessageBytes: number;
   /** Calls that one connection may have in flight. Default: 10,000. */
@@ -110,6 +124,8 @@ export interface GrpcServer {
 }
 
 const windows = { streamWindow: 8 * 1024 * 1024, connectionWindow: 32 * 1024 * 1024 } as const;
+/** A call holds up to one window before it is authenticated. */
+const publicWindows = { streamWindow: 256 * 1024, connectionWindow: 4 * 1024 * 1024 } as const;
 /** Milliseconds that connections have to end by themselves when the server stops. */
 const stopTimeoutMs = 1_000;
 const responseFields = { ':status': '200', 'content-type': 'application/grpc' } as const;
@@ -121,8 +137,8 @@ const okTrailers = encodeHeaders({ 'grpc-status': '0' });
  * frame. Resolves when it listens; rejects when the address is taken.
  */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
-  const { tls, host, port, maxStreams = 10_000, idleTimeoutMs, logger } = options;
-  const connections = new Set<{ close(): void }>();
+  const { tls, host, port, maxStreams = 10_000, idleTimeoutMs, methodsAuthenticate, logger } = options;
+  const connections = new Set<{ readonly socket: Socket; close(): void; drain(): void }>();
   const plainServer = guardListeners(
     logger,
     createHttpServer({ keepAliveTimeout: serverKeepAliveMs }, options.plain ?? answerNotFound),
@@ -138,10 +154,11 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     const idle = idleTimer(socket, () => connection.drain());
     const connection = new Http2Connection(guardListeners(logger, socket), {
       side: 'server',
-      ...windows,
+      ...(methodsAuthenticate ? publicWindows : windows),
       maxStreams,
       onStream: (stream, headers) => {
         idle?.refresh();
+        if (methodsAuthenticate) unauthenticatedConnections.onRequest(socket);
         return serve(stream, headers, socket, options);
       },
       onClose: (error) => {
@@ -152,7 +169,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     connections.add(connection);
   };
   const serveHttp1 = (socket: Socket) => {
-    const entry = { close: () => void socket.destroy() };
+    const close = () => void socket.destroy();
+    const entry = { socket, close, drain: close };
     connections.add(entry);
     socket.once('close', () => connections.delete(entry));
     plainServer.emit('connection', socket);
@@ -161,7 +179,9 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const server: Server =
     tls === undefined
       ? createServer({ noDelay: true, ...tcpKeepalive }, (socket) => distinguish(socket, serveHttp2, serveHttp1))
-      : secureServer(tls, logger, (socket) => (socket.alpnProtocol === 'h2' ? serveHttp2(socket) : serveHttp1(socket)));
+      : secureServer(tls, options, (socket) =>
+          socket.alpnProtocol === 'h2' ? serveHttp2(socket) : serveHttp1(socket),
+        );
   const destroySockets = trackSockets(server);
   server.on('tlsClientError', (error) => logger.debug({ err: error }, 'a client connection failed'));
   await new Promise<void>((resolve, reject) => {
@@ -175,18 +195,25 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   return {
     address: { host, port: (server.address() as AddressInfo).port },
     accept: (socket) => void (server.listening ? server.emit('connection', socket) : socket.destroy()),
-    stop: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve());
-        for (const connection of connections) connection.close();
-        setTimeout(destroySockets, stopTimeoutMs).unref();
-      }),
+    async stop() {
+      const closed = new Promise((resolve) => server.close(resolve));
+      if (methodsAuthenticate) {
+        // The call that has caused the stop, such as an upgrade's, still gets its reply.
+        const drained = [...connections].map(({ socket }) => new Promise((resolve) => socket.once('close', resolve)));
+        for (const connection of connections) connection.drain();
+        await within(stopTimeoutMs, Promise.all(drained));
+        destroySockets();
+      }
+      for (const connection of connections) connection.close();
+      setTimeout(destroySockets, stopTimeoutMs).unref();
+      await closed;
+    },
   };
 }
 
 function secureServer(
   tls: NonNullable<GrpcServerOptions['tls']>,
-  logger: Logger,
+  { methodsAuthenticate, logger }: GrpcServerOptions,
   onSocket: (socket: TLSSocket) => void,
 ): Server {
   const context = (): SecureContextOptions => ({
@@ -207,18 +234,28 @@ function secureServer(
     {
       ...context(),
       requestCert: tls.ca !== null,
-      rejectUnauthorized: true,
+      rejectUnauthorized: !methodsAuthenticate,
       ALPNProtocols: ['h2', 'http/1.1'],
       noDelay: true,
       ...tcpKeepalive,
     },
     (client) => {
       if (isRefused(client)) return;
+      // balsactl diagnoses an expired or foreign certificate when its connection is closed.
+      if (!client.authorized && peerChainOf(client) !== undefined) return void client.destroy();
+      if (!methodsAuthenticate) markAuthenticated(client);
       clients.add(client);
       client.once('close', () => clients.delete(client));
       onSocket(client);
     },
   );
+  server.prependListener('connection', admitConnection);
+  if (methodsAuthenticate) {
+    keepPeerChains(server);
+    // No connection is closed when its CA is dropped: one of them carries the call that rotates the CAs.
+    const unfollow = tls.renewals?.(() => server.setSecureContext(context()));
+    return server.once('close', () => unfollow?.());
+  }
   followRenewals(server, tls.renewals, () => {
     for (const client of clients) isRefused(client);
     return context();
@@ -257,6 +294,11 @@ function serve(stream: Http2Stream, headers: Headers, socket: Socket, options: G
   if (method === undefined) {
     fail(stream, unimplemented(path, options.methods.keys()), options);
     return ignoring;
+  }
+  if ('onDemand' in method) {
+    const call = new ServerCall(stream, options.maxMessageBytes);
+    method.onDemand(call, headers, socket);
+    return call;
   }
   const caller = new SocketCaller(headers, socket);
   return 'unary' in method

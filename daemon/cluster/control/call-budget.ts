@@ -1,0 +1,64 @@
+interface User {
+  bytes: number;
+  /** The oldest call comes first. */
+  readonly calls: Set<() => void>;
+}
+
+/** One call's part of a budget. */
+export interface CallShare {
+  /** States how many bytes the call holds now. Does nothing after `release`. */
+  set(bytes: number): void;
+  release(): void;
+}
+
+/**
+ * Bounds the bytes that calls hold together. Above the limit, the user who holds the most loses their oldest call.
+ * Refusing the newest call instead would let one user keep all others out.
+ */
+export class CallBudget {
+  readonly #maxBytes: number;
+  readonly #users = new Map<string, User>();
+  #bytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** `onEvicted` must free the call's memory. */
+  open(name: string, onEvicted: () => void): CallShare {
+    const user = this.#users.get(name) ?? { bytes: 0, calls: new Set() };
+    this.#users.set(name, user);
+    let held = 0;
+
+    const count = (bytes: number): void => {
+      user.bytes += bytes - held;
+      this.#bytes += bytes - held;
+      held = bytes;
+    };
+    const release = (): void => {
+      if (!user.calls.delete(evict)) return;
+      count(0);
+      if (user.calls.size === 0) this.#users.delete(name);
+    };
+    const evict = (): void => {
+      release();
+      onEvicted();
+    };
+    user.calls.add(evict);
+
+    return {
+      release,
+      set: (bytes) => {
+        if (!user.calls.has(evict)) return;
+        count(bytes);
+        while (this.#bytes > this.#maxBytes) this.#evictOne();
+      },
+    };
+  }
+
+  #evictOne(): void {
+    const largest = [...this.#users.values()].reduce((most, user) => (user.bytes > most.bytes ? user : most));
+    const [evictOldest] = largest.calls;
+    evictOldest!();
+  }
+}
