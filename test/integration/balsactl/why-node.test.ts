@@ -17,7 +17,7 @@ requireRoot();
 t.setTimeout(900_000);
 t.jobs = 1;
 
-const node = createTestNode(t);
+const node = createTestNode(t, '--default-runtime=runc');
 const password = 'hunter2-value';
 const quickly = { periodSeconds: 1, failureThreshold: 1, timeoutSeconds: 30 };
 const probe = (script) => ({ exec: { command: ['sh', '-c', script] }, ...quickly });
