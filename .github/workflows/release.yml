@@ -32,6 +32,18 @@ jobs:
       - name: Check that the tag is the version in package.json
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm run setup
+      - name: Download the makers' builds
+        if: vars.BALSA_MAKER_DOWNLOADS != ''
+        env:
+          DOWNLOADS: ${{ vars.BALSA_MAKER_DOWNLOADS }}
+        run: |
+          mkdir "$RUNNER_TEMP/builds"
+          cd "$RUNNER_TEMP/builds"
+          printenv DOWNLOADS | tr -d '\r' | grep . | while read -r sum url; do
+            curl -fsSLO "$url"
+            echo "$sum  ${url##*/}"
+          done > SHA256SUMS
+          echo "BALSA_MAKER_BUILDS=$PWD/SHA256SUMS" >> "$GITHUB_ENV"
       - name: Build and sign
         env:
           KEY: ${{ secrets.BALSA_SIGNING_KEY }}

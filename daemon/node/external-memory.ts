@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { hasTuningFlags } from './v8-flags.ts';
 
 /**
  * For a server. V8 marks the whole heap whenever buffers have grown by 64 MiB, however large the heap is. With this flag, buffers
@@ -6,5 +7,5 @@ import { setFlagsFromString } from 'node:v8';
  * about every 25 s, against every 2 to 6 s without the flag.
  */
 export function countBuffersWithHeap(): void {
-  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  if (hasTuningFlags) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }

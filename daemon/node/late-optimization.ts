@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { hasTuningFlags } from './v8-flags.ts';
 
 /**
  * Makes V8's Maglev compiler optimize a function only after 10,000 calls instead of 400. This is meant for agents,
@@ -7,5 +8,5 @@ import { setFlagsFromString } from 'node:v8';
  * still reach the higher count. Node.js 20 and 22 do not run Maglev.
  */
 export function optimizeOnlyHotCode(): void {
-  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--invocation-count-for-maglev=10000');
+  if (hasTuningFlags) setFlagsFromString('--invocation-count-for-maglev=10000');
 }

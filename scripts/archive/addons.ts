@@ -51,13 +51,14 @@ function compilerFlags(): readonly string[] {
 
 /** Compiles the addons against the libraries in `sysroot`, into `out`. Returns their paths. */
 export async function buildAddons(
-  { triplet, node }: Architecture,
+  { triplet }: Architecture,
   sysroot: string,
   scratch: string,
   out: string,
 ): Promise<readonly string[]> {
   const compiler = `${triplet}-g++`;
-  const flags = [`--sysroot=${sysroot}`, ...compilerFlags(), `-isystem${fetchNode(node)}/include/node`];
+  // Node-API's headers are the same for every architecture.
+  const flags = [`--sysroot=${sysroot}`, ...compilerFlags(), `-isystem${fetchNode()}/include/node`];
   const objectOf = ([first]: readonly string[]): string => join(scratch, `${first!.replaceAll('/', '-')}.o`);
   const queue = addons.flatMap(({ folders }) => unitsOf(folders)).values();
   const compileQueued = async (): Promise<void> => {

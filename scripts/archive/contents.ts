@@ -51,6 +51,8 @@ export const packages: readonly string[] = [
   'libicu78',
   'libnghttp2-14',
   'libsqlite3-0',
+  // nodejs.org's build of Node also links this one.
+  'libatomic1',
   // The packages that the addons are compiled against.
   'libuv1-dev',
   'librocksdb-dev',

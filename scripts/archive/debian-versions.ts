@@ -1,35 +1,60 @@
-// The versions of Debian's packages that this commit was tested with.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+// Fetches the archive's Debian packages, and compares them with those that this commit was tested with.
+import { basename } from 'node:path';
 import { unpackPackages } from '../lib/debian.ts';
-import { projectRoot } from '../lib/project-files.ts';
+import { sha256OfFile } from '../lib/sha256.ts';
+import { type Bundled, bundled, bundledFile, type Pin } from './bundled.ts';
 import { packages, suite } from './contents.ts';
+import { DebianFiles } from './debian-files.ts';
 
-type Versions = Readonly<Record<string, string>>;
+/** By the name of the package. */
+export type Pins = Readonly<Record<string, Pin>>;
 
-const file = 'scripts/archive/debian-versions.json';
-const testedVersions = (): Versions => JSON.parse(readFileSync(join(projectRoot, file), 'utf8'));
-
-/** The unpacked Debian packages that the archive is made of. They are fetched again when the tested versions change. */
-export const shippedPackages = (architecture?: string): string =>
-  unpackPackages({ suite, architecture, packages, withDependencies: true, cacheKey: testedVersions() });
-
-function versionsIn(unpacked: string): Versions {
-  const debs = readdirSync(join(unpacked, '.debs')).filter((name) => name.endsWith('.deb'));
-  return Object.fromEntries(debs.sort().map((name) => decodeURIComponent(name).split('_')));
+export function testedPackages({ programs, debianDependencies }: Bundled = bundled): Pins {
+  const fromDebian = Object.values(programs).filter(({ source }) => source === 'debian');
+  return { ...Object.fromEntries(fromDebian.map((program) => [program.package, program])), ...debianDependencies };
 }
 
-/** A difference is no error, because Debian's mirrors keep only the suite's newest versions. */
-export function reportUntestedVersions(unpacked: string): void {
-  const [tested, found] = [testedVersions(), versionsIn(unpacked)];
-  for (const name of Object.keys({ ...tested, ...found }))
-    if (found[name] !== tested[name])
-      console.error(`balsa: ${name} is ${found[name] ?? 'absent'} here, but ${tested[name] ?? 'absent'} in ${file}`);
+/** The unpacked Debian packages that the archive is made of. By default, they are fetched again when a pin changes. */
+export function shippedPackages(architecture?: string, cacheKey?: number): DebianFiles {
+  const tested = Object.entries(testedPackages());
+  const fromSid = tested.filter(([, pin]) => pin.fromSid).map(([name]) => name);
+  const common = { architecture, cacheKey: cacheKey ?? tested.map(([, { sha256 }]) => sha256).sort() };
+
+  const root = unpackPackages({ ...common, suite, packages, withDependencies: true });
+  if (fromSid.length === 0) return new DebianFiles(root);
+  return new DebianFiles(root, unpackPackages({ ...common, suite: 'sid', packages: fromSid }));
 }
 
-/** Fetches the packages anew, and writes their versions as the tested ones. */
-export function refreshVersions(): void {
-  const unpacked = unpackPackages({ suite, packages, withDependencies: true, cacheKey: Date.now() });
-  writeFileSync(join(projectRoot, file), `${JSON.stringify(versionsIn(unpacked), null, 2)}\n`);
-  rmSync(unpacked, { recursive: true });
+export function pinsOf(debian: DebianFiles): Pins {
+  const pins: Record<string, Pin> = {};
+  for (const deb of debian.debs()) {
+    const [name = '', version = ''] = decodeURIComponent(basename(deb)).split('_');
+    pins[name] = { version, sha256: sha256OfFile(deb) };
+  }
+  return pins;
+}
+
+/** Describes each package that is not the tested one. Only amd64 has tested checksums. */
+export function differences(tested: Pins, found: Pins, architecture: string): string[] {
+  return Object.keys({ ...tested, ...found }).flatMap((name) => {
+    const [pin, actual] = [tested[name], found[name]];
+    if (actual?.version !== pin?.version)
+      return `${name} is ${actual?.version ?? 'absent'} in Debian, but ${pin?.version ?? 'absent'} in ${bundledFile}`;
+    if (architecture === 'amd64' && actual?.sha256 !== pin?.sha256)
+      return `${name} has the SHA-256 ${actual?.sha256} in Debian, but ${pin?.sha256} in ${bundledFile}`;
+    return [];
+  });
+}
+
+/** Returns the manifest with `found` as its Debian packages. */
+export function withPins(manifest: Bundled, found: Pins): Bundled {
+  const programs = { ...manifest.programs };
+  const debianDependencies: Record<string, Pin> = {};
+  for (const name of Object.keys(found).sort()) {
+    const pin = found[name]!;
+    const program = Object.entries(programs).find(([, row]) => row.source === 'debian' && row.package === name);
+    if (program === undefined) debianDependencies[name] = { ...manifest.debianDependencies[name], ...pin };
+    else programs[program[0]] = { ...program[1], ...pin };
+  }
+  return { programs, debianDependencies };
 }

@@ -1,11 +1,11 @@
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sourceCopyrights } from '../lib/debian.ts';
-import { type Architecture, suite } from './contents.ts';
+import { bundled } from './bundled.ts';
+import { suite } from './contents.ts';
 import type { DebianFiles, DebianPackage } from './debian-files.ts';
-import { helmPackage } from './helm.ts';
-import { fetchNode, nodePackage } from './node.ts';
-import { rclonePackage } from './rclone.ts';
+import type { MakerBuild } from './maker-builds.ts';
+import { fetchRclone } from './rclone.ts';
 import { projectRoot } from './run.ts';
 
 /** The source packages that are compiled into a package, such as Go modules. */
@@ -39,21 +39,42 @@ async function addDebianLicences(debian: DebianFiles, out: string): Promise<read
   ]);
 }
 
+/** Returns the build's line in the list. Where a download has no licence, that of the replaced package stands in. */
+function addMakersLicence(
+  debian: DebianFiles,
+  { program, fileName, sha256, unpacked }: MakerBuild,
+  out: string,
+): string {
+  const own = join(unpacked, 'LICENSE');
+  const debians = join(debian.root, 'usr/share/doc', bundled.programs[program].package, 'copyright');
+  if (program === 'rclone') cpSync(join(fetchRclone(), 'licences/rclone'), join(out, program), { recursive: true });
+  else cpSync(existsSync(own) ? own : debians, join(out, program, 'LICENSE'));
+  return `From its maker, ${fileName} with the SHA-256 ${sha256}: see ${program}/.`;
+}
+
 /** Writes `licences/` with the licence of all that is in the archive, and a list of it with versions. Call it last. */
-export async function addLicences(debian: DebianFiles, { node }: Architecture, stage: string): Promise<void> {
+export async function addLicences(
+  debian: DebianFiles,
+  makerBuilds: readonly MakerBuild[],
+  stage: string,
+): Promise<void> {
   const out = join(stage, 'licences');
   cpSync(join(projectRoot, 'LICENSE'), join(out, 'balsa'));
   cpSync(join(projectRoot, 'dist/licences'), out, { recursive: true });
-  cpSync(join(fetchNode(node), 'licences'), out, { recursive: true });
+  const fromConda = Object.entries(bundled.programs).filter(([, pin]) =>
+    existsSync(join(out, 'conda-meta', `${pin.package}.json`)),
+  );
   const lines = [
     'Balsa: see the file balsa.',
     '',
     'From npm, bundled into app/: see npm/<package>@<version>.',
     '',
-    `From conda-forge, ${nodePackage}: see node/. conda-meta/ has its build and checksum.`,
+    ...fromConda.map(
+      ([name, pin]) =>
+        `From conda-forge, ${pin.package}=${pin.version}: see ${name}/, and conda-meta/ for its checksum.`,
+    ),
+    ...makerBuilds.map((build) => addMakersLicence(debian, build, out)),
     '',
-    ...(existsSync(join(out, 'helm')) ? [`From conda-forge, ${helmPackage}: see helm/.`, ''] : []),
-    ...(existsSync(join(out, 'rclone')) ? [`From conda-forge, ${rclonePackage}: see rclone/.`, ''] : []),
     `From Debian ${suite}: see debian/<package>. common-licenses/ has the texts that those files refer to.`,
     'Debian publishes the source of each under the name and version below (apt-get source <source>=<version>).',
     '',

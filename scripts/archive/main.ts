@@ -1,31 +1,24 @@
 // npm run archive [-- --arch arm64] [-- --out <directory>] [-- --no-build]: builds balsa-<version>-linux-<architecture>.tar.gz,
 // its .sha256 and install.sh in dist/. docs/guide/installation.md describes them.
-import { createHash } from 'node:crypto';
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { version } from '../../daemon/lib/version.ts';
 import { installOnHost } from '../lib/debian.ts';
+import { sha256OfFile } from '../lib/sha256.ts';
 import { buildAddons, buildDnsResponder } from './addons.ts';
 import { addApplication } from './application.ts';
 import { type Architecture, architectureNamed, architectures } from './contents.ts';
-import { DebianFiles } from './debian-files.ts';
-import { reportUntestedVersions, shippedPackages } from './debian-versions.ts';
+import type { DebianFiles } from './debian-files.ts';
+import { shippedPackages } from './debian-versions.ts';
 import { addHelm } from './helm.ts';
 import { addLicences } from './licences.ts';
+import { readMakerBuilds } from './maker-builds.ts';
 import { addPrograms } from './programs.ts';
 import { addRclone } from './rclone.ts';
 import { projectRoot, run } from './run.ts';
+import { reportUntested } from './untested.ts';
 
 const say = (message: string): void => void process.stderr.write(`balsa: ${message}\n`);
 
@@ -58,7 +51,7 @@ async function pack(parent: string, archive: string): Promise<void> {
     `--mtime=@${await sourceDate()}`,
   ];
   await run('tar', [...fixed, '--use-compress-program=pigz -n', '-cf', draft, '-C', parent, 'balsa']);
-  const sum = createHash('sha256').update(readFileSync(draft)).digest('hex');
+  const sum = sha256OfFile(draft);
   renameSync(draft, archive);
   writeFileSync(`${archive}.sha256`, `${sum}  ${basename(archive)}\n`);
 }
@@ -66,8 +59,9 @@ async function pack(parent: string, archive: string): Promise<void> {
 async function buildArchive(architecture: Architecture, out: string): Promise<string> {
   const cross = [`g++-${architecture.triplet.replace('_', '-')}`, 'qemu-user-static'];
   installOnHost(['ccache', 'patchelf', 'pigz', ...(isForeign(architecture) ? cross : ['g++'])]);
-  const debian = new DebianFiles(shippedPackages(architecture.name));
-  reportUntestedVersions(debian.root);
+  const debian = shippedPackages(architecture.name);
+  const makerBuilds = readMakerBuilds(architecture);
+  reportUntested(debian, makerBuilds, architecture.name);
   const scratch = mkdtempSync(join(tmpdir(), 'balsa-archive-'));
   try {
     const stage = join(scratch, 'balsa');
@@ -76,11 +70,12 @@ async function buildArchive(architecture: Architecture, out: string): Promise<st
     const addons = await buildAddons(architecture, debian.root, scratch, join(stage, 'app/native'));
     const responder = await buildDnsResponder(architecture, scratch, join(stage, 'app/native'));
     say('collecting programs, libraries and licences');
-    await addPrograms(debian, architecture, { addons, executables: [responder] }, stage);
-    addHelm(architecture.node, stage);
-    addRclone(architecture, stage);
+    await addPrograms(debian, architecture, { addons, executables: [responder], makerBuilds }, stage);
+    const replaced = makerBuilds.map(({ program }) => program);
+    if (!replaced.includes('helm')) addHelm(architecture, stage);
+    if (!replaced.includes('rclone')) addRclone(architecture, stage);
     await addImages(debian, architecture, join(stage, 'app/images'));
-    await addLicences(debian, architecture, stage);
+    await addLicences(debian, makerBuilds, stage);
     writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);
     mkdirSync(out, { recursive: true });
     const archive = join(out, `balsa-${version}-linux-${architecture.name}.tar.gz`);

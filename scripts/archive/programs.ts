@@ -1,9 +1,22 @@
-import { cpSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { addCondaFile } from './conda-packages.ts';
 import { type Architecture, implicitLibraries, installedAt, programs } from './contents.ts';
 import type { DebianFiles } from './debian-files.ts';
-import { fetchNode, libnode } from './node.ts';
+import { addMakerBuild, type MakerBuild } from './maker-builds.ts';
+import { condaPackageWith, fetchNode } from './node.ts';
 import { run } from './run.ts';
+
+interface MachineCode {
+  readonly addons: readonly string[];
+  readonly executables: readonly string[];
+  /** These replace conda-forge's and Debian's programs. */
+  readonly makerBuilds: readonly MakerBuild[];
+}
+
+async function needsLoader(file: string): Promise<boolean> {
+  return /^ +INTERP /m.test(await run('readelf', ['--program-headers', file]));
+}
 
 async function neededBy(file: string): Promise<readonly string[]> {
   return (await run('patchelf', ['--print-needed', file])).split('\n').filter((name) => name !== '');
@@ -25,16 +38,22 @@ async function useOwnLibraries(file: string, loader: string, libraryPath: string
 export async function addPrograms(
   debian: DebianFiles,
   { triplet, loader, node }: Architecture,
-  { addons, executables }: { readonly addons: readonly string[]; readonly executables: readonly string[] },
+  { addons, executables, makerBuilds }: MachineCode,
   stage: string,
   libraryPath = `${installedAt}/lib`,
 ): Promise<void> {
-  const nodeFiles = fetchNode(node);
-  cpSync(join(nodeFiles, 'bin/node'), join(stage, 'libexec/node'));
-  const users = [...executables, join(stage, 'libexec/node')];
+  const users = [...executables];
+  const replaced = makerBuilds.flatMap((build) => addMakerBuild(build, stage));
+  for (const file of replaced) if (await needsLoader(file)) users.push(file);
+
+  if (!replaced.includes(join(stage, 'libexec/node'))) {
+    addCondaFile(fetchNode(node), 'bin/node', stage, 'libexec/node');
+    users.push(join(stage, 'libexec/node'));
+  }
   for (const [directory, paths] of Object.entries(programs)) {
     for (const path of paths) {
       const target = join(stage, directory, basename(path));
+      if (replaced.includes(target)) continue;
       debian.copy(path, target);
       users.push(target);
     }
@@ -53,7 +72,8 @@ export async function addPrograms(
   // The loop also visits what it adds.
   for (const name of libraries) {
     const target = join(stage, 'lib', name);
-    if (name === libnode) cpSync(join(nodeFiles, 'lib', name), target);
+    const condaPackage = condaPackageWith(name, node);
+    if (condaPackage !== undefined) addCondaFile(condaPackage, `lib/${name}`, stage, `lib/${name}`);
     else debian.copy(join('usr/lib', triplet, name), target);
     for (const needed of await neededBy(target)) libraries.add(needed);
     // A library's own search path overrides the program's.

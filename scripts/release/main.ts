@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { architectureNamed, architectures } from '../archive/contents.ts';
+import { shippedPackages } from '../archive/debian-versions.ts';
+import { readMakerBuilds } from '../archive/maker-builds.ts';
 import { projectRoot, run, usersPath } from '../archive/run.ts';
+import { reportUntested } from '../archive/untested.ts';
 import { auditBundledPackages } from './audit.ts';
 import { fetchSyft, writeSbom } from './sbom.ts';
 import { readSigningKey, writeSumsAndSignatures } from './signing.ts';
@@ -52,6 +55,11 @@ async function release(): Promise<string> {
     throw new Error(`${out} is not empty: remove it, or name another directory with --out`);
   const changes = await run('git', ['status', '--porcelain']);
   if (changes !== '') throw new Error(`a release is built from a commit; commit or remove these:\n${changes}`);
+  // A wrong checksum stops the release before anything is built.
+  for (const architecture of [...chosen].map(architectureNamed))
+    reportUntested(shippedPackages(architecture.name), readMakerBuilds(architecture), architecture.name);
+  // The npm scripts below would take a relative path from the project's root.
+  process.env['BALSA_MAKER_BUILDS'] &&= usersPath(process.env['BALSA_MAKER_BUILDS']);
   const syft = fetchSyft();
   say('building the programs');
   // In the locale of the user's other builds, because it is part of ccache's key.

@@ -1,25 +1,17 @@
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { buildAddons } from '../archive/addons.ts';
-import { architectures } from '../archive/contents.ts';
-import { DebianFiles } from '../archive/debian-files.ts';
-import { reportUntestedVersions, shippedPackages } from '../archive/debian-versions.ts';
+import { bundled } from '../archive/bundled.ts';
+import { type Architecture, architectures } from '../archive/contents.ts';
+import type { DebianFiles } from '../archive/debian-files.ts';
+import { shippedPackages } from '../archive/debian-versions.ts';
+import { type MakerBuild, readMakerBuilds } from '../archive/maker-builds.ts';
 import { addPrograms } from '../archive/programs.ts';
 import { fetchRclone } from '../archive/rclone.ts';
+import { reportUntested } from '../archive/untested.ts';
 import { installOnHost } from '../lib/debian.ts';
 import { projectFiles, projectRoot } from '../lib/project-files.ts';
-
-export { shippedPackages };
 
 function hashOf(sources: RegExp, more = ''): string {
   const hash = createHash('sha256').update(more);
@@ -27,9 +19,19 @@ function hashOf(sources: RegExp, more = ''): string {
   return hash.digest('hex').slice(0, 6);
 }
 
-async function install(debian: DebianFiles, directory: string, native: string): Promise<void> {
+function hostArchitecture(): Architecture {
   const architecture = architectures.find(({ node }) => node === process.arch);
   if (architecture === undefined) throw new Error(`there is no archive for ${process.arch}: add --stack=host`);
+  return architecture;
+}
+
+async function install(
+  debian: DebianFiles,
+  makerBuilds: readonly MakerBuild[],
+  directory: string,
+  native: string,
+): Promise<void> {
+  const architecture = hostArchitecture();
   if (process.getuid?.() !== 0) throw new Error(`only root can install ${directory}: use sudo, or add --stack=host`);
   process.stderr.write(`balsa: installing the archive's programs and addons in ${directory}\n`);
   installOnHost(['ccache', 'patchelf', 'g++']);
@@ -39,7 +41,7 @@ async function install(debian: DebianFiles, directory: string, native: string): 
     const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
     const addons = await buildAddons(architecture, debian.root, scratch, built);
     if (!existsSync(directory)) {
-      await addPrograms(debian, architecture, { addons, executables: [] }, stage, join(directory, 'lib'));
+      await addPrograms(debian, architecture, { addons, executables: [], makerBuilds }, stage, join(directory, 'lib'));
       symlinkSync('../libexec/node', join(stage, 'bin/node'));
     }
     // Another process may have finished the same meanwhile.
@@ -55,13 +57,16 @@ async function install(debian: DebianFiles, directory: string, native: string): 
  * Returns the variables with which tests use them.
  */
 export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
-  const debian = new DebianFiles(shippedPackages());
-  reportUntestedVersions(debian.root);
-  const versions = readdirSync(join(debian.root, '.debs')).join();
+  const debian = shippedPackages();
+  const makerBuilds = readMakerBuilds(hostArchitecture());
+  reportUntested(debian, makerBuilds, hostArchitecture().name);
+
+  const checksums = [bundled.programs.node, bundled.programs.abseil, ...makerBuilds].map(({ sha256 }) => sha256);
+  const versions = [...debian.debs().map((path) => basename(path)), ...checksums].join();
   // Not in the user's cache: other users run these programs too.
   const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|node|programs)\.ts$/, versions)}`;
   const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$)/)}`);
-  if (!existsSync(native)) await install(debian, directory, native);
+  if (!existsSync(native)) await install(debian, makerBuilds, directory, native);
   return {
     PATH: [join(directory, 'bin'), join(fetchRclone(), 'bin'), process.env['PATH']].join(delimiter),
     BALSA_CNI_BIN_DIR: join(directory, 'cni'),

@@ -80,7 +80,7 @@ await t.test('all machine code is for arm64', { timeout }, async (t) => {
 
 await t.test("each program starts with the archive's loader and libraries", { timeout }, async (t) => {
   const programs = [
-    ['libexec/node', ['-p', 'process.arch + process.version'], /^arm64v24\./],
+    ['libexec/node', ['-p', 'process.arch + process.version'], /^arm64v26\./],
     ['bin/containerd', ['--version'], /^containerd /],
     ['bin/containerd-shim-runc-v2', ['-v'], /Version/],
     ['bin/ctr', ['--version'], /^ctr /],

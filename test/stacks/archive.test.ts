@@ -92,7 +92,7 @@ await t.test('installed from a file, it runs a Deployment behind a Service', { t
   t.match(await throughService('near'), /^hello from near-/);
   t.match(await answer(two, `${one.address}:8081`), /^hello from near-/, 'through a host port');
   t.match(await answer(two, `-H 'Host: near.test' ${one.address}`), /^hello from near-/, 'through HAProxy');
-  t.match(await one.sh('/opt/balsa/current/libexec/node --version'), /^v24\./);
+  t.match(await one.sh('/opt/balsa/current/libexec/node --version'), /^v26\./);
   t.match(await one.sh('/opt/balsa/current/bin/rclone version'), /^rclone v/);
   t.match(await one.sh('balsactl doctor'), /failures: 0$/);
 });

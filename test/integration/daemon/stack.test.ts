@@ -4,15 +4,18 @@ import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import { programs } from '../../../scripts/archive/contents.ts';
-import { fetchNode, libnode } from '../../../scripts/archive/node.ts';
-import { shippedPackages } from '../../../scripts/test/shipped-stack.ts';
+import { bundled } from '../../../scripts/archive/bundled.ts';
+import { architectures, programs } from '../../../scripts/archive/contents.ts';
+import { shippedPackages } from '../../../scripts/archive/debian-versions.ts';
+import { readMakerBuilds } from '../../../scripts/archive/maker-builds.ts';
+import { fetchNode } from '../../../scripts/archive/node.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(300_000);
 
 const shipped = process.env['BALSA_TEST_STACK'] === 'shipped';
+const makerBuilds = readMakerBuilds(architectures.find(({ node }) => node === process.arch)!);
 const output = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' });
 
 /** The code and the constants of a program. Its interpreter and library path are in other sections. */
@@ -27,9 +30,13 @@ function codeOf(file: string): Buffer[] {
 
 /** The file of this name in the packages that the archive is made of. */
 function packagedFile(name: string): string {
-  if (name === 'node' || name === libnode) return join(fetchNode(), name === 'node' ? 'bin' : 'lib', name);
+  const makers = makerBuilds
+    .flatMap(({ unpacked }) => [join(unpacked, name), join(unpacked, 'bin', name)])
+    .find(existsSync);
+  if (makers !== undefined) return makers;
+  if (name === 'node' || name.startsWith('libnode.')) return join(fetchNode(), name === 'node' ? 'bin' : 'lib', name);
   const paths = [...Object.values(programs).flat(), `usr/lib/${output('gcc', '-print-multiarch').trim()}/${name}`];
-  return join(shippedPackages(), paths.find((path) => basename(path) === name)!);
+  return join(shippedPackages().root, paths.find((path) => basename(path) === name)!);
 }
 
 function isShippedUnchanged(file: string): boolean {
@@ -63,8 +70,13 @@ await t.test(`a node runs on the ${shipped ? 'shipped' : "host's"} stack`, async
   };
   for (const [name, file] of Object.entries(files)) t.equal(isShippedUnchanged(file), shipped, `${name} is ${file}`);
   if (!shipped) return;
-  t.ok(isShippedUnchanged(/\S+libnode\S+/.exec(maps)![0]), libnode);
-  t.match(output(files.node, '--version'), /^v24\./);
   t.match(output(files.haproxy, '-v'), /^HAProxy version 3\./);
   t.match(await node.kubectl(['get', 'nodes', '-o', 'wide']), 'containerd://2.');
+
+  // The maker's Node has its libraries built in.
+  if (makerBuilds.some(({ program }) => program === 'node')) return;
+  t.ok(isShippedUnchanged(/\S+libnode\S+/.exec(maps)![0]), 'libnode');
+  const brotli = /\S+libbrotlidec\S+/.exec(maps)![0];
+  t.ok(readFileSync(brotli).includes('BLOCK_SWITCH'), 'Brotli has the check that closes CVE-2026-111497');
+  t.equal(output(files.node, '--version').trim(), `v${bundled.programs.node.version}`);
 });
