@@ -122,6 +122,7 @@ async function buildJavaScript() {
       'scripts/build.mjs',
       'scripts/bundle.mjs',
       'scripts/bundled-licences.ts',
+      'deploy/bundled.json',
       'dist/commit.json',
       'package.json',
       'package-lock.json',

@@ -1,9 +1,13 @@
 // The HelmCharts of k3s's manifests/traefik.yaml.
+import bundled from '../../deploy/bundled.json' with { type: 'json' };
 import { type HelmChart, type HelmChartSpec, staticChartPrefix } from '../apimachinery/balsa/helm-chart.ts';
 import { traefikCrdKey, traefikKey } from '../apimachinery/balsa/traefik.ts';
 
-export const chartVersion = '39.0.701+up39.0.7';
-export const traefikImage = { repository: 'rancher/mirrored-library-traefik', tag: '3.6.12' };
+const { traefik, 'traefik-chart': chart } = bundled.programs;
+
+export const chartVersion: string = chart.version;
+/** Traefik's own image. Rancher's mirror of it, which k3s uses, gets security releases later. */
+export const traefikImage = { repository: traefik.package, tag: traefik.version };
 
 const createdAnnotation = 'balsa.io/created-by';
 const creator = 'ingress-controller';

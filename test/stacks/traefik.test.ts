@@ -7,6 +7,8 @@ import { dockerArchive, tarOf } from '../../daemon/kubelet/testing/image-archive
 import { eventuallyWithin } from '../../daemon/lib/testing/eventually.ts';
 import { chartVersion, traefikImage } from '../../daemon/traefik/charts.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
+import { bundled } from '../../scripts/archive/bundled.ts';
+import { sha256OfFile } from '../../scripts/lib/sha256.ts';
 import { createTestNodes, requireRoot } from '../harness/test-node.ts';
 import { helmDirectory } from '../integration/helm/charts.ts';
 
@@ -14,6 +16,9 @@ requireRoot();
 t.setTimeout(1_200_000);
 const charts = process.env['BALSA_TEST_CHARTS'];
 if (!charts) throw new Error(`set BALSA_TEST_CHARTS to a directory with traefik-${chartVersion}.tgz and its CRD chart`);
+for (const { source, package: name, sha256 } of Object.values(bundled.programs))
+  if (source === 'chart')
+    t.equal(sha256OfFile(join(charts, `${name}-${chartVersion}.tgz`)), sha256, `${name} is the pinned chart`);
 process.env['PATH'] = `${helmDirectory}:${process.env['PATH']}`;
 const [server, agent] = createTestNodes(t, 2);
 
