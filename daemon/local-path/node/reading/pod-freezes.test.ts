@@ -23,3 +23,14 @@ t.test('closing a directory waits for the containers that are starting, and hold
   await held;
   t.same(order, ['other', 'closed', 'held']);
 });
+
+t.test("a freeze discards the running probes of the frozen pods, and no other pod's", async (t) => {
+  const freezes = new PodFreezes();
+  const attemptsOf = (uid: string): Promise<number> => {
+    let attempts = 0;
+    return freezes.undisturbed(uid, () => turn(++attempts));
+  };
+  const [frozen, other] = [attemptsOf('frozen'), attemptsOf('other')];
+  await freezes.during(['frozen'], async () => {});
+  t.same({ frozen: await frozen, other: await other }, { frozen: 2, other: 1 });
+});

@@ -29,7 +29,7 @@ export class PodFreezes {
   readonly #watches = new Set<WatchState>();
   /** For each frozen pod's UID, a promise that resolves when the pod is thawed. */
   readonly #thaws = new Map<string, Promise<unknown>>();
-  #count = 0;
+  readonly #probes = new Set<{ readonly uid: string; wasFrozen: boolean }>();
 
   /** Runs the start of a container once none of its pod's volumes is closed. */
   async start<T>(volumes: ReadonlyMap<string, MountedVolume>, task: () => Promise<T>): Promise<T> {
@@ -73,7 +73,7 @@ export class PodFreezes {
 
   /** The pods count as frozen until `task` ends. */
   async during<T>(uids: readonly string[], task: () => Promise<T>): Promise<T> {
-    this.#count++;
+    for (const probe of this.#probes) probe.wasFrozen ||= uids.includes(probe.uid);
     const result = task();
     for (const uid of uids) this.#thaws.set(uid, Promise.allSettled([result]));
     return result.finally(() => {
@@ -86,14 +86,16 @@ export class PodFreezes {
     return this.#thaws.get(uid);
   }
 
-  /** Runs a probe of the pod after its freeze, and again if a freeze has begun meanwhile. */
+  /** Runs a probe of the pod after its freeze, and again if this pod was frozen meanwhile. */
   async undisturbed<T>(uid: string, probe: () => Promise<T>): Promise<T> {
     for (;;) {
       while (this.#thaws.has(uid)) await this.#thaws.get(uid);
-      const count = this.#count;
       const result = probe();
+      const running = { uid, wasFrozen: false };
+      this.#probes.add(running);
       await Promise.allSettled([result]);
-      if (count === this.#count) return result;
+      this.#probes.delete(running);
+      if (!running.wasFrozen) return result;
     }
   }
 }
