@@ -82,13 +82,17 @@ async function forgetIncomplete(
 }
 
 /** restic makes the directories that it misses, so it also succeeds below a mount point whose disk has gone. */
-async function confirmStored(repository: Repository, snapshot: string, signal: AbortSignal | undefined): Promise<void> {
+async function confirmStored(
+  repository: Repository,
+  snapshot: string,
+  { signal, requester }: ResticOptions,
+): Promise<void> {
   const { location } = repository;
   // Opening the repository takes half a second.
   const hasConfig = (): Promise<unknown> =>
     runProgram('test', ['-f', join(location.replace(/^local:/, ''), 'config')], { signal }).catch(() => false);
   if (isDirectory(repository) ? !(await hasConfig()) : location.startsWith('sftp:'))
-    await runRestic(repository, ['cat', 'snapshot', '--no-lock', snapshot], { signal });
+    await runRestic(repository, ['cat', 'snapshot', '--no-lock', snapshot], { signal, requester });
 }
 
 /** Returns the snapshot's short ID. Ends restic at the first file that it cannot read, usually before it has saved a snapshot. */
@@ -112,8 +116,9 @@ export async function backUpDirectory(
       throw new ResticError('Incomplete', `restic cannot read all files: ${causeOf([error], repository)}`);
   };
   const args = ['backup', ...(isJson ? ['--json'] : []), ...tagFlags(request.facts), ...request.flags, request.path];
+  const queue = options.requester?.isScheduled ? 'scheduled backups' : 'backups';
   try {
-    await runRestic(repository, args, { ...options, ...(wrap && { wrap }), onLine, progress: () => doneBytes });
+    await runRestic(repository, args, { ...options, ...(wrap && { wrap }), queue, onLine, progress: () => doneBytes });
   } catch (error) {
     if (!isResticError(error, 'Incomplete')) throw error;
     if (errors.serious > 0 || errors.harmless === 0)
@@ -121,6 +126,6 @@ export async function backUpDirectory(
     options.onWarning?.(error.message);
   }
   if (snapshot === '') throw new ResticError('Failed', 'restic backup did not report the ID of its snapshot');
-  await confirmStored(repository, snapshot, options.signal);
+  await confirmStored(repository, snapshot, options);
   return shortId({ id: snapshot });
 }

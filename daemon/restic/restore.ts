@@ -8,7 +8,7 @@ import { type ResticOptions, runRestic } from './run-restic.ts';
 import { findRestic } from './versions.ts';
 
 export type RestoredBackup = Pick<Backup, 'id' | 'path' | 'usedBytes'>;
-type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'onWarning'>;
+type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'requester' | 'onWarning'>;
 
 /** Stays empty on the host. */
 const target = '/run/balsa-volumes';
@@ -105,6 +105,7 @@ export async function restoreDirectory(
   const restore = (...more: string[]): Promise<string> =>
     runRestic(repository, ['restore', ...flags, ...more, '--target', target, backup.id], {
       ...options,
+      queue: 'restores',
       keepsLocks: true,
       progress: () => doneBytes,
       wrap: (program, args) => ['unshare', ...unshareArguments(directory, mountPoint), program, ...args],

@@ -6,6 +6,7 @@ import { resticEnvironment } from './azure-through-rclone.ts';
 import { withCache } from './cache.ts';
 import { causeOf, errorOf, isResticError, missingBucketIn, ResticError } from './errors.ts';
 import { runProcess } from './process.ts';
+import { type Requester, type ResticQueue, runInQueue } from './queues.ts';
 import { defaultProbeTimes, type ProbeTimes, type WatchedRun, watchRepository } from './reachability.ts';
 import { variablesFor } from './variables.ts';
 import { findRestic } from './versions.ts';
@@ -14,6 +15,10 @@ export interface ResticOptions {
   readonly signal?: AbortSignal | undefined;
   /** The directory that holds restic's cache. If absent, restic runs without a cache. */
   readonly dataDir?: string | undefined;
+  /** Set this wherever a namespace's users can cause many runs at once. restic then waits for its turn. */
+  readonly requester?: Requester | undefined;
+  /** The queue in which a requester's run waits. Default: that of the short commands. */
+  readonly queue?: ResticQueue;
   /** Gets each line, and standard output is not kept. An exception ends restic, and is the result. */
   onLine?(line: string, stream: 'stdout' | 'stderr'): void;
   /** Returns the command line that runs the program, as in a mount namespace. */
@@ -98,13 +103,19 @@ async function runOnce(session: Session, args: readonly string[], options: Resti
   }
 }
 
+function runInTurn(session: Session, args: readonly string[], options: ResticOptions): Promise<string> {
+  const { requester, queue = 'short commands', signal } = options;
+  const run = (): Promise<string> => runOnce(session, args, options);
+  return requester === undefined ? run() : runInQueue(queue, requester, signal, run);
+}
+
 /** `unlock` removes only stale locks: those of a process that has ended on this host, and old ones. */
 async function runPastLocks(session: Session, args: readonly string[], options: ResticOptions): Promise<string> {
-  const { signal, lockTimeoutMs = 0 } = options;
+  const { signal, requester, lockTimeoutMs = 0 } = options;
   const deadline = performance.now() + lockTimeoutMs;
   for (let waits = -1; ; waits++) {
     try {
-      return await runOnce(session, args, options);
+      return await runInTurn(session, args, options);
     } catch (error) {
       if (!isResticError(error, 'Locked') || (waits >= 0 && performance.now() >= deadline)) throw error;
     }
@@ -112,7 +123,7 @@ async function runPastLocks(session: Session, args: readonly string[], options: 
       options.onLocked?.();
       await sleep(backoffMs(waits, lockRetryLimits), undefined, { signal });
     }
-    if (!options.keepsLocks) await runOnce(session, ['unlock'], { signal });
+    if (!options.keepsLocks) await runInTurn(session, ['unlock'], { signal, requester });
   }
 }
 

@@ -9,7 +9,7 @@ import { isResticError, parseMessage, ResticError } from './errors.ts';
 import type { RestoredBackup } from './restore.ts';
 import { type ResticOptions, runRestic } from './run-restic.ts';
 
-type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'lockTimeoutMs'>;
+type Options = Pick<ResticOptions, 'signal' | 'dataDir' | 'lockTimeoutMs' | 'requester'>;
 
 const memoryDirectory = '/dev/shm';
 const folderPattern = /^(\.\.\/[^/]+-)?volume-[a-z0-9][a-z0-9.-]*$/;
@@ -138,6 +138,7 @@ export async function copyBackup(main: Repository, backup: Backup, to: Repositor
   const from = { RESTIC_FROM_REPOSITORY: main.location, RESTIC_FROM_PASSWORD: main.password };
   await runRestic({ ...to, env: { ...to.env, ...from } }, ['copy', '--no-lock', backup.id], {
     ...options,
+    queue: 'copies',
     isLowPriority: true,
   });
   const copies = await listBackups(to, { volume: backup.volume, operation: backup.operation }, options);

@@ -1,10 +1,15 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { parseBackupConfig } from '../../../config/backup-config.ts';
+import { resticsPerQueue } from '../../../restic/queues.ts';
 import { installRestic } from '../../../restic/testing/fake-restic.ts';
 import { prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
 
-const context = { operation: { target: { node: 'n', volume: 'v' } }, signal: new AbortController().signal };
+const context = {
+  volume: { spec: {} },
+  operation: { target: { node: 'n', volume: 'v' } },
+  signal: new AbortController().signal,
+};
 
 for (const step of [prepareAgentBackup, restoreOnAgent])
   t.test(`${step.name} shares a storage's credentials only with trustAgents`, async (t) => {
@@ -23,4 +28,16 @@ for (const step of [prepareAgentBackup, restoreOnAgent])
     await t.rejects(run('repository: azure:bucket:/'), { message: /install rclone 1.61/ });
     for (const storage of ['b2:bucket', 'gs:bucket:/', 'azure:bucket:/\nenv: {AZURE_ACCOUNT_KEY: k}'])
       await t.rejects(run(`repository: ${storage}`), { message: /restic has run/ });
+  });
+
+for (const step of [prepareAgentBackup, restoreOnAgent])
+  t.test(`${step.name} runs few restics at once for a namespace with many claims`, async (t) => {
+    const script = 'touch run.$$; sleep 0.1; echo run.* | wc -w >> counts; rm run.$$; exit 1';
+    const { directory } = installRestic(t, script);
+    const config = parseBackupConfig('password: p\nrepository: /backups');
+    await Promise.allSettled(Array.from({ length: 8 }, () => step(config, context, { storedIn: 'volume-v' })));
+
+    const counts = readFileSync(`${directory}/counts`, 'utf8').trim().split('\n').map(Number);
+    t.equal(counts.length, 8);
+    t.ok(Math.max(...counts) <= resticsPerQueue.ofNamespace, `restics at once: ${counts}`);
   });

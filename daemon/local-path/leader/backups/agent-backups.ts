@@ -13,6 +13,7 @@ import {
   type RestoreInput,
 } from '../../../restic/job-messages.ts';
 import { notesOn, placeInLine } from '../../../restic/lines-of-descent.ts';
+import { requesterOf } from '../../../restic/requester.ts';
 import { runRestic, staleLockMs } from '../../../restic/run-restic.ts';
 import { backendOf, bypassesGateway, checkRcloneFor } from '../../../restic/storage/backends.ts';
 import {
@@ -98,7 +99,7 @@ export async function prepareAgentBackup(options: AgentBackupOptions, context: S
   await checkStorage(options, context);
   const { repository: main, dataDir } = options;
   const { operation, signal } = context;
-  const restic = { signal, dataDir, lockTimeoutMs: staleLockMs };
+  const restic = { signal, dataDir, lockTimeoutMs: staleLockMs, requester: requesterOf(context) };
   const earlier = await listBackups(main, { cluster: facts.cluster }, { ...restic, takesLock: true });
   const key = await nodeKeyFor(main, folderOf(main, operation.target.volume), { ...restic, creates: true });
   return async (input: Omit<BackupInput, keyof RepositoryInput>): Promise<BackupResult> => {
@@ -146,7 +147,7 @@ export async function restoreOnAgent(
   const { repository: main, readOnly, dataDir } = options;
   const { operation, volume, signal } = context;
   const { node } = operation.target;
-  const restic = { signal, dataDir };
+  const restic = { signal, dataDir, requester: requesterOf(context) };
   const restore = async (key: NodeKey, stored: Backup): Promise<string[]> => {
     const input: RestoreInput = { ...inputFor(options, context, key), backup: storedBackupOf(stored) };
     return ((await context.runJob(node, 'restore', input)) as string[] | undefined) ?? [];

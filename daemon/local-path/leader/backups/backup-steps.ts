@@ -5,10 +5,10 @@ import { formatTime } from '../../../apimachinery/time.ts';
 import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
 import { isReadOnlyMessage } from '../../../config/backup-config.ts';
-import { FairMutex } from '../../../lib/mutex.ts';
 import { type Backup, type BackupFacts, hasId, listBackups, scheduleUser } from '../../../restic/backups.ts';
 import { ResticError } from '../../../restic/errors.ts';
 import type { BackupInput, BackupResult, RestoreInput } from '../../../restic/job-messages.ts';
+import { requesterOf } from '../../../restic/requester.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
 import { badConsistencyNote, consistencyOf } from '../../rules/backup-consistency.ts';
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
@@ -31,15 +31,13 @@ export interface BackupStepOptions extends AgentBackupOptions {
   isServer(node: string): Promise<boolean>;
 }
 
-/** The look-ups are queued: each claim that names a backup makes the leader run restic, and any user can make many. */
-const oneAtATime = new FairMutex();
-
 const forServer: SecretInput = { isForServer: true };
 
 /** Returns a function that runs the node's job. */
 async function prepareServerBackup({ repository }: BackupStepOptions, context: StepContext, facts: BackupFacts) {
   const { operation, signal } = context;
-  if (operation.stopsPods) await listBackups(repository, facts, { signal, takesLock: true });
+  if (operation.stopsPods)
+    await listBackups(repository, facts, { signal, takesLock: true, requester: requesterOf(context) });
   return (input: Omit<BackupInput, 'repository'>) =>
     context.runJob(operation.source.node, 'back-up', { ...input, repository, ...forServer }) as Promise<BackupResult>;
 }
@@ -135,8 +133,8 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
 async function backupFor({ repository, dataDir }: BackupStepOptions, context: StepContext): Promise<Backup> {
   const { client, volume, operation, signal } = context;
   const { namespace = '', name } = volume.spec.claimRef ?? {};
-  const list = () => listBackups(repository, { kind: 'volume', namespace }, { signal, dataDir });
-  const backups = await (fillsNewVolume(operation) ? oneAtATime.run(namespace, list) : list());
+  const restic = { signal, dataDir, requester: requesterOf(context) };
+  const backups = await listBackups(repository, { kind: 'volume', namespace }, restic);
   const uid = await namespaceUidOf(client, namespace);
   for (const backup of backups.filter((backup) => hasId(backup, operation.backup ?? '')))
     if (!fillsNewVolume(operation) || backup.namespaceUid === uid || (await isGranted(client, uid, backup.id)))
@@ -148,9 +146,10 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
 }
 
 async function restoreOnServer({ repository, dataDir }: BackupStepOptions, context: StepContext, backup: Backup) {
+  const restic = { signal: context.signal, dataDir, requester: requesterOf(context) };
   const input: RestoreInput = {
     ...forServer,
-    repository: await repositoryOfBackup(repository, backup, { signal: context.signal, dataDir }),
+    repository: await repositoryOfBackup(repository, backup, restic),
     backup: storedBackupOf(backup),
   };
   return (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;

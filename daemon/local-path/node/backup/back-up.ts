@@ -5,6 +5,7 @@ import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '.
 import { keepCacheAbove } from '../../../restic/cache.ts';
 import { knowsIncarnation, placeAfter } from '../../../restic/descent.ts';
 import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
+import { requesterOf } from '../../../restic/requester.ts';
 import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
 import { enforcesSize, sizeToRestore } from '../../rules/size.ts';
 import { countLocalPath } from '../disk/measure.ts';
@@ -56,7 +57,7 @@ async function openRepository({ kubelet, signal, input }: JobContext, options: R
   // Removes stale locks, which would hold up a prune. restic leaves its lock behind when it is killed or loses its connection.
   const unlocking = options.keepsLocks
     ? undefined
-    : runRestic(repository, ['unlock'], { signal }).catch((err: unknown) =>
+    : runRestic(repository, ['unlock'], { signal, requester: options.requester }).catch((err: unknown) =>
         kubelet.logger.debug({ err }, 'cannot remove stale locks'),
       );
   const { cluster, volume } = facts;
@@ -80,7 +81,9 @@ async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): P
       undefined,
       'a prune or a check has locked the repository; if it has crashed, its lock expires after 30 minutes',
     );
-  const options = { signal, dataDir, lockTimeoutMs, onLocked, keepsLocks: Date.now() - now > maxClockLeadMs };
+  const requester = requesterOf(context, (waitingFor) => report(undefined, waitingFor));
+  const keepsLocks = Date.now() - now > maxClockLeadMs;
+  const options = { signal, dataDir, requester, lockTimeoutMs, onLocked, keepsLocks };
   /** Runs restic for only one volume of a group at a time, because restic needs much memory. */
   const inTurn = async <T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> => {
     const unlock = await lock([`restic ${operation.id}`], signal);

@@ -4,6 +4,7 @@ import { repeat } from '../../../lib/periodic.ts';
 import { NotEnoughSpace } from '../../../lib/spare-space.ts';
 import { keepCacheAbove } from '../../../restic/cache.ts';
 import type { RestoreInput } from '../../../restic/job-messages.ts';
+import { requesterOf } from '../../../restic/requester.ts';
 import { bytesToRestore, restoreDirectory } from '../../../restic/restore.ts';
 import { findRestic } from '../../../restic/versions.ts';
 import { isInPlace } from '../../rules/operation.ts';
@@ -27,7 +28,8 @@ export async function restore(context: JobContext): Promise<string[]> {
   const { repository, backup } = context.input as RestoreInput;
   keepCacheAbove(context.kubelet.settings.eviction.thresholds);
   const restic = await findRestic(signal);
-  const neededBytes = await bytesToRestore(repository, backup, { signal, dataDir });
+  const requester = requesterOf(context, (waitingFor) => report(undefined, waitingFor));
+  const neededBytes = await bytesToRestore(repository, backup, { signal, dataDir, requester });
   const reserve = await reserveAtTarget(context);
   await requireEnforcedSize(context, reserve);
   const incoming = await openEmptyStaging(context, neededBytes);
@@ -59,7 +61,7 @@ export async function restore(context: JobContext): Promise<string[]> {
   const warnings: string[] = [];
   const onWarning = (text: string): void => void warnings.push(text);
   const write = (signal: AbortSignal) =>
-    restoreDirectory(repository, backup, incoming, { signal, dataDir, onProgress, onWarning });
+    restoreDirectory(repository, backup, incoming, { signal, dataDir, requester, onProgress, onWarning });
   try {
     // A backup does not record its number of inodes, so a lack of them shows only during the restore.
     await reserve.book({ bytes: hasOwnSpace ? 0 : neededBytes, inodes: 0 }, () => reserve.whileSpaceLasts(write));
