@@ -1,14 +1,29 @@
 // Requests the backup of a claim, and of the other claims of its pods.
 import type { CreateBackupResponse } from '../../../proto/generated/balsa/control/v1/backups.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
+import { backupConfigOf } from '../../config/backup-config.ts';
 import { claimsAtOneMoment } from '../rules/backup-consistency.ts';
 import { backupRequestFor } from '../rules/backup-ownership.ts';
+import { readState } from '../rules/backup-state.ts';
 import { operationOf } from '../rules/operation.ts';
 import { newOperationId, operationFor, requestOperation } from '../rules/operation-writes.ts';
+import { mustWaitForPrune } from '../rules/overdue-prune.ts';
 import { localPathOf } from '../rules/volume.ts';
 import { type BackupServer, boundClaims, writableRepositoryOf } from './backups.ts';
 import { type ClaimName, isAllowed, localClaim, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
+
+/** Refuses the users of a namespace whose backups keep the repository from being pruned, but no administrator. */
+async function giveWayToPrune({ client, config }: BackupServer, caller: Identity, namespace: string): Promise<void> {
+  if (await isAllowed(client, caller, { verb: 'create', resource: 'persistentvolumes' })) return;
+  if (!mustWaitForPrune(await readState(client), backupConfigOf(config)?.keep ?? 'all', namespace)) return;
+
+  throw apiError(
+    'BadRequest',
+    `the backups of namespace ${namespace} have kept the repository from being pruned: try again when they have ended and pruning has run. Scheduled backups go on`,
+  );
+}
 
 export async function requestBackup(
   server: BackupServer,
@@ -50,6 +65,7 @@ export async function requestBackup(
   const busy = members.find((member) => operationOf(member.volume) !== undefined);
   if (busy !== undefined)
     return { operation: replyFor(nameOf(busy), operationFor(busy.volume, order)), wasInFlight: true, others: [] };
+  await giveWayToPrune(server, caller, namespace);
   const replies = [];
   for (const member of members)
     replies.push(replyFor(nameOf(member), await requestOperation(client, member.volume.metadata.name ?? '', order)));

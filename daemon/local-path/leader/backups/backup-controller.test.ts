@@ -15,6 +15,7 @@ import { silentLogger as logger } from '../../../controllers/testing/test-cluste
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { ManualClock } from '../../../lib/testing/manual-clock.ts';
 import { ResticError } from '../../../restic/errors.ts';
+import { readState, stateKey } from '../../rules/backup-state.ts';
 import {
   backupSource,
   operationOf,
@@ -23,10 +24,10 @@ import {
   volumeJobsAnnotation,
 } from '../../rules/operation.ts';
 import { changeVolume, finished, requestOperation, withOperation } from '../../rules/operation-writes.ts';
+import { mustWaitForPrune } from '../../rules/overdue-prune.ts';
 import { localPathObject, volumeMissing } from '../../rules/volume.ts';
 import { BackupController } from './backup-controller.ts';
 import { backupStatuses } from './backup-report.ts';
-import { stateKey } from './backup-state.ts';
 import { VolumeRepositoriesFailed } from './each-repository.ts';
 import { backupsInUse } from './prune.ts';
 import { missedRun } from './run-watch.ts';
@@ -440,6 +441,39 @@ t.test('pruning and the snapshot get their turns when rounds overlap, and backup
   resolve();
   await lab.pass();
   t.same(await lab.running(), [first === 'a' ? 'b' : 'a']);
+});
+
+t.test('a namespace that always has a backup running is reported, and has to wait for pruning', async (t) => {
+  const lab = new Lab(t, { a: 'n1' }, 'schedule: 1m');
+  const mustWait = async (namespace) => mustWaitForPrune(await readState(lab.client), lab.config.keep, namespace);
+  await requestOperation(lab.client, 'a', { type: 'Backup', orderedBy: 'user' });
+  await lab.start();
+  await lab.pass(minute);
+  t.notMatch(lab.problems(), /prune/);
+  t.notOk(await mustWait('ns'));
+
+  await lab.pass(minute);
+  await lab.changeLeader();
+  t.match(lab.problems(), /^prune: .* no turn in 3 backup runs: it waits for the backups of ns\/a\./);
+  t.match(await metrics.metrics(), 'balsa_backup_task_failed{task="prune"} 1');
+  t.same([await mustWait('ns'), await mustWait('other')], [true, false]);
+
+  await lab.finishAll();
+  t.ok(lab.calls.includes('prune'));
+  t.equal(lab.problems(), '');
+  t.notOk(await mustWait('ns'));
+});
+
+t.test('a prune that waits for a restore test or for locks is reported, also if leaders change', async (t) => {
+  const lab = new Lab(t, {});
+  lab.faults.prune = new ResticError('Locked', 'locked');
+  const { promise, resolve } = withResolvers();
+  await lab.start({ testRestore: () => promise });
+  for (const ms of [hour, hour]) await lab.pass(ms);
+  t.match(lab.problems(), /^prune: .* no turn in 3 backup runs/);
+  resolve({});
+  await lab.changeLeader();
+  t.match(lab.problems(), /^prune: .* no turn in 3 backup runs/);
 });
 
 t.test('a failed snapshot is shown and retried; a lock on pruning is no failure at first', async (t) => {

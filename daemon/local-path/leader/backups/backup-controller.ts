@@ -14,9 +14,10 @@ import type { BackupConfig } from '../../../config/backup-config.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { bypassesGateway } from '../../../restic/storage/backends.ts';
+import { type BackupState, changeState, readState, withNewRun } from '../../rules/backup-state.ts';
 import { outcomesOf, runsVolumeJobs } from '../../rules/operation.ts';
+import { describeOverduePrune, isPruneOverdue, withPruneBlockers } from '../../rules/overdue-prune.ts';
 import { type BackupReport, publishBackupMetrics } from './backup-report.ts';
-import { type BackupState, changeState, readState, withNewRun } from './backup-state.ts';
 import { Maintenance } from './maintenance.ts';
 import type { RepositoryActions } from './repository-actions.ts';
 import { RepositoryOpener } from './repository-opener.ts';
@@ -101,11 +102,18 @@ export class BackupController {
       isOpening: this.#opener.isFirstAttempt,
       repositoryError: this.#opener.problem,
       scheduleError: this.#scheduler.error,
+      overduePrune: this.#overduePrune(state),
       savesSnapshots: this.#options.actions.saveSnapshot !== undefined,
       agentsGetStorageKeys: bypassesGateway(this.#options.config) && this.#hasAgents(),
       verdicts: this.#state === undefined ? [] : this.#volumes.verdicts(state),
       unsupportedClaims: this.#volumes.unsupportedClaims().map(keyOf),
     };
+  }
+
+  #overduePrune(state: BackupState): string | undefined {
+    const isWaiting = !this.#maintenance.isPruning && !this.#opener.hasFailed;
+    if (!isWaiting || !isPruneOverdue(state, this.#options.config.keep)) return undefined;
+    return describeOverduePrune(state, this.#volumes.running());
   }
 
   /** Returns the time until the next pass. */
@@ -121,7 +129,9 @@ export class BackupController {
     if (isOutdated()) return pollMs;
     const isRunDue = (of: BackupState): boolean => nextRunAt(of.round, config.schedule, clock.now()) <= clock.now();
     if (!opener.isFirstAttempt && isRunDue(state)) {
-      state = await changeState(client, (stored) => (isRunDue(stored) ? withNewRun(stored, clock.now()) : stored));
+      const beginRun = (stored: BackupState): BackupState =>
+        withPruneBlockers(withNewRun(stored, clock.now()), config.keep, this.#volumes.running());
+      state = await changeState(client, (stored) => (isRunDue(stored) ? beginRun(stored) : stored));
       opener.request();
     }
     this.#state = state;

@@ -6,8 +6,8 @@ import { formatTime } from '../../../apimachinery/time.ts';
 import type { ComponentStatus } from '../../../lib/components/component.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
+import { type BackupState, type TaskName, taskNames } from '../../rules/backup-state.ts';
 import { contentWarnings } from './backup-contents.ts';
-import { type BackupState, type TaskName, taskNames } from './backup-state.ts';
 import { repositoryIsClosed, type Verdict } from './volume-backups.ts';
 
 export interface BackupReport {
@@ -16,6 +16,8 @@ export interface BackupReport {
   readonly isOpening: boolean;
   readonly repositoryError: string | undefined;
   readonly scheduleError: string | undefined;
+  /** What an overdue prune waits for. */
+  readonly overduePrune: string | undefined;
   readonly savesSnapshots: boolean;
   /** The cluster has agents, and the gateway cannot reach this kind of storage. */
   readonly agentsGetStorageKeys: boolean;
@@ -114,15 +116,18 @@ const protectionRows = ({ state, agentsGetStorageKeys }: BackupReport): Componen
   ...(agentsGetStorageKeys ? [row('storage', 'running', storageKeysAreShared)] : []),
 ];
 
+function taskProblem({ state, overduePrune }: BackupReport, task: TaskName): string | undefined {
+  const cause = state[task]?.error ?? (task === 'prune' ? overduePrune : undefined);
+  return cause === undefined ? undefined : `${taskFailures[task]}: ${cause}`;
+}
+
 /** The rows below the component `volume-backups`. */
 export function backupStatuses(report: BackupReport): ComponentStatus[] {
-  const { state, isOpening, repositoryError, scheduleError, savesSnapshots } = report;
+  const { isOpening, repositoryError, scheduleError, savesSnapshots } = report;
   const errors = {
     repository: repositoryError,
     schedule: scheduleError,
-    ...Object.fromEntries(
-      taskNames.map((name) => [name, state[name]?.error && `${taskFailures[name]}: ${state[name].error}`]),
-    ),
+    ...Object.fromEntries(taskNames.map((name) => [name, taskProblem(report, name)])),
   };
   return [
     ...(isOpening && repositoryError === undefined ? [row('repository', 'starting', '')] : []),
@@ -181,11 +186,11 @@ const gauges: readonly { name: string; help: string; labelNames: string[]; serie
   },
   {
     name: 'balsa_backup_task_failed',
-    help: "Whether the last attempt has failed to open, prune or check the backup repository, to restore from it, or to save the cluster's snapshot.",
+    help: "Whether the last attempt has failed to open, prune or check the backup repository, to restore from it, or to save the cluster's snapshot. An overdue prune counts as failed.",
     labelNames: ['task'],
-    series: ({ state, repositoryError }) => [
-      [{ task: 'open' }, Number(repositoryError !== undefined)],
-      ...taskNames.map((task) => [{ task }, Number(state[task]?.error !== undefined)] as const),
+    series: (report) => [
+      [{ task: 'open' }, Number(report.repositoryError !== undefined)],
+      ...taskNames.map((task) => [{ task }, Number(taskProblem(report, task) !== undefined)] as const),
     ],
   },
 ];

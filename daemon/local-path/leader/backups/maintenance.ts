@@ -1,8 +1,8 @@
 // Decides when the cluster's snapshot is saved, and when the repository is pruned and checked, and when a restore is tested.
 import { errorMessage } from '../../../lib/errors.ts';
 import { isResticError } from '../../../restic/errors.ts';
+import { type BackupState, changeState, stateKey, type TaskName, type TaskState } from '../../rules/backup-state.ts';
 import type { BackupControllerOptions } from './backup-controller.ts';
-import { type BackupState, changeState, stateKey, type TaskName, type TaskState } from './backup-state.ts';
 import { VolumeRepositoriesFailed } from './each-repository.ts';
 import { Task } from './task.ts';
 
@@ -45,6 +45,10 @@ export class Maintenance {
     this.#options = options;
     const task = (name: TaskName): Task => new Task(tasks[name], options.clock, onEnd);
     this.#tasks = { snapshot: task('snapshot'), prune: task('prune'), check: task('check'), restore: task('restore') };
+  }
+
+  get isPruning(): boolean {
+    return this.#tasks.prune.isRunning;
   }
 
   /** The time until the next retry; 0 if none waits. */

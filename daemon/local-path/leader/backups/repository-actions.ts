@@ -2,9 +2,10 @@
 import { nodes } from '../../../apimachinery/types/resources.ts';
 import { listBackups } from '../../../restic/backups.ts';
 import { runRestic } from '../../../restic/run-restic.ts';
+import type { RestoreTestResult } from '../../rules/backup-state.ts';
 import { checkRepositories } from './check.ts';
 import { createPruner, type Prune, type PruneOptions } from './prune.ts';
-import { type RestoreTestOptions, type RestoreTestResult, testRestore } from './test-restore.ts';
+import { type RestoreTestOptions, testRestore } from './test-restore.ts';
 
 export interface RepositoryActions {
   /** Rejects with a `ResticError` unless the repository opens. */

@@ -4,8 +4,8 @@ import { displayLocation } from '../../../config/backup-config.ts';
 import { digestOf } from '../../../config/cluster-settings.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { isResticError } from '../../../restic/errors.ts';
+import { type BackupState, changeState, deleteStateCommand, readState, withNewRun } from '../../rules/backup-state.ts';
 import type { BackupControllerOptions } from './backup-controller.ts';
-import { type BackupState, changeState, deleteStateCommand, readState, withNewRun } from './backup-state.ts';
 import { Task } from './task.ts';
 
 const limits = { timeoutMs: 120_000, retry: { initialMs: 2000, maxMs: 30_000 } };

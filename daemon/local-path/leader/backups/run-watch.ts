@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../client/api-client.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { every } from '../../../lib/periodic.ts';
-import { overdueAt, readState } from './backup-state.ts';
+import { overdueAt, readState } from '../../rules/backup-state.ts';
 
 const pollMs = 60_000;
 

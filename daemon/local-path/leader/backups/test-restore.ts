@@ -10,6 +10,7 @@ import { NotEnoughSpace, type SpareSpace } from '../../../lib/spare-space.ts';
 import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
 import { restoreDirectory, restoreSupport } from '../../../restic/restore.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../../restic/volume-repositories.ts';
+import type { RestoreTestResult } from '../../rules/backup-state.ts';
 import type { Pruning } from './retention.ts';
 
 export interface RestoreTestOptions {
@@ -19,13 +20,6 @@ export interface RestoreTestOptions {
   spaceInDataDir(signal: AbortSignal): Promise<SpareSpace>;
   /** Fetches a snapshot of the cluster into the data directory, and checks its digest. */
   verifySnapshot(snapshot: Backup, signal: AbortSignal): Promise<unknown>;
-}
-
-export interface RestoreTestResult {
-  /** Absent if there was no backup, or no space for any. `claim` is absent for the cluster's snapshot. */
-  readonly restored?: { readonly backup: string; readonly claim?: string };
-  /** Why no volume was restored, although some have backups. */
-  readonly skipped?: string | undefined;
 }
 
 const removalTimeoutMs = 3_600_000;

@@ -17,12 +17,13 @@ import { clockToleranceMs } from '../../../restic/descent.ts';
 import { claimsAtOneMoment, consistencyOf } from '../../rules/backup-consistency.ts';
 import { optsOutOfBackups } from '../../rules/backup-opt-out.ts';
 import { backupRequestFor } from '../../rules/backup-ownership.ts';
+import { type BackupState, overdueAt } from '../../rules/backup-state.ts';
 import { describeOperation, fillsNewVolume, operationOf, outcomesOf, runsVolumeJobs } from '../../rules/operation.ts';
 import { changeVolume, requestOperation } from '../../rules/operation-writes.ts';
+import type { RunningBackup } from '../../rules/overdue-prune.ts';
 import { claimsExcludedBy } from '../../rules/velero-excludes.ts';
 import { firstGeneration, isMissing, localPathOf, makeRequestOf } from '../../rules/volume.ts';
 import { contentWarnings } from './backup-contents.ts';
-import { type BackupState, overdueAt } from './backup-state.ts';
 import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volume-record.ts';
 
 const retryLimits = { initialMs: 15_000, maxMs: 3_600_000 };
@@ -181,6 +182,17 @@ export class VolumeBackups {
         warning,
         overdue: operation ? `${late}; it ${describeOperation(operation)}${waits}` : late,
       };
+    });
+  }
+
+  /** The backups in flight, also those of claims that the schedule leaves out. */
+  running(): RunningBackup[] {
+    return this.#options.volumes.list().flatMap((volume) => {
+      const operation = operationOf(volume);
+      if (operation?.type !== 'Backup') return [];
+
+      const { namespace = '', name: claim = '' } = volume.spec.claimRef ?? {};
+      return { namespace, claim, isScheduled: operation.orderedBy === scheduleUser };
     });
   }
 

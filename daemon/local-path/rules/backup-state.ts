@@ -1,16 +1,22 @@
 // The progress of the scheduled backups. It is in the API, so the next leader goes on with it.
-import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
-import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
-import type { ConfigMap } from '../../../apimachinery/types/core-v1.ts';
-import { configmaps } from '../../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../../client/api-client.ts';
-import type { RestoreTestResult } from './test-restore.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import type { Schedule } from '../../apimachinery/cron/schedule.ts';
+import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
+import { configmaps } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 
 export const stateKey = { namespace: 'kube-system', name: 'balsa-volume-backups' } as const;
 export const deleteStateCommand = `kubectl delete configmap -n ${stateKey.namespace} ${stateKey.name}`;
 
 export const taskNames = ['snapshot', 'prune', 'check', 'restore'] as const;
 export type TaskName = (typeof taskNames)[number];
+
+export interface RestoreTestResult {
+  /** Absent if there was no backup, or no space for any. `claim` is absent for the cluster's snapshot. */
+  readonly restored?: { readonly backup: string; readonly claim?: string };
+  /** Why no volume was restored, although some have backups. */
+  readonly skipped?: string | undefined;
+}
 
 export interface TaskState {
   /** The number of backup runs that have begun since the task's last successful attempt began. */
@@ -20,6 +26,8 @@ export interface TaskState {
   readonly error?: string | undefined;
   /** The folders of the per-volume repositories that failed the check. Set only if the main repository has passed it. */
   readonly damaged?: readonly string[] | undefined;
+  /** The namespaces whose users may request no backup until the overdue prune has run. */
+  readonly blockedBy?: readonly string[] | undefined;
   /** The restore test's last run without an error, which may have found nothing to restore. */
   readonly lastRun?: RestoreTestResult & { readonly at: number; readonly round: number | undefined };
 }
