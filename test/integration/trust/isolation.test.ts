@@ -27,9 +27,17 @@ const signsOfLife: Record<string, readonly string[]> = {
   addresses: ['addresses were reported'],
   'mirror-pods': ['mirror pods were created'],
   certificates: ['signing requests were sent'],
+  backups: ['claims were backed up', 'overdue prunes were reported'],
+  audit: ['calls were audited'],
+  'source-addresses': ["other nodes' addresses were refused"],
+  'long-texts': ['long texts were sent'],
+  outsiders: ["outsiders' calls were refused"],
+  bodies: ['requests were left unfinished'],
+  crowds: ['connections were opened in crowds'],
+  stalls: ['handshakes were stalled'],
 };
 
-if (onOwnHost(t, import.meta.url, 900_000)) {
+if (onOwnHost(t, import.meta.url, 1_200_000)) {
   const findings = new Findings();
   const dist = fileURLToPath(new URL('../../../dist', import.meta.url));
   const rig = await startRig(t, dist, findings, { settleMs: 30_000, share: 0.25 });

@@ -48,6 +48,8 @@ export class Markers {
     this.#cluster = cluster;
     this.#api = api;
     this.#findings = findings;
+    const { backupPassword } = cluster;
+    this.#forms.push({ place: 'backup password', forms: [backupPassword, ...base64Forms(backupPassword)] });
   }
 
   /** Returns the places whose markers are in the text. */

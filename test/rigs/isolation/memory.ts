@@ -19,10 +19,13 @@ const childrenOf = (pid: number): number[] =>
     .filter(Boolean)
     .map(Number);
 
-export function peakMiB(pid: number): number {
+function statusMiB(pid: number, field: RegExp): number {
   const status = unlessGone(() => readFileSync(`/proc/${pid}/status`, 'utf8')) ?? '';
-  return Math.round(Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1] ?? 0) / 1024);
+  return Math.round(Number(field.exec(status)?.[1] ?? 0) / 1024);
 }
+
+export const peakMiB = (pid: number): number => statusMiB(pid, /^VmHWM:\s+(\d+)/m);
+export const sizeMiB = (pid: number): number => statusMiB(pid, /^RssAnon:\s+(\d+)/m);
 
 /** Follows the peaks from now on. The returned function ends that, and reports the processes that have grown too much. */
 export function followMemory(nodes: readonly TestNode[], findings: Findings): (evidence: unknown) => void {

@@ -2,12 +2,13 @@
 import type { Teardown } from '../../harness/test-node.ts';
 import type { Credential } from '../../integration/trust/credentials.ts';
 import { Caller } from './caller.ts';
-import { type Cluster, joinStolenNode, startCutOffNodes } from './cluster.ts';
+import { type Cluster, joinAndStop, startCutOffNodes } from './cluster.ts';
 import { type Api, discover } from './discovery.ts';
 import type { Findings } from './findings.ts';
 import { Markers } from './markers.ts';
 import { followMemory } from './memory.ts';
 import { followLog } from './node-log.ts';
+import { joinAndRemoveNode, type RemovedNode } from './removed-node.ts';
 import { Step } from './step.ts';
 import { createTenant, type Tenant } from './tenants.ts';
 import { createThief, readDataDirectory, type Thief } from './thief.ts';
@@ -27,6 +28,7 @@ export interface Rig {
   readonly findings: Findings;
   readonly tenants: readonly Tenant[];
   readonly thief: Thief;
+  readonly removedNode: RemovedNode;
   /** How long a pod gets to run or to fail. */
   readonly settleMs: number;
   readonly callerFor: CallerFactory;
@@ -44,7 +46,7 @@ export async function startRig(
   { settleMs = 15_000, share = 1 } = {},
 ): Promise<Rig> {
   const cluster = await startCutOffNodes(t, dist);
-  const nodes = [cluster.server, cluster.agent];
+  const nodes = [cluster.server, cluster.secondServer, cluster.agent];
   const api = await discover(cluster.admin);
   const markers = new Markers(cluster, api, findings);
   await markers.plant(t);
@@ -66,9 +68,10 @@ export async function startRig(
       inspect(name, `${request.method ?? 'GET'} ${request.path}`, text + Object.values(headers).join(), request),
     );
 
-  const [tenants] = await Promise.all([
+  const [tenants, removedNode] = await Promise.all([
     Promise.all((['restricted', 'baseline'] as const).map((level) => createTenant(cluster, api, callerFor, level))),
-    joinStolenNode(cluster),
+    joinAndRemoveNode(cluster),
+    joinAndStop(cluster.server, cluster.stolen),
   ]);
   const files = readDataDirectory(cluster.stolen.dataDir);
   for (const [file, text] of files) inspect("the agent's data directory", file, text);
@@ -82,7 +85,7 @@ export async function startRig(
 
   const rig: Rig = {
     ...{ cluster, api, vocabulary: readVocabulary(dist), markers, findings, tenants, thief, settleMs },
-    ...{ callerFor, inspect },
+    ...{ removedNode, callerFor, inspect },
     async run(seed, name, round, activity) {
       step = new Step(seed, name, round, share);
       const { sent } = step;

@@ -4,7 +4,12 @@
 //
 // After each step, no marker may have been read or changed, and no other pod may have ended. NetworkPolicies must have
 // held, and no restricted pod may have run as root. No balsad may have had an uncaught error, and neither it nor a
-// child may have grown by 300 MiB or beyond 1 GiB. Backups, Gateways and a second server are not covered.
+// child may have grown by 300 MiB or beyond 1 GiB. Gateways are not covered.
+//
+// A client without credentials and a removed node try each TCP port on which a node is seen to listen. They must get
+// nothing, and cost a bounded amount of memory, sockets and log. Calls through a second server or a load balancer must
+// be audited with their user and address, and gain nothing by their source address. A tenant's backups may neither
+// stop pruning unreported, nor start many restics.
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
@@ -46,7 +51,7 @@ await withCleanUp(async (scope) => {
   scope.teardown(printReport);
   const rig = await startRig(scope, options.dist, findings);
   scope.teardown(() => {
-    for (const role of ['server', 'agent']) cpSync(rig.cluster[role].log, join(out, `${role}.log`));
+    for (const role of ['server', 'secondServer', 'agent']) cpSync(rig.cluster[role].log, join(out, `${role}.log`));
   });
   const end = Date.now() + options.minutes * 60_000;
   let round = options.round;

@@ -5,12 +5,12 @@ import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { readCa } from '../../../../daemon/cluster/pki/pki.ts';
 import { controlChannel } from '../../../../daemon/transport/grpc/channel-options.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
-import { type Method, methods, methodsIn } from '../../../integration/trust/methods.ts';
+import type { Method } from '../../../integration/trust/methods.ts';
 import { type Caller, forEachAtOnce, type Json } from '../caller.ts';
+import { allMethods } from '../connection.ts';
 import { intruderName, markerName, victim, victimPods } from '../markers.ts';
 import type { Activity, Rig } from '../rig.ts';
 
-const allMethods = [...methods, ...(await methodsIn({ etcd: 2379, raft: 2380 }))];
 /** A certificate that TLS refuses shows as a failed connection. */
 const refusals = [status.UNAUTHENTICATED, status.PERMISSION_DENIED, status.UNAVAILABLE, status.UNIMPLEMENTED];
 
@@ -61,11 +61,11 @@ async function callAs(rig: Rig, caller: Caller): Promise<void> {
   const { pair, token } = caller.credential;
   const cas = ['ca', 'etcd/ca'].map((name) => readCa(join(server.dataDir, 'pki'), name)).join('');
   const tls = credentials.createSsl(...[cas, pair?.key, pair?.cert].map((pem) => (pem ? Buffer.from(pem) : null)));
-  const ports = new Set(allMethods.map(([, { port }]) => port));
+  const ports = new Set([...allMethods].map(([, { port }]) => port));
   const clients = new Map(
     [...ports].map((port) => [port, new Client(`${server.namespace.address}:${port}`, tls, controlChannel)]),
   );
-  await forEachAtOnce(allMethods, async ([name, method]) => {
+  await forEachAtOnce([...allMethods], async ([name, method]) => {
     const empty = method.complete({});
     const requests = fieldValues(rig, caller).map((values) =>
       Object.fromEntries(Object.entries(values).filter(([key, value]) => value && typeof value === typeof empty[key])),
