@@ -21,6 +21,6 @@ jobs:
       - run: npm ci --ignore-scripts
       # Naming the shell turns on pipefail.
       - shell: bash
-        run: npm run --silent bundled | tee -a "$GITHUB_STEP_SUMMARY"
+        run: npm run bundled --silent | tee -a "$GITHUB_STEP_SUMMARY"
         env:
           GITHUB_TOKEN: ${{ github.token }}
