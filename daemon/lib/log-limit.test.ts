@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import t from 'tap';
+import { maxLineBytes, shortenLine } from './log-length.ts';
 import { limitRepeats } from './log-limit.ts';
 import { ManualClock } from './testing/manual-clock.ts';
 
@@ -48,4 +49,14 @@ t.test('other levels are not limited', async (t) => {
   const { lines, logger } = limited();
   for (let count = 0; count < 300; count++) for (const level of ['info', 'fatal'] as const) logger[level]('again');
   t.equal(lines.length, 600);
+});
+
+t.test('a long line is shortened, and stays JSON with its message', async (t) => {
+  const long = `first${'\u0001'.repeat(100_000)}last`;
+  for (const quoted of [long, { message: long }, { [long]: 1 }, ['first', ...Array(9000).fill('€'), 'last']]) {
+    const line = shortenLine(`${JSON.stringify({ level: 'warn', quoted, msg: 'refused' })}\n`);
+    t.ok(Buffer.byteLength(line) <= maxLineBytes, `${Buffer.byteLength(line)} bytes`);
+    t.match(line, /^{"level":"warn".*first.* characters left out.*last.*\n$/);
+    t.equal(JSON.parse(line).msg, 'refused');
+  }
 });

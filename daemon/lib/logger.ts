@@ -1,6 +1,7 @@
 import { type Logger as PinoLogger, pino } from 'pino';
 
 import type { Owner } from './components/owner.ts';
+import { shortenLine } from './log-length.ts';
 import { limitRepeats } from './log-limit.ts';
 import { recentLines } from './recent-log-lines.ts';
 
@@ -20,7 +21,7 @@ export const withOwner = (logger: Logger, owner: Owner | undefined): Logger =>
  * `revision`, `err`) keep the same name everywhere.
  *
  * Level: `BALSA_LOG_LEVEL` (trace, debug, info, warn, error, silent), `info` by default. Above `debug`, warnings and errors
- * that repeat are limited.
+ * that repeat are limited, and long lines are shortened.
  */
 export function createLogger(component?: string, level: string = process.env['BALSA_LOG_LEVEL'] ?? 'info'): Logger {
   const output = pino.destination({ fd: 2, sync: true });
@@ -28,6 +29,7 @@ export function createLogger(component?: string, level: string = process.env['BA
     output.write(line);
     recentLines.add(line);
   };
+  const writeLimited = limitRepeats(write);
   const logger = pino(
     {
       level,
@@ -35,7 +37,7 @@ export function createLogger(component?: string, level: string = process.env['BA
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    { write: level === 'debug' || level === 'trace' ? write : limitRepeats(write) },
+    { write: level === 'debug' || level === 'trace' ? write : (line) => writeLimited(shortenLine(line)) },
   );
   return component === undefined ? logger : logger.child({ component });
 }

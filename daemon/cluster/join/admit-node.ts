@@ -29,6 +29,8 @@ import type { TokenRole } from './token.ts';
 
 type JoinRequest = Omit<JoinAgentRequest, 'requests'>;
 
+const maxNameLength = 253;
+
 /** More, and certificates that one makes are not valid yet for the other. */
 const maxClockDifferenceSeconds = backdateMs / 1000;
 
@@ -50,7 +52,8 @@ export async function admitNode(
   const { client, config, logger } = context;
   const token = await admittedRole(client, node.token);
   if (token === undefined) {
-    logger.warn({ node: node.nodeName, address: node.nodeIp }, 'refused a join with an invalid or expired token');
+    const claimed = { node: node.nodeName.slice(0, maxNameLength), address: canonicalAddress(node.nodeIp) };
+    logger.warn({ ...claimed, source }, 'refused a join with an invalid or expired token');
     throw new Refusal(
       status.UNAUTHENTICATED,
       'the token is not known or has expired: make another with `balsactl token create`',
@@ -66,7 +69,7 @@ export async function admitNode(
   const wrongClock = clockProblem(node.unixSeconds, Date.now());
   if (wrongClock !== undefined) throw new Refusal(status.FAILED_PRECONDITION, wrongClock);
   const { nodeName, nodeIp, rejoin } = node;
-  if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > 253)
+  if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > maxNameLength)
     throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
   // --tls-san often lists the other servers.
   const isListed = (text: string): boolean =>
