@@ -1,5 +1,5 @@
-import { type MetricsServerOptions, serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { addServiceAddress, keepServiceAddress, removeServiceAddressesIn } from '../netlink/service-address.ts';
+import { type MetricsServerOptions, serveMetrics } from '../transport/http/metrics-server.ts';
 import { metricsAddressOf } from './metrics-targets.ts';
 
 export interface PodNetworkRanges {

@@ -3,6 +3,7 @@ import { unmappedIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
+import { limitConnections } from '../transport/http/server-limits.ts';
 import { hasNodePorts, type NodePortOptions } from './node-port-addresses.ts';
 import type { HealthCheck } from './service-rules.ts';
 
@@ -113,6 +114,7 @@ export class HealthCheckServers {
       const address = socket.localAddress?.split('%')[0];
       if (address === undefined || !hasNodePorts(this.#options, unmappedIp(address))) socket.destroy();
     });
+    limitConnections(entry.server);
     entry.server.listen(port);
     entry.server.unref();
     this.#servers.set(port, entry);

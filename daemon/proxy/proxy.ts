@@ -10,7 +10,6 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { warnOf } from '../lib/components/health-checks.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
-import { serveMetrics } from '../lib/metrics/metrics-server.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { tcpKeepalive } from '../lib/tcp-keepalive.ts';
 import { guardListeners } from '../lib/uncaught-errors.ts';
@@ -18,6 +17,8 @@ import { conntrackSettings, replaceKernelDefaults } from '../netlink/kernel-defa
 import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../netlink/sysctls.ts';
+import { serveMetrics } from '../transport/http/metrics-server.ts';
+import { limitConnections } from '../transport/http/server-limits.ts';
 import { apiEndpointTranslator } from './api-endpoints.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
@@ -405,6 +406,7 @@ async function listen(
   if (options.health === null) return undefined;
   const { host, port } = options.health ?? { host: '0.0.0.0', port: 10256 };
   const server = guardListeners(options.logger, createServer(tcpKeepalive, healthzListener(health, isEligible)));
+  limitConnections(server);
   await new Promise<void>((resolve) => {
     server.once('listening', resolve);
     server.once('error', (error) => {

@@ -1,8 +1,10 @@
 import type { IncomingMessage } from 'node:http';
+import { Socket } from 'node:net';
 import t from 'tap';
 import { agentSubjects } from '../../apimachinery/balsa/agent-identity.ts';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { admitConnection, unauthenticatedConnections } from '../../transport/connection-limits.ts';
 import { AccessControl } from './access.ts';
 
 /** A client that knows one token, whose user may read these subresources of nodes. */
@@ -17,7 +19,13 @@ function accessWith(...readable: string[]): AccessControl {
 }
 
 const get = (url: string): IncomingMessage =>
-  ({ method: 'GET', url, headers: { authorization: 'Bearer token' }, socket: {} }) as unknown as IncomingMessage;
+  ({
+    method: 'GET',
+    url,
+    headers: { authorization: 'Bearer token' },
+    rawHeaders: [],
+    socket: {},
+  }) as unknown as IncomingMessage;
 
 t.test('a part of the kubelet can be opened without all of it', async (t) => {
   const narrow = accessWith('pods', 'healthz', 'log');
@@ -58,4 +66,23 @@ t.test("the authorizer gets all of a token's user, and an agent's component as t
   const getPeerCertificate = () => ({ subject: { CN: name, O: groups, OU: 'n2' } });
   await access.check({ ...get('/pods'), socket: { authorized: true, getPeerCertificate } });
   t.strictSame(asked[1]?.groups, ['system:balsa-agents', 'system:authenticated']);
+});
+
+t.test('only an allowed request frees its connection of the limits', async (t) => {
+  const [access, socket] = [accessWith('pods'), new Socket()];
+  admitConnection(socket);
+  await t.rejects(access.check({ ...get('/configz'), socket }), { code: 403 });
+  t.ok(unauthenticatedConnections.has(socket));
+  await access.check({ ...get('/pods'), socket });
+  t.notOk(unauthenticatedConnections.has(socket));
+});
+
+t.test('requests that wait for the review of their token are bounded in bytes', async (t) => {
+  const access = accessWith('pods');
+  const checkLarge = (token: string) =>
+    access.check({ ...get('/pods'), headers: { authorization: `Bearer ${token}` }, rawHeaders: ['x'.repeat(2 ** 20)] });
+  const first = checkLarge('a');
+  await t.rejects(checkLarge('b'), { code: 429 });
+  await first;
+  await t.resolves(checkLarge('b'));
 });

@@ -8,10 +8,12 @@ import { subjectaccessreviews, tokenreviews } from '../../apimachinery/types/res
 import type { ApiClient } from '../../client/api-client.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { own } from '../../lib/own-keys.ts';
+import { markAuthenticated, requestBytes } from '../../transport/connection-limits.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { HttpError } from './http-error.ts';
 
 const rememberMs = { yes: 300_000, no: 30_000 };
+const maxBytesInReview = 2 * 2 ** 20;
 const superusersGroup = 'system:masters';
 
 const verbs: Readonly<Record<string, string>> = {
@@ -48,6 +50,7 @@ export class AccessControl {
   readonly #client: ApiClient;
   readonly #nodeName: string;
   readonly #remembered = new BoundedCache<{ until: number; value: unknown }>(cacheBytes.small);
+  #bytesInReview = 0;
 
   constructor(client: ApiClient, nodeName: string) {
     this.#client = client;
@@ -58,7 +61,14 @@ export class AccessControl {
   async check(request: IncomingMessage): Promise<Identity> {
     const identity = await this.#authenticate(request);
     if (identity === undefined) throw new HttpError(401, 'Unauthorized');
-    if (identity.groups.includes(superusersGroup)) return identity;
+    await this.#requireAllowed(identity, request);
+    // Only now, because the certificate of a removed node is still valid here.
+    markAuthenticated(request.socket);
+    return identity;
+  }
+
+  async #requireAllowed(identity: Identity, request: IncomingMessage): Promise<void> {
+    if (identity.groups.includes(superusersGroup)) return;
     const verb = verbs[request.method ?? 'GET'] ?? '';
     const subresources = subresourcesOf(urlOf(request).pathname);
     for (const subresource of subresources) {
@@ -67,7 +77,7 @@ export class AccessControl {
         () => this.#authorize(identity, verb, subresource),
         (answer) => answer,
       );
-      if (allowed) return identity;
+      if (allowed) return;
     }
     const wanted = `verb=${verb}, resource=nodes, subresource(s)=[${subresources.join(' ')}]`;
     throw new HttpError(403, `Forbidden (user=${identity.name}, ${wanted})\n`);
@@ -91,9 +101,23 @@ export class AccessControl {
     if (token === undefined) return undefined;
     return this.#remember(
       `token ${token}`,
-      () => this.#review(token),
+      () => this.#reviewWithinLimit(token, request),
       (identity) => identity !== undefined,
     );
+  }
+
+  /** A review holds its token and its request until the API answers, even if the client has left. */
+  async #reviewWithinLimit(token: string, request: IncomingMessage): Promise<Identity | undefined> {
+    const bytes = requestBytes([request.url ?? '', ...request.rawHeaders]);
+    if (this.#bytesInReview + bytes > maxBytesInReview)
+      throw new HttpError(429, 'Too many tokens are being reviewed: try again');
+
+    this.#bytesInReview += bytes;
+    try {
+      return await this.#review(token);
+    } finally {
+      this.#bytesInReview -= bytes;
+    }
   }
 
   async #review(token: string): Promise<Identity | undefined> {

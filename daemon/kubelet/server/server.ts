@@ -12,6 +12,7 @@ import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import type { VolumeJobsRoute } from '../../local-path/node/jobs/route.ts';
 import { volumeJobsPath } from '../../local-path/rules/job.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
+import { countRequest, limitConnections } from '../../transport/http/server-limits.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { followRenewals, type Renewals } from '../../transport/tls/renewals.ts';
 import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.ts';
@@ -266,6 +267,8 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
     return tlsContext();
   });
   server.on('upgrade', (request, socket, head) => inBackground(logger, upgrade(request, socket, head)));
+  server.on('upgrade', (request) => countRequest(request));
+  limitConnections(server);
   server.requestTimeout = 0;
   server.keepAliveTimeout = serverKeepAliveMs;
   server.on('secureConnection', boundHeaders(server));

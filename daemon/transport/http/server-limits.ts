@@ -25,6 +25,6 @@ export function countRequest({ socket, url = '', rawHeaders }: IncomingMessage, 
 }
 
 /** For an HTTP or HTTPS server with a port of its own. If it checks credentials, it must call `markAuthenticated`. */
-export function withConnectionLimits<T extends Server>(server: T): T {
-  return server.on('connection', admitConnection).on('request', countRequest);
+export function limitConnections(server: Server): void {
+  server.on('connection', admitConnection).on('request', countRequest);
 }

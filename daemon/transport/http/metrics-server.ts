@@ -1,10 +1,11 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
-import { warnOf } from '../components/health-checks.ts';
-import type { Logger } from '../logger.ts';
-import { tcpKeepalive } from '../tcp-keepalive.ts';
-import { guardListeners } from '../uncaught-errors.ts';
-import { processMetricsText } from './metrics.ts';
+import { warnOf } from '../../lib/components/health-checks.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { processMetricsText } from '../../lib/metrics/metrics.ts';
+import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
+import { guardListeners } from '../../lib/uncaught-errors.ts';
+import { limitConnections } from './server-limits.ts';
 
 export interface MetricsServerOptions {
   readonly host: string;
@@ -42,6 +43,7 @@ export async function serveMetrics(options: MetricsServerOptions): Promise<{ clo
       }
     }),
   );
+  limitConnections(server);
   await new Promise<void>((resolve) => {
     server.once('listening', resolve);
     server.on('error', (error) => {
