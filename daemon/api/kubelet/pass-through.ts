@@ -5,6 +5,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { coalesce, freeCoalesced } from '../../lib/bulk-chunks.ts';
 import { hostPort } from '../../lib/host-port.ts';
+import { clientAddressOf } from '../../transport/client-address.ts';
 import { openRequest } from '../../transport/http/client.ts';
 import { type Dialer, DialingAgent, PlainDialingAgent } from '../../transport/http/dialer.ts';
 import { isStaleConnection } from '../../transport/http/stale-connection.ts';
@@ -59,7 +60,7 @@ function forwarded(exchange: Exchange, upstream: Upstream): Record<string, strin
   }
   delete headers['content-length'];
   delete headers['expect'];
-  const remote = exchange.socket.remoteAddress;
+  const remote = clientAddressOf(exchange.socket);
   if (remote !== undefined) headers['x-forwarded-for'] = [headers['x-forwarded-for'] ?? [], remote].flat().join(', ');
   // The other server's audit log gets the id that this one's has.
   headers['audit-id'] = auditIdOf(exchange);

@@ -1,6 +1,7 @@
 // Reads the server name (SNI) from a connection's ClientHello, before the connection is handed
 // to a TLS server (RFC 8446, 4.1.2; RFC 6066, 3).
 import type { Socket } from 'node:net';
+import { forwardedHeaderBytes, startsWithForwardedHeader } from './forwarded-header.ts';
 
 const handshakeRecord = 22;
 const recordHeaderBytes = 5;
@@ -36,6 +37,15 @@ export function serverNameIn(bytes: Buffer): string | undefined {
   return '';
 }
 
+/** Returns the first TLS record of bytes in which `serverNameIn` has found a name. */
+export const clientHelloIn = (bytes: Buffer): Buffer => bytes.subarray(0, recordHeaderBytes + bytes.readUInt16BE(3));
+
+/** Looks past the header of a forwarded connection. `PortRouter` checks and removes that header. */
+function serverNameAfterHeader(bytes: Buffer): string | undefined {
+  if (!startsWithForwardedHeader(bytes)) return serverNameIn(bytes);
+  return bytes.length > forwardedHeaderBytes ? serverNameIn(bytes.subarray(forwardedHeaderBytes)) : undefined;
+}
+
 /**
  * Reads a connection's ClientHello, and calls `done` once with its server name. The socket is then paused, and the
  * bytes that were read are put back. The name is undefined if the socket has closed first. At most one TLS record is
@@ -52,7 +62,7 @@ export function peekServerName(socket: Socket, done: (name: string | undefined) 
   const onClose = (): void => finish(undefined);
   const onData = (chunk: Buffer): void => {
     received = received === undefined ? chunk : Buffer.concat([received, chunk]);
-    const name = serverNameIn(received);
+    const name = serverNameAfterHeader(received);
     if (name === undefined) return;
     socket.pause().unshift(received);
     finish(name);
