@@ -1,4 +1,5 @@
 import { BlockList, isIP } from 'node:net';
+import { cidrsContain } from './ip.ts';
 
 /**
  * The unspecified, loopback, link-local (where clouds serve credentials), multicast and broadcast addresses. An IPv4
@@ -15,3 +16,9 @@ export function isGlobalUnicast(address: string): boolean {
   const family = isIP(address);
   return family !== 0 && !address.includes('%') && !notGlobal.check(address, family === 4 ? 'ipv4' : 'ipv6');
 }
+
+const privateCidrs = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.0.0.0/24', '192.168.0.0/16', 'fc00::/7'];
+
+/** Whether several sites can each have a host with this IP address. */
+export const isPrivateIp = (address: string): boolean =>
+  !isGlobalUnicast(address) || cidrsContain(privateCidrs, address);

@@ -1,4 +1,3 @@
-import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Endpoints, Node, Service } from '../../apimachinery/types/core-v1.ts';
 import { AddressPool } from '../../lib/address-pool.ts';
@@ -17,9 +16,10 @@ export interface ClusterAddresses {
 
 /**
  * The ways in which a node can prove that an IP address is its own. `certificate`: the node's client certificate names
- * the address. `source`: the node's request comes from the address.
+ * the address. `certificateAndSource`: the request also comes from the address. The source alone proves nothing, because
+ * servers, load balancers and every node's node ports pass on anybody's connections under their own address.
  */
-export type AddressProof = 'certificate' | 'source';
+export type AddressProof = 'certificate' | 'certificateAndSource';
 
 export interface AddressOwner {
   /** Completes "the address is ...". */
@@ -58,14 +58,14 @@ function hasAddress(node: Node, address: string): boolean {
 /**
  * Each function checks for one kind of owner of an address, and says which proofs let a node report the address anyway.
  * An agent can get a certificate for any address that no server or node has, so a certificate is strong proof only
- * against those owners. A request's source address is no proof against a Ready node: that node masquerades traffic
- * through its node ports, so anyone can send requests from its address.
+ * against those owners.
  */
 const finders: readonly ((question: Question) => AddressOwner | false)[] = [
   ({ address, cluster }) =>
     address === unmappedIp(cluster.apiAddress ?? '') && { description: "the cluster's --api-address", yieldsTo: [] },
 
-  ({ address }) => !isGlobalUnicast(address) && { description: 'not a global unicast address', yieldsTo: ['source'] },
+  ({ address }) =>
+    !isGlobalUnicast(address) && { description: 'not a global unicast address', yieldsTo: ['certificateAndSource'] },
 
   ({ address, cluster, registry }) => {
     const pool = new AddressPool(cluster.loadBalancerPool);
@@ -77,18 +77,16 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
     // A node cannot prove that an IPv6 address is its own, so it may report one from the pool without
     // proof unless the pool needs it.
     if (!isNeeded && isIpv6(address)) return false;
-    return { description: 'in --load-balancer-pool', yieldsTo: isNeeded ? ['source'] : ['source', 'certificate'] };
+    return { description: 'in --load-balancer-pool', yieldsTo: isNeeded ? ['certificateAndSource'] : ['certificate'] };
   },
 
   ({ address, asking, registry }) => {
-    const holders = list<Node>(registry, 'nodes').filter(
+    const holder = list<Node>(registry, 'nodes').find(
       (node) => node.metadata.name !== asking && hasAddress(node, address),
     );
-    const yieldsTo: AddressProof[] = holders.some(isNodeReady) ? ['certificate'] : ['certificate', 'source'];
-    const [holder] = holders;
     if (holder === undefined) return false;
     const addresses = internalIpsOf(holder).map(unmappedIp);
-    return { description: `that of the node ${holder.metadata.name}`, yieldsTo, addresses };
+    return { description: `that of the node ${holder.metadata.name}`, yieldsTo: ['certificate'], addresses };
   },
 
   ({ address, registry }) => {
@@ -97,17 +95,17 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
     return (
       (servers ?? []).some(({ ip }) => ip === address) && {
         description: "a server's",
-        yieldsTo: ['certificate', 'source'],
+        yieldsTo: ['certificate'],
       }
     );
   },
 
-  // Either proof is accepted here, because a host's network may overlap the Service or pod range. Balsa
+  // A certificate is accepted here, because a host's network may overlap the Service or pod range. Balsa
   // only warns of such an overlap.
   ({ address, cluster: { serviceCidr, podCidr } }) =>
     cidrsContain([serviceCidr, podCidr ?? []].flat().join().split(','), address) && {
       description: 'in the range of Services or of pods',
-      yieldsTo: ['certificate', 'source'],
+      yieldsTo: ['certificate'],
     },
 ];
 

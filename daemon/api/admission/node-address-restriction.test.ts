@@ -92,6 +92,12 @@ await t.test('a certificate does not take an address that the API or a Service n
     t.match(await report(internal(address), edge(address)), /not allowed to report the address/, address);
 });
 
+await t.test('a request that comes from an address does not prove that the node has it', async (t) => {
+  await admin.post('/api/v1/nodes', { metadata: { name: 'not-ready' }, status: { addresses: internal('127.0.0.8') } });
+  for (const address of ['127.0.0.7', '127.0.0.8', '127.0.0.9'])
+    t.match(await report(internal(address), edge('192.0.2.3', address)), /not allowed to report the address/, address);
+});
+
 await t.test('honest nodes report what they have', async (t) => {
   const moved = [
     ...internal('192.0.2.4', '2001:db8::104'),
@@ -107,7 +113,7 @@ await t.test('honest nodes report what they have', async (t) => {
     );
   t.equal(await report(internal('192.0.2.2', '2001:db8::2'), edge('192.0.2.2')), 'ok', 'both families at another site');
   t.equal(
-    await report(internal('127.0.0.9'), edge('192.0.2.3', '127.0.0.9')),
+    await report(internal('127.0.0.9'), edge('127.0.0.9', '127.0.0.9')),
     'ok',
     'its own address, which the pool lists',
   );

@@ -4,6 +4,7 @@ import { publicKeyAnnotation } from '../../apimachinery/balsa/network-encryption
 import { internalIpsOf, nodeIpsAnnotation, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { canonicalIp, cidrsContain, unmappedIp } from '../../lib/ip.ts';
+import { clientAddressOf } from '../../transport/client-address.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AddressProof, type ClusterAddresses, ownersOf } from './address-owners.ts';
@@ -93,11 +94,9 @@ function nodeProblem(node: Node, old: Node, writer: Writer): string | undefined 
 }
 
 function proofsOf(address: string, socket: TLSSocket): Record<AddressProof, boolean> {
-  return {
-    // `authorized` must be checked, because a client can present an unverified certificate and authenticate with a token instead.
-    certificate: socket.authorized && socket.getPeerX509Certificate()?.checkIP(address) !== undefined,
-    source: unmappedIp(socket.remoteAddress ?? '') === address,
-  };
+  // `authorized` must be checked, because a client can present an unverified certificate and authenticate with a token instead.
+  const certificate = socket.authorized && socket.getPeerX509Certificate()?.checkIP(address) !== undefined;
+  return { certificate, certificateAndSource: certificate && clientAddressOf(socket) === address };
 }
 
 /** Refuses another node's WireGuard key. If two nodes shared a key, their peers could reach only one of them. */

@@ -10,6 +10,7 @@ import { AgentTunnels } from '../../cluster/tunnel/agent-tunnels.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { soon } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { dialTcp, dialTls } from '../../transport/dial.ts';
 import { serveTunnel, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
 import { certificate, clientCertificate, newCa, servingCertificate } from '../testing/certificates.ts';
@@ -148,6 +149,19 @@ await t.test("a server's status reaches the agents, but none that would take it 
   await new Promise((resolve) => old.ping(resolve));
   t.equal(server.api.natAddressOf('old'), '127.0.0.1');
   old.close();
+});
+
+await t.test("a load balancer's address is not taken for a node's site", async (t) => {
+  const pair = server.clientCertificate('system:node:balanced', ['system:nodes']);
+  const route = { host: '127.0.0.1', port: apiPort, servername: serverNameFor('api', '127.0.0.1') };
+  const socket = await dialTls(
+    { ...route, ...pair, rejectUnauthorized: false, ALPNProtocols: ['balsa-tunnel/1'] },
+    60_000,
+  );
+  const tunnel = serveTunnel(socket, { connect: () => t.fail('nothing is dialled'), onStatus() {}, onClose() {} });
+  await new Promise((resolve) => tunnel.ping(resolve));
+  t.equal(server.api.natAddressOf('balanced'), undefined);
+  tunnel.close();
 });
 
 await t.test('only a node of this cluster gets a tunnel', async (t) => {

@@ -3,7 +3,9 @@ import type { Duplex } from 'node:stream';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
+import { isPrivateIp } from '../../lib/global-unicast.ts';
 import { isIpv6, unmappedIp } from '../../lib/ip.ts';
+import { routeOfServerName } from '../../lib/tls-server-names.ts';
 import { type DialTcp, dialTcp } from '../../transport/dial.ts';
 import type { Dialer } from '../../transport/http/dialer.ts';
 import { commonNameOf } from '../../transport/tls/subject.ts';
@@ -97,8 +99,19 @@ export class Egress {
     return { key: '', dial };
   }
 
-  /** The address from which a node's tunnel comes, if that is not the node's own. */
+  /** The address of the NAT that a node seems to be behind. */
   natAddressOf(node: string): string | undefined {
+    const source = this.#foreignSourceOf(node);
+    if (!source) return undefined;
+
+    // A node names its server only when it dials a load balancer. A private source is then the load balancer's own.
+    const serverName = this.tunnels.of(node)?.socket.servername || '';
+    const isBalanced = routeOfServerName(serverName)?.server !== undefined;
+    return isBalanced && isPrivateIp(source) ? undefined : source;
+  }
+
+  /** The address from which a node's tunnel comes, if that is not the node's own. */
+  #foreignSourceOf(node: string): string | undefined {
     const source = this.tunnels.of(node)?.source;
     return source === undefined || this.#addressesOf(node).includes(source) ? undefined : source;
   }
@@ -150,7 +163,7 @@ export class Egress {
 
   /** False if the address means nothing on this server's network, or another host. */
   #isRouted({ node = '', host }: Destination): boolean {
-    return this.#addressesOf(node).includes(host) ? this.natAddressOf(node) === undefined : this.#hasPodNetwork;
+    return this.#addressesOf(node).includes(host) ? this.#foreignSourceOf(node) === undefined : this.#hasPodNetwork;
   }
 
   #addressesOf(name: string): string[] {

@@ -3,7 +3,9 @@ import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { type AddressHolder, isShareable } from './shared-address.ts';
 
+const defaultKubeletPort = 10_250;
 const key = { namespace: 'kube-system', name: 'balsa-node-addresses' };
 /** How long a node counts as having left its address after it asked for another. It asks every few seconds. */
 const leavingMs = 60_000;
@@ -23,14 +25,17 @@ export type NatAddressOf = (node: string) => string | undefined;
  * Which node an address belongs to. A Node's status says so, but nodes write their own status. The addresses that agents have
  * moved to are therefore recorded in the ConfigMap `kube-system/balsa-node-addresses`, which no node may write.
  * A node behind NAT holds its address only at its own site; `source` is the address that a request has come from.
+ * A node can choose its source, so comparing sources only catches two nodes that got one address at one site by mistake.
  */
 export class NodeAddresses {
   readonly #client: ApiClient;
   readonly #natAddressOf: NatAddressOf;
+  readonly #isShareable: typeof isShareable;
   /** When each node was last refused a new address. Without this, two nodes that swap addresses would wait for each other. */
   readonly #leaving = new Map<string, number>();
 
-  constructor(client: ApiClient, natAddressOf: NatAddressOf = () => undefined) {
+  constructor(client: ApiClient, natAddressOf: NatAddressOf = () => undefined, shareable = isShareable) {
+    this.#isShareable = shareable;
     this.#natAddressOf = natAddressOf;
     this.#client = client;
   }
@@ -38,7 +43,7 @@ export class NodeAddresses {
   /** The node other than `asking` that has this address, if any. */
   async otherHolder(asking: string, address: string, source?: string): Promise<string | undefined> {
     const holders = await this.#otherHolders(asking, address, await this.#read());
-    return holders.find((holder) => !this.#isAtAnotherSite(holder, source));
+    return this.#exclusiveHolder(holders, address, source);
   }
 
   /**
@@ -52,7 +57,7 @@ export class NodeAddresses {
     const stays = address === certified && (moves.get(name) ?? certified) === address;
     if (stays && ![...moves].some(([other, to]) => other !== name && to === address)) return undefined;
     const holders = await this.#otherHolders(name, address, record);
-    const holder = holders.find((each) => !this.#isAtAnotherSite(each, source));
+    const holder = await this.#exclusiveHolder(holders, address, source);
     if (holder !== undefined) {
       this.#leaving.set(name, performance.now());
       return holder;
@@ -76,12 +81,23 @@ export class NodeAddresses {
     return unlessNotFound(this.#client.get(configmaps, key));
   }
 
-  #isAtAnotherSite(node: string, source: string | undefined): boolean {
-    return source !== undefined && (this.#natAddressOf(node) ?? source) !== source;
+  /** Returns the name of a holder that cannot share the address with a node at `source`. */
+  async #exclusiveHolder(
+    holders: readonly AddressHolder[],
+    address: string,
+    source?: string,
+  ): Promise<string | undefined> {
+    const atSameSite = holders.find(
+      ({ name }) => source === undefined || (this.#natAddressOf(name) ?? source) === source,
+    );
+    if (atSameSite !== undefined) return atSameSite.name;
+
+    const shareable = await Promise.all(holders.map((holder) => this.#isShareable(address, holder)));
+    return holders.find((_, index) => !shareable[index])?.name;
   }
 
-  async #otherHolders(asking: string, address: string, record: ConfigMap | undefined): Promise<string[]> {
-    const holders: string[] = [];
+  async #otherHolders(asking: string, address: string, record: ConfigMap | undefined): Promise<AddressHolder[]> {
+    const holders: AddressHolder[] = [];
     const moves = new Map(Object.entries(record?.data ?? {}));
     for (const { metadata, status } of (await this.#client.list(nodes)).items) {
       const name = metadata?.name ?? '';
@@ -92,7 +108,8 @@ export class NodeAddresses {
       // The status of a node that has moved may still show the address that it left.
       const replaced = movedTo === undefined ? undefined : reported.find(({ type }) => type === 'InternalIP');
       const held = reported.filter((each) => each !== replaced).map((each) => canonicalAddress(each.address));
-      if (movedTo === address || held.includes(address)) holders.push(name);
+      const kubeletPort = status?.daemonEndpoints?.kubeletEndpoint?.Port || defaultKubeletPort;
+      if (movedTo === address || held.includes(address)) holders.push({ name, kubeletPort });
     }
     return holders;
   }
