@@ -20,7 +20,9 @@ import { every } from '../../lib/periodic.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { addAcceptors } from '../../transport/acceptors.ts';
+import { admitConnection } from '../../transport/connection-limits.ts';
 import { maxHttp1HeaderBytes } from '../../transport/header-limit.ts';
+import { countRequest } from '../../transport/http/server-limits.ts';
 import { serverKeepAliveMs } from '../../transport/http/stale-connection.ts';
 import { Http2Connection } from '../../transport/http2/connection.ts';
 import { peekServerName } from '../../transport/shared-port/client-hello.ts';
@@ -102,6 +104,7 @@ function createHttp1(options: ListenerOptions): HttpServer {
   // and header timeouts.
   http1.emit('listening');
   http1.on('request', (request, response) => options.onExchange(new Http1Exchange(request, response)));
+  http1.on('request', countRequest);
   const upgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
     if (!socket.writable) return;
     // Node queues other requests behind an unfinished response, but not this one. A socket takes one response at a time.
@@ -114,6 +117,7 @@ function createHttp1(options: ListenerOptions): HttpServer {
   };
   http1.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     socket.on('error', (error) => logger.debug({ err: error }, 'upgraded connection'));
+    countRequest(request);
     upgrade(request, socket, head);
   });
   http1.on('clientError', (error: NodeJS.ErrnoException, socket) => {
@@ -194,6 +198,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   port.on('connection', (socket) => {
     // Only a few connections are accepted in each turn of the event loop, and thousands may be waiting.
     backgroundWork.skipSlice();
+    admitConnection(socket);
     connections.add(socket);
     socket.on('close', () => connections.delete(socket) || diverted.delete(socket));
     socket.on('error', (error) => logger.debug({ err: error }, 'connection'));

@@ -9,8 +9,6 @@ const maxRecordBytes = 16_384;
 /** The session ID comes after the headers of the record and the message, the version and the random. */
 const sessionIdOffset = 43;
 const serverNameExtension = 0;
-/** As Node's timeout for a handshake. */
-const helloTimeoutMs = 120_000;
 
 /**
  * Returns the server name in the first TLS record. The result is empty if the record has no name or is not a
@@ -49,13 +47,11 @@ function serverNameAfterHeader(bytes: Buffer): string | undefined {
 /**
  * Reads a connection's ClientHello, and calls `done` once with its server name. The socket is then paused, and the
  * bytes that were read are put back. The name is undefined if the socket has closed first. At most one TLS record is
- * buffered, as in a TLS server.
+ * buffered, as in a TLS server. The deadline is that of `admitConnection`.
  */
 export function peekServerName(socket: Socket, done: (name: string | undefined) => void): void {
   let received: Buffer | undefined;
-  const timer = setTimeout(() => socket.destroy(), helloTimeoutMs).unref();
   const finish = (name: string | undefined): void => {
-    clearTimeout(timer);
     socket.off('data', onData).off('close', onClose);
     done(name);
   };

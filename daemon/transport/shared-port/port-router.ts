@@ -88,7 +88,6 @@ export class PortRouter {
   /** Forwards the raw bytes to another server, which terminates TLS. */
   async #forward(socket: Socket, server: string): Promise<void> {
     this.#forwarded.add(socket);
-    admitConnection(socket);
     try {
       const host = (await this.#options.serverIps()).find((ip) => serverLabel(ip) === server);
       if (host === undefined) throw new Error('the cluster has no such server');
