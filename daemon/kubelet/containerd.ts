@@ -53,6 +53,8 @@ export interface ContainerdOptions {
   readonly defaultRuntime?: string;
   /** From --private-registry. */
   readonly registrySettings?: RegistrySettings | undefined;
+  /** Runs before each start, restart or adoption, and prevents it by rejecting. */
+  readonly beforeStart?: () => Promise<void>;
 }
 
 export interface Containerd {
@@ -239,6 +241,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   };
   let problem: string | undefined;
   const configure = async (launch: (hasChanged: boolean) => Promise<void>): Promise<void> => {
+    await options.beforeStart?.();
     let unknownKeys: string | undefined;
     const launchWith = async (dropIns: DropIns): Promise<void> => {
       stopped.signal.throwIfAborted();

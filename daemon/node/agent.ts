@@ -41,6 +41,7 @@ import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/polic
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
 import type { AgentAccess } from './agent-access.ts';
+import { refuseLostRootUnderPods } from './copied-data.ts';
 import { networkAnnotations } from './network-annotations.ts';
 import type { NodeContext, NodeNeeds, NodeParts } from './node-env.ts';
 import { runsHaproxy, servesIngress } from './routes.ts';
@@ -85,6 +86,7 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
     snapshotter,
     defaultRuntime,
     registrySettings,
+    beforeStart: () => refuseLostRootUnderPods(config),
     pauseImage,
     logger,
   });

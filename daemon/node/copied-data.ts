@@ -40,6 +40,22 @@ export async function refuseReplacedUnderPods({ dataDir, runDir }: Pick<Config, 
   }
 }
 
+/**
+ * Containers outlive containerd too. A containerd that began a new database would not list them, and the kubelet would
+ * start each pod a second time on the same volumes.
+ */
+export async function refuseLostRootUnderPods({ dataDir, runDir }: Pick<Config, 'dataDir' | 'runDir'>): Promise<void> {
+  const root = join(dataDir, 'containerd/root');
+  const database = join(root, containerdDatabase);
+  if (existsSync(database) && (await stat(database)).size > 0) return;
+
+  const socket = join(containerdStateDir(dataDir, runDir), 'containerd.sock');
+  if (findShims(socket).length > 0)
+    throw new Error(
+      `${root} has lost containerd's database while pods still run, and a start would run each pod twice: put that directory back, or reboot this host`,
+    );
+}
+
 /** The marker holds its own inode, which no copy keeps, and its own owner, which a copy by `cp -r` loses. */
 async function readMarker(file: string): Promise<{ isCopy: boolean; owner: number } | undefined> {
   const [, inode, owner] = /^(\S+) (\d+)\n$/.exec(await readFile(file, 'utf8').catch(ifMissing(''))) ?? [];

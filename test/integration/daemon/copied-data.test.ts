@@ -40,10 +40,21 @@ const hasStarts = (starts: string) =>
   within(`the pod has written ${starts}`, () => readFileSync(join(volume(), 'db/starts'), 'utf8') === starts);
 const status = async () => (await node.balsactl('status')).stdout;
 
-await t.test('a copy by cp -a, put back while the pods run', async (t) => {
+await t.test("no pod starts twice while containerd's root is away", async (t) => {
   await node.start();
   await node.apply(claim, db);
   await hasStarts('x');
+  await node.stop();
+  const [root, away] = [inData('containerd/root'), join(node.directory, 'away')];
+  renameSync(root, away);
+  await t.rejects(node.start(), /has lost containerd's database while pods still run.*put that directory back/);
+
+  renameSync(away, root);
+  await node.start();
+  t.equal(await node.kubectl(['exec', 'db', '--', 'cat', '/data/starts']), 'x');
+});
+
+await t.test('a copy by cp -a, put back while the pods run', async (t) => {
   // The store is copied at rest, because store-lost-files.test.ts has its races. The pod runs, with its mounts.
   await node.stop();
   await within('no file vanishes during the copy', () => spawnSync('cp', ['-aT', node.dataDir, copy]).status === 0);
