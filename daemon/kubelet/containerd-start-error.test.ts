@@ -19,3 +19,10 @@ t.test('other failures do not ask to move anything', async (t) => {
   t.match(told('containerd: failed to create fsnotify watcher'), /inotify/);
   t.notMatch(told('error="failed to recover state: no space left on device"'), /Move/);
 });
+
+t.test("a pod's text in the log is no sign of damage", async (t) => {
+  const entry = 'time="now" level=error msg="CreateContainer failed" error="open /invalid database"';
+  t.equal(told(`${entry}\ncontainerd: address in use`), 'containerd did not start: address in use');
+  const cutEntry = new Error('containerd did not start: log ends with: en /invalid database"');
+  t.equal(containerdStartError(cutEntry, '/d/root'), cutEntry);
+});

@@ -3,20 +3,21 @@ import { errorMessage } from '../lib/errors.ts';
 import { messagePatterns } from './message-patterns.ts';
 import { inotifyRemedy } from './node/host-probes.ts';
 
-const { damagedState, inotifyExhausted } = messagePatterns.containerdStart;
+const { damagedState, inotifyExhausted, otherLogEntry } = messagePatterns.containerdStart;
 
-/**
- * Containers outlive containerd. A balsad that started on an empty root before the reboot would not know them, and
- * would run each pod a second time on the same volumes.
- */
+/** Containers outlive containerd, and an empty root has no record of them. The reboot ends them. */
 export const damagedRootRemedy = (root: string): string =>
-  `Stop balsad, move ${root} away and reboot; a start before the reboot would run each pod twice. The cluster and its volumes stay; images are pulled again, and imported ones must be imported again`;
+  `Stop balsad, move ${root} away and reboot. The cluster and its volumes stay; images are pulled again, and imported ones must be imported again`;
+
+/** Removes the log entries that can quote a pod or an image. The quoted log may begin in the middle of one. */
+const ownOutput = (message: string): string =>
+  message.replace(/ends with: (?:(?!containerd: |panic: |time=).*)?/, '\n').replace(otherLogEntry, '');
 
 /** `root` is containerd's root directory. */
 export function containerdStartError(error: unknown, root: string): unknown {
-  const output = errorMessage(error);
+  const output = ownOutput(errorMessage(error));
   // containerd's reason for exiting follows many lines about its plugins.
-  const reason = /(?:^|ends with: )containerd: (.+)/ms.exec(output)?.[1]?.trimEnd();
+  const reason = /^containerd: (.+)/ms.exec(output)?.[1]?.trimEnd();
   if (damagedState.test(output)) {
     const detail =
       reason ?? /^panic: .+|invalid UUID|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';

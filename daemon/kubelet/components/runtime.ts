@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { every } from '../../lib/periodic.ts';
 import type { Cgroups } from '../container/cgroups.ts';
 import type { KubeletContext } from '../context.ts';
-import { describeDamage, reportingDamage } from '../damaged-runtime.ts';
+import { damageCheckIntervalMs, RuntimeDamage } from '../damaged-runtime.ts';
 import { dockerRuntime } from '../docker/docker-runtime.ts';
 import { ContainerdStore } from '../images/containerd-store.ts';
 import { DurableLayers } from '../images/durable-layers.ts';
@@ -121,14 +122,19 @@ export async function openRuntime(
   });
   let adapted = withDurablePulls(cri, layers);
   const root = options.containerdRoot;
-  if (root !== undefined) adapted = reportingDamage(adapted, root, logger);
+  const damage = root && store ? new RuntimeDamage(store, root, logger) : undefined;
+  if (damage !== undefined) {
+    adapted = damage.watching(adapted);
+    const checks = every(damageCheckIntervalMs, { logger, isAligned: true }, () => damage.check());
+    onStop(() => void checks.stop());
+  }
   if (imageStore !== undefined) {
     const shipped = { runtime: cri, socket, layers, images: localImages(imagesDirectory()), logger };
     const importShipped = (): Promise<void> =>
       isContainerd ? importLocalImages(shipped) : loadLocalImages(shipped, imageStore);
-    await importShipped().catch((cause: unknown) => {
-      const damage = root && describeDamage(cause, root);
-      throw damage ? new Error(damage, { cause }) : cause;
+    await importShipped().catch(async (cause: unknown) => {
+      const names = shipped.images.flatMap(({ ids }) => Object.keys(ids));
+      throw damage ? await damage.explainImportFailure(cause, names) : cause;
     });
     const oneAtATime = new Mutex();
     // By name alone: with containerd's image store, Docker has other ids.

@@ -37,8 +37,11 @@ function badSysctl({ spec }: Pod, error: string): Diagnosis | undefined {
   return undefined;
 }
 
-const fullRange = (error: string): Diagnosis | undefined =>
-  messagePatterns.runtime.podRangeFull.test(error)
+const { podRangeFull } = messagePatterns.runtime;
+
+/** The error can quote the pod's spec, such as the name of its seccomp profile. */
+const fullRange = ({ spec }: Pod, error: string): Diagnosis | undefined =>
+  podRangeFull.test(error) && !podRangeFull.test(JSON.stringify(spec))
     ? {
         reason: 'PodRangeFull',
         field: 'spec.nodeName',
@@ -60,5 +63,5 @@ export async function diagnoseSandbox(
   error: unknown,
 ): Promise<Diagnosis | undefined> {
   const text = errorMessage(error);
-  return (await missingHandler(runtime, handler)) ?? fullRange(text) ?? badSysctl(pod, text) ?? tinyPodLimit(pod);
+  return (await missingHandler(runtime, handler)) ?? fullRange(pod, text) ?? badSysctl(pod, text) ?? tinyPodLimit(pod);
 }

@@ -10,6 +10,7 @@ import { snapshotterAt } from '../containerd-quirks.ts';
 import { measureDirectories } from '../node/disk-usage.ts';
 import { isRuntimeError } from '../runtime.ts';
 import { ContainerdClient, expiryLabel, type Snapshot, slowDiskTimeoutMs } from './containerd-client.ts';
+import { findImageDamage } from './image-damage.ts';
 import { partsOf } from './image-parts.ts';
 
 export interface StoredImage {
@@ -153,6 +154,10 @@ export class ContainerdStore {
   /** Other snapshotters keep their layers in other forms. */
   get hasLayerDirectories(): boolean {
     return this.#knowsSnapshotter && this.#snapshotter === 'overlayfs' && existsSync(this.#directory);
+  }
+
+  findDamage(image: string): Promise<string | undefined> {
+    return findImageDamage(this.#client, this, image);
   }
 
   /** Removes the records of blobs whose file is gone: containerd would never fetch those again. */

@@ -56,3 +56,13 @@ t.test("a failed pull has one reason in each runtime's words, and its code count
   t.equal(reasonOf('r.test/timeout:1', 'ImageNotFound'), 'ImageNotFound');
   t.equal(reasonOf(wordings.WrongArchitecture[0], 'ImageNotFound'), 'WrongArchitecture');
 });
+
+t.test('the names of an image and of its files choose no advice', async (t) => {
+  const reasonFor = (error: string) =>
+    pullHint({ image: 'toomanyrequests:1', error, triedLogin: false, runtimeName: 'containerd' }).reason;
+  const unpacking = 'failed to extract layer sha256:1: mkdir';
+  for (const file of ['HTTP response to HTTPS client', 'x509: ', 'no space left on device'])
+    t.equal(reasonFor(`${unpacking} /${file}: not a directory`), 'PullFailed', file);
+  t.equal(reasonFor(`${unpacking} /a: no space left on device: unknown`), 'ImageDiskFull');
+  t.equal(reasonFor('failed to pull "docker.io/library/toomanyrequests:1": dial tcp'), 'RegistryUnreachable');
+});

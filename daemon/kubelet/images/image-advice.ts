@@ -113,9 +113,17 @@ function pullHints({
   ];
 }
 
+/** The runtime's error without the names that the image's author has chosen. */
+function runtimeWordsOf({ error, image }: PullAttempt): string {
+  // The system call's error comes last, after the file's name.
+  if (messagePatterns.pull.unpacking.test(error)) return messagePatterns.pull.endsWithFullDisk.exec(error)?.[0] ?? '';
+  return error.replaceAll(`${image}"`, '"');
+}
+
 /** Explains a failed pull. `byCode` is the reason according to the status code, which the error text may only refine. */
 export function pullHint(attempt: PullAttempt, byCode?: DiagnosisReason): Hint {
   const hints = pullHints(attempt);
+  const words = runtimeWordsOf(attempt);
   const possible =
     byCode === undefined ? hints : hints.filter(([, reason]) => reason === byCode || reason === 'WrongArchitecture');
   const [
@@ -123,7 +131,7 @@ export function pullHint(attempt: PullAttempt, byCode?: DiagnosisReason): Hint {
     reason = 'PullFailed',
     finding = 'the pull fails',
     remedy = 'name an image that this node can pull, or load it with balsactl image import',
-  ] = possible.find(([pattern]) => pattern.test(attempt.error)) ?? hints.find(([, reason]) => reason === byCode) ?? [];
+  ] = possible.find(([pattern]) => pattern.test(words)) ?? hints.find(([, reason]) => reason === byCode) ?? [];
   return { reason, finding, remedy };
 }
 

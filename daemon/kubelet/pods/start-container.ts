@@ -186,7 +186,7 @@ export async function startContainer(context: KubeletContext, request: StartRequ
       runtime.createContainer(request.sandboxId, config, sandbox),
     );
   } catch (error) {
-    throw fail('CreateContainerError', withMountRemedy(details(error)), { launch: { config } });
+    throw fail('CreateContainerError', withMountRemedy(details(error), config), { launch: { config } });
   }
   events.container(pod, container, 'Normal', 'Created', 'Container created');
   await waitFor(events, pod, 'a point-in-time copy of its volume to be taken', (endWait) =>
@@ -222,7 +222,7 @@ async function runContainer(context: KubeletContext, request: StartRequest, conf
       context,
       request,
       'RunContainerError',
-      withMountRemedy(details(error)) +
+      withMountRemedy(details(error), config) +
         unmappedIdAdvice(pod, Number(config.linux?.securityContext?.runAsUser?.value ?? 0)),
       { launch: { config, id } },
     );

@@ -139,3 +139,34 @@ await t.test('an image of several layers has the top layer that containerd gave 
   await importArchive(Readable.from([input]), { socket, signal, onImages: () => {} });
   t.match(await store.images(), [{ names: [name], isComplete: true, isUnpacked: true }]);
 });
+
+await t.test('damage is found by comparing the records with the files', async (t) => {
+  const top = (await store.snapshots()).find(({ isLayer, parent }) => isLayer && parent)!;
+  const [upper, lower] = await store.layerDirectories(top.key);
+  const manifest = join(blobs, (await store.images())[0]!.digest.replace(':', '/'));
+  for (const path of [upper, lower, dirname(dirname(lower)), manifest]) {
+    renameSync(path, at('intact'));
+    t.ok(await store.findDamage(name), `${path} is missing`);
+    writeFileSync(path, '{}');
+    t.ok(await store.findDamage(name), `${path} is another file`);
+    rmSync(path);
+    renameSync(at('intact'), path);
+    t.equal(await store.findDamage(name), undefined, `${path} is back`);
+  }
+  t.equal(await store.findDamage('removed.test/app:1'), undefined);
+});
+
+await t.test('a layer that has lost its files is damaged, but not one that never had any', async (t) => {
+  const importWith = async (files: Record<string, string>) => {
+    writeFileSync(archive, await tarOf(await ociArchive({ name, files })));
+    await ctr('images', 'import', archive);
+  };
+  await importWith({});
+  t.equal(await store.findDamage(name), undefined);
+
+  await importWith({ large: 'x'.repeat(200_000) });
+  t.equal(await store.findDamage(name), undefined);
+  const snapshots = at('root/io.containerd.snapshotter.v1.overlayfs/snapshots');
+  for (const id of readdirSync(snapshots)) rmSync(join(snapshots, id, 'fs/large'), { force: true });
+  t.match(await store.findDamage(name), 'has lost its files');
+});
