@@ -1,4 +1,5 @@
 // The limits and side effects of undoing one object.
+import { type HelmChartConfig, helmGroup } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isConditionTrue, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
@@ -61,7 +62,20 @@ const onUpdate: Readonly<Record<string, (old: ApiObject, wanted: ApiObject, pres
 export function caveatsOf(old: ApiObject, wanted: ApiObject, present: ApiObject | undefined): string[] {
   const kind = groupKind(old);
   const caveat = present === undefined ? own(onCreate, kind)?.(old) : own(onUpdate, kind)?.(old, wanted, present);
-  return caveat ? [caveat] : [];
+  return [caveat, unguardedValues(wanted, present)].filter((one): one is string => Boolean(one));
+}
+
+/** Admission labels a user's write to a Secret as untrusted only while a HelmChart or HelmChartConfig names that Secret. */
+function unguardedValues(wanted: ApiObject, present: ApiObject | undefined): Caveat {
+  if (!groupKind(wanted).endsWith(`.${helmGroup}`) || wanted.metadata.namespace === 'kube-system') return undefined;
+
+  const secretsOf = (object: ApiObject | undefined) =>
+    (object as HelmChartConfig | undefined)?.spec?.valuesSecrets?.map(({ name }) => name) ?? [];
+  const added = secretsOf(wanted).filter((name) => !secretsOf(present).includes(name));
+  return (
+    added.length > 0 &&
+    `helm will use the values in these Secrets with all rights, and the namespace's users may have changed them since. Review them first: ${added.join(', ')}`
+  );
 }
 
 /** Returns warnings about restoring an object without its related objects. */

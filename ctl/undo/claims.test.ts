@@ -74,3 +74,15 @@ t.test("what a user writes into a claim does not get it an earlier namespace's b
   t.equal(await backupFor('pvc-1', 'Lost', {}, '1'), backup);
   t.equal(await backupFor('pvc-2', 'Bound', { [sourceBackupAnnotation]: '0123abcd' }), backup);
 });
+
+t.test('a claim that only named the retained volume of an earlier claim does not get it', async (t) => {
+  const metadata = { namespace: 'shop', name: 'data' };
+  const spec = { persistentVolumeReclaimPolicy: 'Retain', claimRef: { ...metadata, uid: 'earlier' } };
+  const api = { get: async () => JSON.stringify({ metadata: {}, spec }), write: async () => ({}) };
+  for (const phase of ['Pending', 'Lost']) {
+    const claim = { metadata: { ...metadata, uid: 'later' }, spec: { volumeName: 'v' }, status: { phase } };
+    const { steps, notes } = await planClaim(api, claim, claim);
+    t.same(steps, []);
+    t.match(notes, [/belongs to another claim of that name/]);
+  }
+});

@@ -9,13 +9,19 @@ import { type ApiObject, readIfAllowed, type Subject, subjectOf, type UndoApi } 
 import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup } from './backups.ts';
 import type { Step, Steps } from './step.ts';
 
-function whyUnusable(volume: PersistentVolume | undefined | 'forbidden', { metadata }: ApiObject): string | undefined {
+function whyUnusable(
+  volume: PersistentVolume | undefined | 'forbidden',
+  { metadata, status: claimStatus }: PersistentVolumeClaim,
+): string | undefined {
   if (volume === undefined) return 'is deleted';
   if (volume === 'forbidden')
     return 'is not readable with your rights (if it was retained, have an administrator run this undo instead)';
   const { claimRef, persistentVolumeReclaimPolicy } = volume.spec;
   if (claimRef !== undefined && (claimRef.namespace !== metadata.namespace || claimRef.name !== metadata.name))
     return `belongs to the claim ${claimRef.namespace}/${claimRef.name}`;
+  // A user can name any volume in a claim, such as one that an earlier namespace of the same name has left.
+  const wasUnbound = ['Pending', 'Lost'].includes(claimStatus?.phase ?? '');
+  if (wasUnbound && claimRef?.uid && claimRef.uid !== metadata.uid) return 'belongs to another claim of that name';
   const isReclaimed =
     Boolean(claimRef?.uid) && persistentVolumeReclaimPolicy === 'Delete' && volume.status?.phase !== 'Failed';
   return isReclaimed || volume.metadata.deletionTimestamp !== undefined ? 'is being deleted' : undefined;
@@ -59,7 +65,7 @@ export async function planClaim(
   if (!isNamedByUser) object.metadata.annotations = { ...object.metadata.annotations, [boundByController]: 'yes' };
   const subject = await subjectOf(api, persistentvolumes, '', volumeName);
   const volume = await readIfAllowed<PersistentVolume>(api, subject.path);
-  const problem = whyUnusable(volume, old);
+  const problem = whyUnusable(volume, last as PersistentVolumeClaim);
   if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
   if (!isNamedByUser) delete object.spec.volumeName;
   const backup = await lastBackupOf(api.backups, last as PersistentVolumeClaim);
