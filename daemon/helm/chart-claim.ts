@@ -7,12 +7,12 @@ import {
   isManagedByBalsa,
   k3sFinalizer,
   managedByAnnotation,
+  unmanagedAnnotation,
 } from '../apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 
 const finalizer = 'helm.balsa.io/uninstall';
-const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
 /** Has the inputs that were last deployed, which tell an uninstalled release from one that is due. */
 const deployedAnnotation = 'helm.balsa.io/deployed';
 

@@ -7,6 +7,7 @@ import { oldVolumesOf } from '../volumes/old-volumes.ts';
 import { clusterRules } from './cluster-rules.ts';
 import { editRules } from './edit-rules.ts';
 import { describeObject, type Finding, type Survey } from './finding.ts';
+import { helmRules } from './helm-rules.ts';
 import { k3sOptionRules } from './k3s-option-rules.ts';
 import { nodePlanOf, type PlanStep } from './node-plan.ts';
 import { scrapeRules } from './scrape-rules.ts';
@@ -41,7 +42,15 @@ function replacedOf({ objects }: Fates): Report['replaced'] {
   return [...parts.values()].sort((a, b) => a.name.localeCompare(b.name));
 }
 
-const rules = [...clusterRules, ...editRules, ...k3sOptionRules, ...scrapeRules, ...storageRules, ...workloadRules];
+const rules = [
+  ...clusterRules,
+  ...editRules,
+  ...helmRules,
+  ...k3sOptionRules,
+  ...scrapeRules,
+  ...storageRules,
+  ...workloadRules,
+];
 const hasSubjects = ({ subjects }: Finding): boolean => subjects.length > 0;
 
 export const findingsOf = (survey: Survey): Finding[] =>

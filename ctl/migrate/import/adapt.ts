@@ -7,6 +7,8 @@ import {
   type HelmChart,
   helmControllerName,
   managedByAnnotation,
+  unmanagedAnnotation,
+  untrustedLabel,
 } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { accountUidAnnotation, tokenSecretType } from '../../../daemon/apimachinery/legacy-token.ts';
@@ -17,11 +19,12 @@ import type { DaemonSet, Deployment } from '../../../daemon/apimachinery/types/a
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
-import { configmaps, daemonsets, nodes, secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { daemonsets, nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import { helmInputTenants, latestRecordOf, type TenantOfInput, valuesSecretsOf } from '../helm-inputs.ts';
 import { nodeAddressesOf } from '../traefik-need.ts';
 import { runsOnClosedNode } from './closed-nodes.ts';
 import type { Notes } from './notes.ts';
@@ -34,6 +37,7 @@ interface Context {
   /** The keys of the Services that k3s's ServiceLB served. */
   readonly ofServiceLb: ReadonlySet<string>;
   readonly nodeAddresses: ReadonlySet<string>;
+  readonly tenantOf: TenantOfInput;
 }
 
 /** The finalizers of k3s's own controllers. A cloud's controller puts the last one back. */
@@ -134,22 +138,45 @@ function releaseDevices(claim: ResourceClaim): void {
   dropFinalizers(claim, /^resource\.kubernetes\.io\/delete-protection$/);
 }
 
-/** The number of the release's newest revision, if that is deployed. */
-function deployedRevision({ metadata, spec = {} }: HelmChart, exported: ClusterExport): string | undefined {
-  const [latest] = objectsOf<KubernetesObject>(exported, spec.driver === 'configmap' ? configmaps : secrets)
-    .filter((record) => record.metadata?.namespace === (spec.targetNamespace || metadata.namespace))
-    .map((record) => record.metadata?.labels ?? {})
-    .filter(({ owner, name }) => owner === 'helm' && name === metadata.name)
-    .sort((one, other) => Number(other['version']) - Number(one['version']));
-  return latest?.['status'] === 'deployed' ? latest['version'] : undefined;
+/** Does what the admission plugin HelmInputs would have done at a tenant's write. */
+function labelUntrusted(object: KubernetesObject, { tenantOf }: Context): void {
+  if (tenantOf(object) !== undefined)
+    object.metadata!.labels = { ...object.metadata!.labels, [untrustedLabel]: 'true' };
 }
 
-function handOverChart(chart: HelmChart, { exported }: Context): void {
-  const revision = deployedRevision(chart, exported);
+function adaptSecret(secret: Secret, context: Context): void {
+  dropOldToken(secret, context);
+  labelUntrusted(secret, context);
+}
+
+/** The number of the release's newest revision, if that is deployed. */
+function revisionToAdopt(chart: HelmChart, { exported, tenantOf }: Context): string | undefined {
+  // The controller reads such a chart's values only after a review, when they may differ from the deployed ones.
+  if ([chart, ...valuesSecretsOf(chart, exported)].some(tenantOf)) return undefined;
+
+  const labels = latestRecordOf(chart, exported)?.metadata?.labels;
+  return labels?.['status'] === 'deployed' ? labels['version'] : undefined;
+}
+
+/** The export does not show a binding that was deleted, or the rights that a webhook has granted. */
+function noteTrustedRecord(chart: HelmChart, { exported, tenantOf, notes }: Context): void {
+  const record = latestRecordOf(chart, exported);
+  if (record === undefined || record.metadata?.namespace === 'kube-system' || tenantOf(record)) return;
+  notes.add(
+    'helm will act on these release records with all rights. If their namespaces ever had users who are no administrators, review them with helm get all',
+    record,
+  );
+}
+
+function handOverChart(chart: HelmChart, context: Context): void {
+  const { exported, tenantOf } = context;
+  noteTrustedRecord(chart, context);
+  const revision = revisionToAdopt(chart, context);
   const chartContent = own(exported.charts, keyOf(chart));
   chart.metadata.annotations = {
     ...chart.metadata.annotations,
     [managedByAnnotation]: helmControllerName,
+    ...(tenantOf(chart) !== undefined && { [unmanagedAnnotation]: 'true' }),
     ...(chartContent !== undefined && { [carriedChartAnnotation]: carriedChartMark(chartContent, chart.spec?.chart) }),
     ...(revision !== undefined && { [adoptRevisionAnnotation]: `${revision}/${chart.metadata.generation ?? 0}` }),
   };
@@ -165,7 +192,8 @@ const adaptations: Readonly<Record<string, (object: never, context: Context) => 
   'daemonsets.apps': resetDaemonSet,
   'jobs.batch': noteUnfinishedJob,
   services: dropNodeAddresses,
-  secrets: dropOldToken,
+  secrets: adaptSecret,
+  configmaps: labelUntrusted,
   'storageclasses.storage.k8s.io': handOverClass,
   'customresourcedefinitions.apiextensions.k8s.io': storeExportedVersion,
   'resourceclaims.resource.k8s.io': releaseDevices,
@@ -187,6 +215,7 @@ export function adapter(
     notes,
     ofServiceLb: new Set(objectsOf(exported, daemonsets).map(serviceOf)),
     nodeAddresses: nodeAddressesOf(exported),
+    tenantOf: helmInputTenants(exported),
   };
   return (type, object) => {
     dropFinalizers(object, staleFinalizers);

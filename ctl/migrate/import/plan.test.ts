@@ -1,5 +1,7 @@
 import t from 'tap';
 import { carriedContentOf, hasCarriedContent } from '../../../daemon/apimachinery/balsa/carried-chart.ts';
+import { unmanagedAnnotation, untrustedLabel } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { findingsOf } from '../check/report.ts';
 import { surveyOf } from '../check/survey.ts';
 import { fatesOf } from '../fates.ts';
 import { exportOf, fromAddon, fromRelease, object, ownedBy } from '../testing/old-cluster.ts';
@@ -222,4 +224,46 @@ t.test("a user's DaemonSet does not take the address of another namespace's Serv
     ]).stored['Service shop/web'].status;
   t.strictSame(statusWith('kube-system/svclb-web'), { loadBalancer: {} });
   t.strictSame(statusWith('team/svclb-web'), status);
+});
+
+t.test("helm's inputs wait for a review if a tenant could write them", async (t) => {
+  const rbac = 'rbac.authorization.k8s.io/v1';
+  const record = (kind: string, namespace: string) =>
+    object('v1', kind, `${namespace}/app.v1`, {
+      metadata: { labels: { owner: 'helm', name: 'app', version: '1', status: 'deployed' } },
+    });
+  const objects = [
+    object('helm.cattle.io/v1', 'HelmChart', 'team/app', { spec: {} }),
+    object('helm.cattle.io/v1', 'HelmChartConfig', 'team/app', { spec: { valuesSecrets: [{ name: 'values' }] } }),
+    ...[record('Secret', 'team'), record('ConfigMap', 'team'), record('Secret', 'other')],
+    ...['values', 'password'].map((name) => object('v1', 'Secret', `team/${name}`)),
+  ];
+  const planWith = (rule: object, binding = 'RoleBinding') =>
+    plan([
+      ...objects,
+      object(rbac, 'ClusterRole', 'writer', { rules: [{ apiGroups: ['*'], verbs: ['patch'], ...rule }] }),
+      object(rbac, binding, binding === 'RoleBinding' ? 'team/ann' : 'ann', {
+        roleRef: { kind: 'ClusterRole', name: 'writer' },
+        subjects: [{ kind: 'User', name: 'ann' }],
+      }),
+    ]);
+  const heldWith = (rule: object, binding?: string) =>
+    Object.values(planWith(rule, binding).stored)
+      .filter(({ metadata }) => metadata.labels?.[untrustedLabel] || metadata.annotations?.[unmanagedAnnotation])
+      .map(nameOf);
+
+  t.same(heldWith({ resources: ['secrets'] }), ['Secret team/app.v1', 'Secret team/values']);
+  t.same(heldWith({ resources: ['secrets'], resourceNames: ['values'] }), ['Secret team/values']);
+  t.same(heldWith({ resources: ['configmaps'] }, 'ClusterRoleBinding'), ['ConfigMap team/app.v1']);
+  t.same(heldWith({ resources: ['helmcharts'] }), ['HelmChart team/app']);
+  t.same(heldWith({ resources: ['helmchartconfigs'] }), ['HelmChart team/app']);
+  t.same(heldWith({ resources: ['*'], verbs: ['get'] }), [], 'a reader');
+  t.same(heldWith({ resources: ['*'] }, 'ClusterRoleBinding'), [], 'an administrator');
+
+  const findings = findingsOf(surveyOf(planWith({ resources: ['*'] }).exported));
+  t.same(
+    findings.filter(({ id }) => id.startsWith('untrusted-helm')).map(({ subjects }) => subjects),
+    [['Secret team/app.v1: User ann', 'Secret team/values: User ann'], ['HelmChart team/app: User ann']],
+  );
+  t.match(plan(objects).notes.format(), /helm get all:\n +Secret team\/app.v1/, 'a binding may have been deleted');
 });

@@ -18,7 +18,7 @@ import {
   withRightsOfComponents,
 } from './policy.ts';
 
-interface Grant {
+export interface Grant {
   readonly subject: string;
   /** The namespace in which the rights apply. Undefined means the whole cluster. */
   readonly namespace: string | undefined;
@@ -37,7 +37,7 @@ function rulesOf(policy: Policy, role: RbacObject | undefined, seen = new Set<Rb
     .flatMap((part) => rulesOf(policy, part, seen));
 }
 
-const grantsOf = (policy: Policy): Grant[] =>
+export const grantsOf = (policy: Policy): Grant[] =>
   [...policy.values()].flatMap((binding) => {
     const [role, namespace] = [roleNameOf(binding), binding.metadata?.namespace];
     const rules = rulesOf(policy, policy.get(role));

@@ -8,8 +8,13 @@ export const managedByAnnotation = 'helmcharts.cattle.io/managed-by';
 export const helmControllerName = 'balsa';
 /** Set by the user: the uids of the claims that an upgrade may delete, separated by commas. The Secret of helm's token has a copy. */
 export const deleteClaimsAnnotation = 'helm.balsa.io/delete-claims';
-/** Set by an import: `<revision>/<generation>`, if that revision of the release has the spec of that generation. */
+/**
+ * Set by an import: `<revision>/<generation>`, if that revision of the release has the spec of that generation.
+ * While the revision's record waits for an approval, the controller appends `/<hash of the chart and values>`.
+ */
 export const adoptRevisionAnnotation = 'helm.balsa.io/adopt-revision';
+/** No controller deploys a HelmChart that has this annotation. */
+export const unmanagedAnnotation = 'helmcharts.helm.cattle.io/unmanaged';
 /** Set by the user: any new value deploys the chart again. */
 export const redeployAnnotation = 'helm.balsa.io/redeploy';
 /** Set by admission on a release's record, or a Secret with a chart's values, that a user with fewer rights than helm has written. */
