@@ -26,3 +26,14 @@ t.test("a pod's text in the log is no sign of damage", async (t) => {
   const cutEntry = new Error('containerd did not start: log ends with: en /invalid database"');
   t.equal(containerdStartError(cutEntry, '/d/root'), cutEntry);
 });
+
+t.test('a database that is cut short is named, whatever containerd has printed', async (t) => {
+  const whole = Buffer.alloc(4 * 4096);
+  whole.writeUInt32LE(4096, 24);
+  whole.writeBigUInt64LE(4n, 56);
+  const rootWith = (content: Buffer) => ({ 'io.containerd.metadata.v1.bolt': { 'meta.db': content } });
+  const roots = t.testdir({ whole: rootWith(whole), cut: rootWith(whole.subarray(0, 9000)) });
+  const crash = new Error('containerd did not start: log ends with: runtime.goexit()');
+  t.equal(containerdStartError(crash, `${roots}/whole`), crash);
+  t.match(containerdStartError(crash, `${roots}/cut`).message, /meta\.db is cut short.*Stop balsad, move/);
+});

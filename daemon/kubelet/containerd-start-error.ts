@@ -1,5 +1,6 @@
 // Turns the output of a containerd that did not start into its reason and the way out.
 import { errorMessage } from '../lib/errors.ts';
+import { findCutDatabase } from './containerd-databases.ts';
 import { messagePatterns } from './message-patterns.ts';
 import { inotifyRemedy } from './node/host-probes.ts';
 
@@ -18,9 +19,10 @@ export function containerdStartError(error: unknown, root: string): unknown {
   const output = ownOutput(errorMessage(error));
   // containerd's reason for exiting follows many lines about its plugins.
   const reason = /^containerd: (.+)/ms.exec(output)?.[1]?.trimEnd();
-  if (damagedState.test(output)) {
-    const detail =
-      reason ?? /^panic: .+|invalid UUID|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';
+  const cut = findCutDatabase(root);
+  if (cut !== undefined || damagedState.test(output)) {
+    const sign = /^panic: .+|invalid UUID|failed to recover state: .+/m.exec(output)?.[0] ?? 'a panic in bbolt';
+    const detail = reason ?? (cut === undefined ? sign : `${cut} is cut short`);
     return new Error(
       `containerd did not start: its database seems damaged, as after a power cut (${detail}). ${damagedRootRemedy(root)}`,
     );

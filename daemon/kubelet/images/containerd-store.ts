@@ -85,10 +85,14 @@ export class ContainerdStore {
     }
   }
 
+  /** An unpacked image holds its layers by this label of its config, which names the top layer. */
+  get topLayerLabel(): string {
+    return `containerd.io/gc.ref.snapshot.${this.#snapshotter}`;
+  }
+
   /** Removes a layer that has no children, and keeps its parents. */
   async removeLayer({ key, parent = '' }: Snapshot): Promise<void> {
-    // An image holds its layers by a label that names the top one.
-    const label = `containerd.io/gc.ref.snapshot.${this.#snapshotter}`;
+    const label = this.topLayerLabel;
     for (const { digest, labels } of await this.#client.blobs())
       if (labels[label] === key) await this.#client.labelBlob(digest, label, parent);
     try {

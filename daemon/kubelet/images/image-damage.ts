@@ -12,6 +12,7 @@ import { pauseImage } from './local-images.ts';
 
 interface Layers {
   readonly hasLayerDirectories: boolean;
+  readonly topLayerLabel: string;
   layerDirectories(layer: string): Promise<string[]>;
 }
 
@@ -56,7 +57,11 @@ async function checkBlobs(client: ContainerdClient, target: Descriptor): Promise
 async function checkLayers(client: ContainerdClient, layers: Layers, topLayer: string): Promise<string[]> {
   const unpacked = (await client.snapshots()).filter(({ isLayer }) => isLayer);
   const parents = new Map(unpacked.map(({ key, parent }) => [key, parent]));
-  if (!parents.has(topLayer)) return [];
+  if (!parents.has(topLayer)) {
+    const wasUnpacked = (await client.blobs()).some(({ labels }) => labels[layers.topLayerLabel] === topLayer);
+    if (wasUnpacked) throw new DamageError(`the snapshotter has lost its record of the layer ${topLayer}`);
+    return [];
+  }
 
   const directories = await layers.layerDirectories(topLayer);
   let layer = topLayer;

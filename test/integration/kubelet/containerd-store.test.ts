@@ -154,6 +154,12 @@ await t.test('damage is found by comparing the records with the files', async (t
     t.equal(await store.findDamage(name), undefined, `${path} is back`);
   }
   t.equal(await store.findDamage('removed.test/app:1'), undefined);
+
+  await store.removeLayer(top);
+  t.equal(await store.findDamage(name), undefined, 'an image need not be unpacked');
+  await store.unpackImage((await store.images())[0]!);
+  await store.removeSnapshot(top.key);
+  t.match(await store.findDamage(name), 'has lost its record');
 });
 
 await t.test('a layer that has lost its files is damaged, but not one that never had any', async (t) => {
