@@ -127,6 +127,8 @@ export const clusterTrials: Record<string, Trial> = {
     async provoke(site) {
       await site.moveDatabaseTo(site.first);
       await site.sh(`kubectl delete node ${site.second.name}`);
+      // An earlier trial has left the same event, so the event does not show that the node has registered again.
+      await site.sh(`kubectl wait --for=create --timeout=3m node/${site.second.name}`);
     },
     ask: 'balsactl events -A',
     advice: /for good, run: (balsactl node remove [\w-]+)/,
