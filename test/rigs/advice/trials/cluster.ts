@@ -1,6 +1,8 @@
 // Advice that changes the cluster's members, its store or its keys.
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import type { Site } from '../site.ts';
 import type { Trial } from '../trial.ts';
 import { rejoin, startSecond } from './nodes.ts';
@@ -176,16 +178,16 @@ export const clusterTrials: Record<string, Trial> = {
     advice: /(balsactl volume restore --from-node \S+ --to <node>)/,
     follow: (site, command) => site.sh(command.replace('<node>', site.first.name)),
     namedLoss: /with what was written there since.*\[y\/N]/,
-    tidy: rejoinAsAgent,
+    async tidy(site) {
+      await rejoinAsAgent(site);
+      const isReported = async () => (await site.sh('balsactl volume list')).includes('Superseded');
+      await eventually('the node reports its earlier copy', isReported, 180_000, 3000);
+      await site.sh(`balsactl volume remove ${(await site.volume()).name} --node ${site.second.name}`);
+    },
   },
   'renamed-node': {
     actions: ['balsad --clean --keep-volumes', 'balsad leave', 'balsactl token create'],
-    async provoke(site) {
-      // An earlier trial may have left a copy there.
-      if ((await site.sh('balsactl volume list')).includes('Superseded'))
-        await site.sh(`balsactl volume remove ${(await site.volume()).name} --node ${site.second.name}`);
-      await site.moveDatabaseTo(site.second);
-    },
+    provoke: (site) => site.moveDatabaseTo(site.second),
     ask: startSecond('--node-name=renamed'),
     advice: /To rename it, (.*) and join again/,
     async follow(site, sentence) {
