@@ -1,6 +1,7 @@
 import { Command, type ParseOptions } from 'commander';
 import { warnOfReplacedFlags, warnOnStderr } from '../daemon/config/repeated-flags.ts';
 import { buildVersion } from '../daemon/lib/version.ts';
+import { addAccess } from './commands/access.ts';
 import { addApply } from './commands/apply.ts';
 import { addCa } from './commands/ca.ts';
 import { addCompletion, printOffers } from './commands/completion.ts';
@@ -61,10 +62,7 @@ export const program = new Program('balsactl')
   .helpOption('-h, --help', 'show this help')
   .description('Inspect and manage a Balsa cluster.')
   .version(buildVersion, '-V, --version', 'print the version')
-  .option(
-    '--kubeconfig <file>',
-    "kubeconfig with the client certificate to use (default: $KUBECONFIG, ~/.kube/config, the server's own)",
-  )
+  .option('--kubeconfig <file>', "kubeconfig to use (default: $KUBECONFIG, ~/.kube/config, the server's own)")
   .option('--context <name>', 'context of the kubeconfig to use (default: the current one)')
   .option('--server <host:port>', 'server or load balancer to call, also as a URL (default: from the kubeconfig)')
   .showHelpAfterError('hint: balsactl help <command>')
@@ -111,6 +109,7 @@ for (const add of [
   addInstall,
   addUpgrade,
   addKubeconfig,
+  addAccess,
   addCompletion,
 ])
   add(program);

@@ -15,7 +15,7 @@ export interface Address {
 
 export const defaultControlPort = 6440;
 
-function apiAddressOf(url: string): Address {
+export function apiAddressOf(url: string): Address {
   const { host, port } = originOf(new URL(url));
   return { host, port, isApiPort: true };
 }

@@ -1,19 +1,28 @@
 import { isIP } from 'node:net';
-import { type ChannelCredentials, type Client, type ClientOptions, logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
-import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
+import {
+  Channel,
+  type ChannelCredentials,
+  type Client,
+  type ClientOptions,
+  credentials,
+  logVerbosity,
+  setLogVerbosity,
+} from '@grpc/grpc-js';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { hostOf, hostPort, unbracketHost } from '../../daemon/lib/host-port.ts';
 import { anyOf } from '../../daemon/transport/grpc/any-address.ts';
 import { type ControlAccess, controlAccess } from '../../daemon/transport/grpc/control-access.ts';
 import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
 import { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type Address, addressesOfContext, addressesOfFlag } from './addresses.ts';
+import { type Address, addressesOfContext, addressesOfFlag, apiAddressOf } from './addresses.ts';
+import { credentialsOf } from './credentials/user-credentials.ts';
 import { newKubeconfigAdvice } from './explain-connection.ts';
 import { explainingFailures } from './failure-interceptor.ts';
 import { describeKubeconfig, type FoundKubeconfig, findKubeconfig, type KubeconfigFlags } from './find-kubeconfig.ts';
 import { pemProblem } from './kubeconfig-problems.ts';
-import { proxyRoute, type Route } from './proxy-route.ts';
+import { proxyOfKubeconfig, proxyRoute, type Route, routeThrough } from './proxy-route.ts';
 import { readingServerClock } from './server-clock.ts';
+import { UserChannel } from './user-channel.ts';
 
 export interface ConnectionFlags extends KubeconfigFlags {
   readonly server?: string;
@@ -55,34 +64,35 @@ const addressesOf = (flags: ConnectionFlags): Address[] =>
 function routeOf(flags: ConnectionFlags): (Route & { readonly address: Address }) | undefined {
   const { server, servers = [] } = kubeconfigOf(flags).context;
   const [first] = addressesOf(flags);
+  const ownProxy = proxyOfKubeconfig(kubeconfigOf(flags));
+  if (ownProxy !== undefined) {
+    // That proxy was set up for kubectl, and may allow no other port than the API's.
+    const given = addressesOf(flags).findLast(({ isApiPort }) => isApiPort) ?? first!;
+    const address = flags.server === undefined ? apiAddressOf(server) : given;
+    return { ...routeThrough(ownProxy, hostPort(address.host, address.port)), address };
+  }
+
   const address = flags.server === undefined ? { host: hostOf(server), port: first!.port } : first!;
   const route = proxyRoute(hostPort(address.host, address.port), [server, ...servers].map(hostOf));
   return route && { ...route, address };
 }
 
 /** The Kubernetes API on the hosts that `connect` tries, in that order. None with `--server` or a proxy, which may be the only way there. */
-export function directApiServers(flags: ConnectionFlags): {
-  urls: string[];
-  tls: Pick<KubeconfigContext, 'ca' | 'cert' | 'key'>;
-} {
-  const { context } = kubeconfigOf(flags);
-  const { server, servers = [] } = context;
-  if (flags.server !== undefined || routeOf(flags) !== undefined) return { urls: [], tls: context };
-  return { urls: isIP(hostOf(server)) === 0 ? [server] : [...new Set([...servers, server])], tls: context };
+export function directApiServers(flags: ConnectionFlags): { urls: string[] } {
+  const { server, servers = [] } = kubeconfigOf(flags).context;
+  if (flags.server !== undefined || routeOf(flags) !== undefined) return { urls: [] };
+  return { urls: isIP(hostOf(server)) === 0 ? [server] : [...new Set([...servers, server])] };
 }
 
-function credentialsOf(kubeconfig: FoundKubeconfig, serverIp: string | undefined): ControlAccess & { pair: KeyPair } {
-  const { server, ca, cert, key } = kubeconfig.context;
-  const unusable = (problem: string): Error =>
-    new Error(`cannot use ${describeKubeconfig(kubeconfig)}: ${problem}\nhint: ${newKubeconfigAdvice}`);
-  if (!URL.canParse(server) || hostOf(server) === '')
-    throw unusable(`its server, ${JSON.stringify(server)}, is not a URL such as https://10.0.0.1:6443`);
-  if (cert === undefined || key === undefined)
-    throw unusable('the user has no client certificate, which the control API asks for: it takes no tokens');
+const unusable = (kubeconfig: FoundKubeconfig, problem: string): Error =>
+  new Error(`cannot use ${describeKubeconfig(kubeconfig)}: ${problem}\nhint: ${newKubeconfigAdvice}`);
+
+function accessWith(flags: ConnectionFlags, certificate: KeyPair | undefined): ControlAccess {
+  const kubeconfig = kubeconfigOf(flags);
   try {
-    return { pair: { cert, key }, ...controlAccess({ ca, cert, key }, serverIp) };
+    return controlAccess({ ca: kubeconfig.context.ca, ...certificate }, members.get(flags)?.ip);
   } catch (error) {
-    throw unusable(pemProblem(kubeconfig.context) ?? errorMessage(error));
+    throw unusable(kubeconfig, pemProblem(kubeconfig.context) ?? errorMessage(error));
   }
 }
 
@@ -90,35 +100,38 @@ function credentialsOf(kubeconfig: FoundKubeconfig, serverIp: string | undefined
 type ClientClass<C> = new (target: string, credentials: ChannelCredentials, options: ClientOptions) => C;
 
 /**
- * A client of the control API with the certificate of a kubeconfig. The server is `--server`, else the kubeconfig's host,
+ * A client of the control API with the credentials of a kubeconfig. The server is `--server`, else the kubeconfig's host,
  * or another server that it names when that one cannot be reached. Throws an Error that says what is missing.
  */
 export function connect<C extends Client>(flags: ConnectionFlags, client: ClientClass<C>): C;
 export function connect(flags: ConnectionFlags): ControlClient;
 export function connect(flags: ConnectionFlags, client: ClientClass<Client> = ControlClient): Client {
   const kubeconfig = kubeconfigOf(flags);
-  const { pair, credentials, options } = credentialsOf(kubeconfig, members.get(flags)?.ip);
+  const { server } = kubeconfig.context;
+  if (!URL.canParse(server) || hostOf(server) === '')
+    throw unusable(kubeconfig, `its server, ${JSON.stringify(server)}, is not a URL such as https://10.0.0.1:6443`);
+
   const route = routeOf(flags);
   // grpc-js would log a proxy's failure beside the report.
   if (route !== undefined && process.env['GRPC_VERBOSITY'] === undefined) setLogVerbosity(logVerbosity.NONE);
   const addresses = route === undefined ? addressesOf(flags) : [route.address];
-  const attempt = {
-    addresses,
-    isServerFlag: flags.server !== undefined,
-    proxy: route?.proxy,
-    kubeconfig,
-    client: pair,
-  };
-  const connected: Client = new client(route?.target ?? anyOf(addresses), credentials, {
-    interceptors: members.has(flags)
-      ? []
-      : [readingServerClock, explainingFailures(attempt, () => connected.getChannel())],
-    ...options,
-    ...route?.options,
-    // A list is one message, and the default of 4 MiB is that of a few thousand pods.
-    'grpc.max_receive_message_length': -1,
-    // The default of two minutes would keep a long-running command away from a server that is back.
-    'grpc.max_reconnect_backoff_ms': 3000,
+  const target = route?.target ?? anyOf(addresses);
+
+  const user = credentialsOf(kubeconfig);
+  const channel = new UserChannel(user, (certificate) => {
+    const access = accessWith(flags, certificate);
+    return new Channel(target, access.credentials, {
+      ...access.options,
+      ...route?.options,
+      // A list is one message, and the default of 4 MiB is that of a few thousand pods.
+      'grpc.max_receive_message_length': -1,
+      // The default of two minutes would keep a long-running command away from a server that is back.
+      'grpc.max_reconnect_backoff_ms': 3000,
+    });
   });
-  return connected;
+
+  const attempt = { addresses, isServerFlag: flags.server !== undefined, proxy: route?.proxy, kubeconfig, user };
+  const interceptors = members.has(flags) ? [] : [readingServerClock, explainingFailures(attempt, channel)];
+  // A client that is given a channel ignores its own credentials.
+  return new client(target, credentials.createInsecure(), { channelOverride: channel, interceptors });
 }

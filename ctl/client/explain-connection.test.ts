@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import net, { type AddressInfo, createServer, type Server as TcpServer } from 'node:net';
@@ -114,7 +114,7 @@ t.test('each cause has its own report, and its exit code', async (t) => {
     [/^4 the server refuses the credential: the node was removed\nnote: .*kubeconfig/, {}, refusing],
     [/^5 .*certificate-authority is not a PEM certificate/, { ca: 'text' }],
     [/^1 .*client-key does not belong/, { key: otherCa.key }],
-    [/^1 .*takes no tokens/, { token: 'token' }],
+    [/^5 .*0.4.0 and earlier take no tokens.*\n.*\nhint: upgrade the servers/, { token: 'token' }],
     [/^1 .*is not a URL/, { server: '127.0.0.1:6443' }],
   ];
   for (const [report, changes, port] of cases) t.match(await failure(changes, port), report);
@@ -143,6 +143,37 @@ t.test('a server of another CA is shown no certificate', async (t) => {
   t.match(await failure({ controlPort: await portOf(server) }), /wrong CA/);
   await new Promise((resolve) => server.close(resolve));
   t.same(shown.filter(Boolean), []);
+});
+
+t.test('no call reaches a server of another CA, or one that ignores impersonation', async (t) => {
+  let calls = 0;
+  const review = { body: Buffer.from('{"status":{"userInfo":{"username":"ann"}}}') };
+  function counting(tls: GrpcServerTls): Promise<number> {
+    type Done = (error: object | null, reply?: object) => void;
+    const server = new Server();
+    server.addService(
+      { status: ControlService.status, write: ControlService.write },
+      {
+        status: (_: unknown, done: Done) => done({ details: `call ${++calls}` }),
+        write: (_: unknown, done: Done) => done(null, review),
+      },
+    );
+    return serve(server, tls);
+  }
+  t.match(
+    await failure({ token: 'token', controlPort: await counting(await serving('balsa-control', otherCa)) }),
+    /wrong CA/,
+  );
+
+  const kubeconfig = kubeconfigWith({ controlPort: await counting(controlTls) });
+  writeFileSync(kubeconfig, readFileSync(kubeconfig, 'utf8').replace(/^( +)client-key-data/m, '$1as: bob\n$&'));
+  const client = connect({ kubeconfig });
+  t.teardown(() => client.close());
+  await t.rejects(
+    call((done) => client.status({}, done)),
+    /"as: bob", which a server of 0.4.0 or earlier ignores/,
+  );
+  t.equal(calls, 0);
 });
 
 t.test('a command does not wait for ever for a server that is frozen', async (t) => {

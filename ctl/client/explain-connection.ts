@@ -1,6 +1,6 @@
 // Says why the control API cannot be used: the cause, where the address and the credential come from, and the way out.
 
-import { type ChannelInterface, credentials, Metadata } from '@grpc/grpc-js';
+import { type ChannelInterface, credentials, Metadata, status } from '@grpc/grpc-js';
 import { hostPort, httpsUrl } from '../../daemon/lib/host-port.ts';
 import { serverNameFor } from '../../daemon/lib/tls-server-names.ts';
 import {
@@ -13,11 +13,15 @@ import {
 } from '../../daemon/transport/connection-fault.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
 import { type HttpProxy, originOf } from '../../daemon/transport/http/proxy-environment.ts';
-import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
 import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type Address, defaultControlPort } from './addresses.ts';
+import { expiryOfToken } from './credentials/credential.ts';
+import type { UserCredentials } from './credentials/user-credentials.ts';
+import { hasCode } from './errors.ts';
 import { describeKubeconfig, type FoundKubeconfig } from './find-kubeconfig.ts';
 import { pemProblem } from './kubeconfig-problems.ts';
+import { proxyOfKubeconfig } from './proxy-route.ts';
+import { serverTime } from './server-clock.ts';
 import { isThisHost, localBalsadPid } from './this-host.ts';
 
 /** The addresses and credentials with which a client tried to reach the control API. */
@@ -26,7 +30,7 @@ export interface Attempt {
   readonly isServerFlag: boolean;
   readonly proxy: HttpProxy | undefined;
   readonly kubeconfig: FoundKubeconfig;
-  readonly client: KeyPair;
+  readonly user: UserCredentials;
 }
 
 interface Explanation {
@@ -93,9 +97,23 @@ function explainClosedPort({ host }: Address, cause: string): Explanation {
 /** The connection faults that a wrong port number can also cause. */
 const wrongPortKinds: readonly FaultKind[] = ['refused', 'dropped', 'frozen', 'not-tls', 'other-ca', 'other-name'];
 
+/** compat(0.4.0) */
+const takesNoTokens: ConnectionFault = {
+  kind: 'client-refused',
+  cause: 'the server requires a client certificate: servers of 0.4.0 and earlier take no tokens from balsactl',
+};
+
 async function explainFault(attempt: Attempt, address: Address, fault: ConnectionFault): Promise<Explanation> {
   const { kind, certificate } = fault;
-  if (kind === 'client-refused') return { cause: fault.cause, hint: `if the clocks are right, ${newKubeconfigAdvice}` };
+  if (fault === takesNoTokens)
+    return { cause: fault.cause, hint: 'upgrade the servers; until then, use kubectl or a client certificate' };
+  if (kind === 'client-refused')
+    return {
+      cause: fault.cause,
+      hint: `if the clocks are right, ${attempt.user.source.refusalHint ?? newKubeconfigAdvice}`,
+    };
+  if (kind === 'proxy' && proxyOfKubeconfig(attempt.kubeconfig) !== undefined)
+    return { cause: fault.cause.replaceAll('HTTPS_PROXY', 'proxy-url'), hint: "correct the kubeconfig's proxy-url" };
   if (kind === 'other-ca' && certificate?.checkHost(controlServerName) !== undefined)
     return {
       cause: "wrong CA: a Balsa server answers, but its certificate is not signed by the kubeconfig's CA",
@@ -116,9 +134,10 @@ function report(attempt: Attempt, causes: readonly string[], hint: string): stri
   const source = attempt.isServerFlag
     ? `the address is from --server, the CA and the credential from ${kubeconfig}`
     : `the address, the CA and the credential are from ${kubeconfig}`;
+  const why = proxyOfKubeconfig(attempt.kubeconfig) ? 'proxy-url says' : 'NO_PROXY does not name the host';
   const proxy =
     attempt.proxy &&
-    `the connection goes through the proxy ${hostPort(attempt.proxy.host, attempt.proxy.port)}, as NO_PROXY does not name the host`;
+    `the connection goes through the proxy ${hostPort(attempt.proxy.host, attempt.proxy.port)}, as ${why}`;
   return [...causes, ...[source, proxy ?? []].flat().map((note) => `note: ${note}`), `hint: ${hint}`].join('\n');
 }
 
@@ -126,13 +145,15 @@ const shown = ({ host, port }: Address): string => hostPort(host, port);
 
 /** Returns the report for a client that has no connection, or undefined if one of its servers can be used now. */
 export async function explainNoConnection(attempt: Attempt): Promise<string | undefined> {
-  const { addresses, proxy, client, kubeconfig } = attempt;
+  const { addresses, proxy, user, kubeconfig } = attempt;
+  const client = user.certificate();
   const damage = pemProblem(kubeconfig.context);
   if (damage !== undefined) return report(attempt, [`the kubeconfig is damaged: ${damage}`], newKubeconfigAdvice);
   const kinds = Object.keys(faultRemedies);
   const probes = addresses.map(async (address) => {
     const target = { ...address, proxy, client, ca: kubeconfig.context.ca, ...controlApi };
-    const fault = await findConnectionFault(target);
+    let fault = await findConnectionFault(target);
+    if (fault === undefined && client === undefined && !(await acceptsAnyClient(target))) fault = takesNoTokens;
     return fault && { address, fault, step: kinds.indexOf(fault.kind) };
   });
   const found = (await Promise.all(probes)).filter((each) => each !== undefined);
@@ -161,9 +182,28 @@ export const explainLostConnection = (attempt: Attempt): string =>
     'a server has restarted, or the network was interrupted: try again',
   );
 
-/** For a certificate that passed TLS and is refused all the same. `reason` is the server's. */
-export const explainRefusal = (attempt: Attempt, reason: string): string =>
-  report(attempt, [`the server refuses the credential: ${reason}`], newKubeconfigAdvice);
+/** For a token, or a certificate that passed TLS and is refused all the same. `reason` is the server's. */
+export function explainRefusal(attempt: Attempt, reason: string): string {
+  const {
+    recentTokens: [token],
+    source,
+  } = attempt.user;
+  if (token === undefined)
+    return report(attempt, [`the server refuses the credential: ${reason}`], source.refusalHint ?? newKubeconfigAdvice);
+
+  const expiry = expiryOfToken(token) ?? Infinity;
+  const cause = expiry < serverTime() ? `it expired on ${new Date(expiry).toISOString()}` : reason;
+  const hint = source.refusalHint ?? "ask the cluster's administrator for a new kubeconfig";
+  return report(attempt, [`the server refuses the token: ${cause}`], hint);
+}
+
+function askStatus(channel: ChannelInterface): Promise<{ error: unknown; reply: StatusResponse | undefined }> {
+  const client = new ControlClient('', credentials.createInsecure(), { channelOverride: channel });
+  const options = { deadline: Date.now() + statusTimeoutMs };
+  return new Promise((resolve) =>
+    client.status({ withoutWorkloads: true }, new Metadata(), options, (error, reply) => resolve({ error, reply })),
+  );
+}
 
 /** For a server that answers, but cannot serve the request. Returns undefined unless the store has no leader. */
 export async function explainNoQuorum(
@@ -171,11 +211,7 @@ export async function explainNoQuorum(
   channel: ChannelInterface,
   details: string,
 ): Promise<string | undefined> {
-  const client = new ControlClient('', credentials.createInsecure(), { channelOverride: channel });
-  const options = { deadline: Date.now() + statusTimeoutMs };
-  const reply = await new Promise<StatusResponse | undefined>((resolve) =>
-    client.status({ withoutWorkloads: true }, new Metadata(), options, (_, answer) => resolve(answer)),
-  );
+  const { reply } = await askStatus(channel);
   if (reply?.store?.leaderId !== 0n || reply.store.isExternal) return undefined;
   const servers = reply.members.map(({ name }) => name).join(', ');
   return report(
@@ -186,11 +222,13 @@ export async function explainNoQuorum(
 }
 
 /** The join API has the control API's certificate, but none of its methods. Returns undefined for any other port. */
-export async function explainJoinPort(attempt: Attempt): Promise<string | undefined> {
+export async function explainJoinPort(attempt: Attempt, channel: ChannelInterface): Promise<string | undefined> {
   const { addresses, proxy, kubeconfig, isServerFlag } = attempt;
   const address = addresses[0]!;
   const target = { ...address, proxy, ca: kubeconfig.context.ca, ...controlApi };
   if (!isServerFlag || address.port === defaultControlPort || !(await acceptsAnyClient(target))) return undefined;
+  // The control API also accepts clients without a certificate, but has this method in every release.
+  if (!hasCode((await askStatus(channel)).error, status.UNIMPLEMENTED)) return undefined;
   const hint = (await hintFromOtherPorts(attempt, address)) ?? faultRemedies['not-tls'];
   return report(attempt, [`${shown(address)} is the port where nodes join, not the control API`], hint);
 }

@@ -1,12 +1,5 @@
 // Puts the cause into the error of each call that fails for its connection, so that every command reports it alike.
-import {
-  type ChannelInterface,
-  connectivityState,
-  InterceptingCall,
-  type Interceptor,
-  type StatusObject,
-  status,
-} from '@grpc/grpc-js';
+import { connectivityState, InterceptingCall, type Interceptor, type StatusObject, status } from '@grpc/grpc-js';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { runningTimeout } from '../../daemon/lib/running-timeout.ts';
 import { explainedKey, isExplained } from '../command-line/exit-codes.ts';
@@ -18,6 +11,7 @@ import {
   explainNoQuorum,
   explainRefusal,
 } from './explain-connection.ts';
+import type { UserChannel } from './user-channel.ts';
 
 /** After this long without a connection, a probe decides whether to wait on: grpc-js would for minutes, or for ever. */
 const probeAfterMs = 5000;
@@ -33,9 +27,9 @@ function withReport(ended: StatusObject, details: string | undefined, code: stat
   return { code, details, metadata };
 }
 
-export function explainingFailures(attempt: Attempt, channel: () => ChannelInterface): Interceptor {
+export function explainingFailures(attempt: Attempt, channel: UserChannel): Interceptor {
   const isConnecting = (): boolean =>
-    ![connectivityState.READY, connectivityState.SHUTDOWN].includes(channel().getConnectivityState(false));
+    ![connectivityState.READY, connectivityState.SHUTDOWN].includes(channel.getConnectivityState(false));
   let probe: Promise<string | undefined> | undefined;
   const findCause = (): Promise<string | undefined> =>
     (probe ??= explainNoConnection(attempt)
@@ -44,14 +38,19 @@ export function explainingFailures(attempt: Attempt, channel: () => ChannelInter
 
   async function explain(ended: StatusObject, hasDeadline: boolean): Promise<StatusObject> {
     const { code, details } = ended;
-    if (code === status.UNAUTHENTICATED) return withReport(ended, explainRefusal(attempt, details));
+    if (details === channel.localFailure) return withReport(ended, details);
+    if (code === status.UNAUTHENTICATED) {
+      attempt.user.source.onRefused?.();
+      return withReport(ended, explainRefusal(attempt, details));
+    }
     // Commands take UNIMPLEMENTED for an old server.
-    if (code === status.UNIMPLEMENTED) return withReport(ended, await explainJoinPort(attempt), status.UNKNOWN);
+    if (code === status.UNIMPLEMENTED)
+      return withReport(ended, await explainJoinPort(attempt, channel), status.UNKNOWN);
     if (!connectionCodes.includes(code)) return ended;
     if (isConnecting()) return withReport(ended, (await findCause()) ?? explainLostConnection(attempt));
     // A call with a deadline has no time for another.
     if (code === status.CANCELLED || hasDeadline) return ended;
-    return withReport(ended, await explainNoQuorum(attempt, channel(), details));
+    return withReport(ended, await explainNoQuorum(attempt, channel, details));
   }
 
   return (options, nextCall) => {

@@ -4,9 +4,9 @@ import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import {
   homeKubeconfigPath,
-  type KubeconfigContext,
   listedKubeconfigs,
   MissingKubeconfigError,
+  type NamedContext,
   readNamedContext,
 } from '../../daemon/client/kubeconfig.ts';
 import { type Warn, warnOnStderr } from '../../daemon/config/repeated-flags.ts';
@@ -60,13 +60,11 @@ export interface KubeconfigFlags {
   readonly context?: string;
 }
 
-export interface FoundKubeconfig {
+export interface FoundKubeconfig extends NamedContext {
   /** For messages: the file, or several as in `$KUBECONFIG`. */
   readonly path: string;
   /** Why that file is used, such as `from $KUBECONFIG`. */
   readonly origin: string;
-  readonly contextName: string;
-  readonly context: KubeconfigContext;
 }
 
 export const describeKubeconfig = ({ path, origin, contextName }: FoundKubeconfig): string =>

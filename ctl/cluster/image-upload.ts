@@ -9,7 +9,8 @@ import { type HttpRequest, openRequest, requestText } from '../../daemon/transpo
 import { originOf } from '../../daemon/transport/http/proxy-environment.ts';
 import { liveAgent } from '../../daemon/transport/tls/live-agent.ts';
 import type { ImagesClient, ImagesResponse } from '../../proto/generated/balsa/control/v1/images.ts';
-import { type ConnectionFlags, directApiServers } from '../client/connection.ts';
+import { type ConnectionFlags, directApiServers, kubeconfigOf } from '../client/connection.ts';
+import { credentialsOf } from '../client/credentials/user-credentials.ts';
 
 /** One archive on its way to one node. */
 export interface Upload {
@@ -24,7 +25,7 @@ export interface Upload {
 /** `name`: for the archive's one image, or empty. `grants`: see images.proto. */
 export type StartUpload = (node: string, name: string, grants?: string[]) => Upload;
 
-type ApiServer = Pick<HttpRequest, 'host' | 'port' | 'agent'>;
+type ApiServer = Pick<HttpRequest, 'host' | 'port' | 'agent' | 'headers'>;
 
 const probeTimeoutMs = 3000;
 /** As gRPC waits before it also tries the next address. */
@@ -47,7 +48,7 @@ function throughApiServer(server: ApiServer, node: string, name: string, grants:
   const query = given.length === 0 ? '' : `?${new URLSearchParams(given)}`;
   const post = (path: string): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
-      const headers = { accept: 'application/json', 'user-agent': 'balsactl' };
+      const headers = { ...server.headers, accept: 'application/json', 'user-agent': 'balsactl' };
       request = openRequest('https', { ...server, method: 'POST', path: `${path}${query}`, headers })
         .on('response', resolve)
         .on('error', ({ message }) =>
@@ -66,16 +67,23 @@ function throughApiServer(server: ApiServer, node: string, name: string, grants:
   };
 }
 
-/** The first that answers and accepts the user's certificate. */
+/** The first that answers and accepts the user's credentials. */
 async function findApiServer(flags: ConnectionFlags): Promise<ApiServer | undefined> {
-  const { urls, tls } = directApiServers(flags);
-  const agent = liveAgent(tls);
+  const kubeconfig = kubeconfigOf(flags);
+  const { ca, tlsServerName, cert, token } = kubeconfig.context;
+  // Any other credential may expire between two uploads, and the control API's client renews it.
+  if (cert === undefined && token === undefined) return undefined;
+
+  const { urls } = directApiServers(flags);
+  const user = credentialsOf(kubeconfig);
+  const headers = await user.headers();
+  const agent = liveAgent({ ca, ...user.certificate() }, { servername: tlsServerName, rejectUnauthorized: true });
   const found = new AbortController();
   const { signal } = found;
   const probes = urls.map(async (url, index) => {
     await delay(index * nextServerMs, undefined, { signal });
     const { host, port } = originOf(new URL(url));
-    const server = { host, port, agent };
+    const server = { host, port, agent, headers };
     const { code } = await requestText({
       ...server,
       path: '/api',

@@ -27,7 +27,7 @@ const rows: Partial<Record<status, { exit: number; hint?: string }>> = {
   [status.NOT_FOUND]: { exit: exitCodes.notFound, hint: 'list the objects with: balsactl get <resource> -A' },
   [status.PERMISSION_DENIED]: {
     exit: exitCodes.forbidden,
-    hint: 'this certificate may not do that: use another --kubeconfig, or bind a role to its user',
+    hint: 'this user may not do that: use another --kubeconfig, or bind a role to the user',
   },
   [status.UNAUTHENTICATED]: { exit: exitCodes.forbidden },
   [status.UNAVAILABLE]: {

@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { readNamedContext } from '../../daemon/client/kubeconfig.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { findAdminKubeconfig } from '../client/find-kubeconfig.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -23,15 +23,20 @@ export function addKubeconfig(program: Command): void {
           '--server: this command calls no server; change the address with kubectl config set-cluster',
         );
       const from = kubeconfig ?? findAdminKubeconfig();
-      const source = readKubeconfig(from, sourceContext);
+      const { context: source, entries } = readNamedContext(from, sourceContext);
       if (source.token === undefined && (source.cert === undefined || source.key === undefined))
-        throw new Error(`${from}: the user has neither a client certificate with its key nor a token`);
+        throw new Error(
+          `${from}: only a client certificate with its key, or a token, can be copied: add this file to KUBECONFIG instead`,
+        );
       const usual = join(becomeInvokingUser(), '.kube/config');
       const path = resolve(flags.to ?? usual);
       const { context, currentContext, madePrivate } = mergeIntoFile(path, source);
       tell(flags, `the context ${context} is in ${path}`, { path, context, currentContext });
 
       const note = (text: string): void => void process.stderr.write(`${text}\n`);
+      const fields = { ...entries.cluster.fields, ...entries.user.fields };
+      for (const field of ['as', 'tokenFile', 'proxy-url'].filter((name) => fields[name]))
+        note(`Warning: the field "${field}" of ${from} was not copied`);
       if (madePrivate) note(`${path} holds a credential, so it is now private to its owner`);
       if (!(process.env['KUBECONFIG'] || usual).split(':').some((file) => resolve(file) === path))
         note(`hint: kubectl reads another file until you export KUBECONFIG=${path}`);

@@ -2,6 +2,7 @@ import { homedir } from 'node:os';
 import type { Table } from '../../daemon/apimachinery/table.ts';
 import { GetRequest_Format } from '../../proto/generated/balsa/control/v1/control.ts';
 import { connect, kubeconfigOf } from '../client/connection.ts';
+import { credentialsOf } from '../client/credentials/user-credentials.ts';
 import { get } from '../objects/objects.ts';
 import type { TypedValues } from './offers.ts';
 
@@ -14,6 +15,8 @@ export async function listNames(resource: string, typed: TypedValues): Promise<s
   // The shell passes the words unexpanded during completion, so a leading ~ or $HOME is expanded here.
   const flags = { kubeconfig: kubeconfig?.replace(/^(~|\$HOME)(?=\/)/, homedir), context, server };
   const namespace = typed['namespace'] ?? kubeconfigOf(flags).context.namespace ?? '';
+  // An exec plugin must not ask for a login in the middle of the command line.
+  credentialsOf(kubeconfigOf(flags), { unattendedTimeoutMs: timeoutMs });
   const client = connect(flags);
   try {
     const request = { resource, namespace, format: GetRequest_Format.TABLE };

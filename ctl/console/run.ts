@@ -1,13 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { commonNameOf } from '../../daemon/transport/tls/subject.ts';
 import { BackupsClient } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
 import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
+import { credentialsOf, type UserCredentials } from '../client/credentials/user-credentials.ts';
+import { whoAmI } from '../client/who-am-i.ts';
 import { Access, tokenMinutes } from './access.ts';
 import { browserProgram, openBrowser } from './browser.ts';
 import { callsOf } from './calls.ts';
@@ -27,8 +29,13 @@ export interface ConsoleOptions {
   readonly open: boolean;
 }
 
-const userOf = ({ cert = '' }: KubeconfigContext): string =>
-  commonNameOf(new X509Certificate(cert).toLegacyObject().subject) ?? '';
+/** Only a token needs the API's answer, so an administrator's console also starts without a quorum. */
+async function nameOf(user: UserCredentials, client: ControlClient): Promise<string> {
+  if (user.impersonated !== undefined) return user.impersonated;
+  const certificate = user.certificate();
+  if (certificate === undefined) return whoAmI(client);
+  return commonNameOf(new X509Certificate(certificate.cert).toLegacyObject().subject) ?? '';
+}
 
 /** A background job that reads its terminal is stopped. */
 function canReadTerminal(): boolean {
@@ -79,12 +86,13 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
   };
   const stopped = new AbortController();
   try {
-    // A wrong address or certificate is reported here, as by any other command.
+    // A wrong address or credential is reported here, as by any other command.
     await call((done) => client.status({ withoutWorkloads: true }, done)).catch((error: unknown) => {
       if (!isForbidden(error)) throw error;
     });
     const scope = { only: namespace, fallback: context.namespace ?? 'default' };
-    const identity = { user: userOf(context), server: new URL(context.server).host };
+    const user = await nameOf(credentialsOf(kubeconfigOf(flags)), client);
+    const identity = { user, server: new URL(context.server).host };
     const cluster = new ClusterView({ client, flags, scope, identity, stopped: stopped.signal });
     const access = new Access();
     const server = await startHttpServer({

@@ -146,6 +146,11 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
   'cert list': [['See which certificate expires first', 'balsactl cert list']],
   'secrets-encrypt status': [['Check that all Secrets are encrypted', 'balsactl secrets-encrypt status']],
   'secrets-encrypt rotate': [['Encrypt them with a new key', 'balsactl secrets-encrypt rotate']],
+  'access grant': [
+    ['Let Jane edit a namespace for 30 days', 'balsactl access grant jane -n shop --role edit --ttl 30d'],
+    ['Print a read-only kubeconfig for CI', 'balsactl access grant ci -n shop --role view --to -'],
+  ],
+  'access revoke': [["End Jane's access", 'balsactl access revoke jane -n shop']],
   kubeconfig: [
     ['Add the cluster to your ~/.kube/config', 'sudo balsactl kubeconfig'],
     ['Write a separate file', 'sudo balsactl kubeconfig --to balsa.kubeconfig'],

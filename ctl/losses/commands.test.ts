@@ -13,13 +13,13 @@ const removesNothing = [
   ...['token create', 'token list', 'member list', 'member promote', 'leader transfer', 'config list', 'config get'],
   ...['snapshot save', 'snapshot status', 'snapshot list', 'volume list', 'volume backup', 'volume backups'],
   ...['migrate check', 'migrate volumes', 'secrets-encrypt status', 'dev up', 'dev list', 'dev envtest', 'kubeconfig'],
-  ...['balsad join', 'balsad server', 'balsad agent', 'balsad crio-config'],
+  ...['balsad join', 'balsad server', 'balsad agent', 'balsad crio-config', 'access grant'],
 ];
 
 /** These remove or replace only what their command line names. */
 const removesWhatItNames = [
   ...['token delete', 'member remove', 'member demote', 'plugin remove', 'image remove', 'run'],
-  ...['volume cancel', 'volume accept', 'secrets-encrypt rotate', 'upgrade'],
+  ...['volume cancel', 'volume accept', 'secrets-encrypt rotate', 'upgrade', 'access revoke'],
 ];
 
 /** These take more with them. Each has the file that names the loss, and the code in it that does. */

@@ -6,6 +6,7 @@ import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { reportOf, runBalsactl } from '../../daemon/node/support/report.ts';
 import { type NodeReport, NodeReportRequest } from '../../proto/generated/balsa/control/v1/support.ts';
 import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
+import { credentialsOf, knownTokens } from '../client/credentials/user-credentials.ts';
 import { messageOf } from '../client/errors.ts';
 import type { FoundKubeconfig } from '../client/find-kubeconfig.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
@@ -66,7 +67,8 @@ async function runCommands(collected: Collected, { flags, status }: Server, time
     attempt(collected, `cluster/${command}.txt`, async () => {
       if (command === 'config' && status.store?.leaderId === 0n && !status.store.isExternal)
         throw new Error('the store has no leader');
-      collected.clusterFiles.set(`${command}.txt`, await runBalsactl([...given, command, ...options], timeoutMs));
+      const env = await credentialsOf(kubeconfigOf(flags)).environmentForChild();
+      collected.clusterFiles.set(`${command}.txt`, await runBalsactl([...given, command, ...options], timeoutMs, env));
     });
   // Causes quote pods' logs and specs, which a bundle must not have.
   await Promise.all([run('status', '--no-causes'), run('config')]);
@@ -196,6 +198,6 @@ export async function collect(flags: ConnectionFlags, options: CollectOptions): 
       collectFromThisMachine(collected, kubeconfig, options),
     );
   if (failure !== undefined && collected.reports.length === 0) throw failure;
-  if (kubeconfig?.context.token !== undefined) collected.secrets.add('token', kubeconfig.context.token);
+  for (const token of kubeconfig ? knownTokens(kubeconfig) : []) collected.secrets.add('token', token);
   return collected;
 }

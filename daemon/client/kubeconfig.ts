@@ -13,6 +13,8 @@ export interface KubeconfigContext {
   readonly servers?: readonly string[];
   /** The port of Balsa's control API, where that is not the default. */
   readonly controlPort?: number;
+  /** The name to expect in the API's certificate, if not the host of `server`. */
+  readonly tlsServerName?: string;
   /** PEM. */
   readonly ca: string;
   readonly cert?: string;
@@ -53,7 +55,12 @@ export function writeKubeconfig(cluster: string, user: string, context: Kubeconf
         ...(context.servers ?? []).map((server) => [nameOf(cluster, server), server]),
       ].map(([name, server]) => ({
         name,
-        cluster: { server, 'certificate-authority-data': base64(context.ca), extensions },
+        cluster: {
+          server,
+          'tls-server-name': context.tlsServerName,
+          'certificate-authority-data': base64(context.ca),
+          extensions,
+        },
       })),
       users: [
         {
@@ -94,7 +101,7 @@ function parseFile(path: string): ParsedFile {
 type Kind = 'context' | 'cluster' | 'user';
 
 /** One context, cluster or user, and where it is written. */
-interface Entry {
+export interface KubeconfigEntry {
   readonly name: string | undefined;
   readonly fields: Record<string, string | undefined>;
   readonly file: ParsedFile;
@@ -104,7 +111,7 @@ interface Entry {
 }
 
 /** If several entries have one name, only the first counts. */
-function entriesOf(files: readonly ParsedFile[], kind: Kind): readonly Entry[] {
+function entriesOf(files: readonly ParsedFile[], kind: Kind): readonly KubeconfigEntry[] {
   const entries = files.flatMap((file) => {
     const items: unknown = file.content[`${kind}s`] ?? [];
     if (!Array.isArray(items)) throw file.invalid(`${kind}s`, `${kind}s must be a list`);
@@ -115,7 +122,11 @@ function entriesOf(files: readonly ParsedFile[], kind: Kind): readonly Entry[] {
   return entries.filter((entry) => entries.find(({ name }) => name === entry.name) === entry);
 }
 
-function pemOf({ fields, file, at, kind }: Entry, field: string): string | undefined {
+/** Returns the entry as its file has it now. */
+export const readEntryAgain = ({ file, kind, name }: KubeconfigEntry): KubeconfigEntry | undefined =>
+  entriesOf([parseFile(file.path)], kind).find((entry) => entry.name === name);
+
+function pemOf({ fields, file, at, kind }: KubeconfigEntry, field: string): string | undefined {
   const inline = fields[`${field}-data`];
   if (inline) {
     const decoded = Buffer.from(inline, 'base64').toString('utf8');
@@ -134,14 +145,18 @@ function pemOf({ fields, file, at, kind }: Entry, field: string): string | undef
 export const readKubeconfig = (paths: string | readonly string[], contextName?: string): KubeconfigContext =>
   readNamedContext(paths, contextName).context;
 
-/** As `readKubeconfig`, with the name of the context. */
-export function readNamedContext(
-  paths: string | readonly string[],
-  contextName?: string,
-): { contextName: string; context: KubeconfigContext } {
+export interface NamedContext {
+  readonly contextName: string;
+  readonly context: KubeconfigContext;
+  /** For the fields that only balsactl follows. The daemon must never run a kubeconfig's exec plugin. */
+  readonly entries: Readonly<Record<'cluster' | 'user', KubeconfigEntry>>;
+}
+
+/** As `readKubeconfig`, with the context's name and entries. */
+export function readNamedContext(paths: string | readonly string[], contextName?: string): NamedContext {
   const files = [paths].flat().map(parseFile);
   const current = files.find(({ content }) => content['current-context']) ?? files[0]!;
-  const find = (kind: Kind, name: string | undefined, file: ParsedFile, field: string): Entry => {
+  const find = (kind: Kind, name: string | undefined, file: ParsedFile, field: string): KubeconfigEntry => {
     const found = entriesOf(files, kind).find((entry) => entry.name === name);
     if (found === undefined) throw file.invalid(field, `no ${kind} named ${JSON.stringify(name ?? '')}`);
     return found;
@@ -156,7 +171,12 @@ export function readNamedContext(
   const cluster = find('cluster', context['cluster'], file, 'clusters');
   const user = find('user', context['user'], file, 'users');
   const ca = pemOf(cluster, 'certificate-authority');
-  const { server } = cluster.fields;
+  const { server, 'tls-server-name': tlsServerName } = cluster.fields;
+  if (ca === undefined && cluster.fields['insecure-skip-tls-verify'])
+    throw cluster.file.invalid(
+      `${cluster.at}.cluster.insecure-skip-tls-verify`,
+      "insecure-skip-tls-verify is not supported, because credentials go only to a verified server: replace it with the cluster's certificate-authority",
+    );
   if (!server || ca === undefined)
     throw cluster.file.invalid(
       cluster.at,
@@ -174,12 +194,13 @@ export function readNamedContext(
     ca,
     ...(servers.length === 0 ? {} : { servers }),
     ...(controlPort === undefined ? {} : { controlPort }),
+    ...(!tlsServerName ? {} : { tlsServerName: String(tlsServerName) }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
     ...(!token ? {} : { token }),
     ...(!namespace ? {} : { namespace: String(namespace) }),
   };
-  return { contextName: name, context: found };
+  return { contextName: name, context: found, entries: { cluster, user } };
 }
 
 export const homeKubeconfigPath = (): string => join(homedir(), '.kube/config');

@@ -26,6 +26,7 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/kubelet/images/decompress.ts',
       'daemon/kubelet/images/import-archive.ts',
       // These hand the terminal to the program.
+      'ctl/client/credentials/exec-plugin.ts',
       'ctl/commands/edit.ts',
       'ctl/commands/install.ts',
       // These start what may outlive the caller.

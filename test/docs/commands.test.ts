@@ -73,7 +73,9 @@ function flagProblem(command: Command, word: string, rest: readonly string[]): s
   if (found.includes(undefined) && name !== '--help') return `${command.name()} has no flag ${name}`;
   const takesNext = found.at(-1)?.required === true && attached === undefined;
   const value = takesNext ? rest[0]?.replace(/\]+$/, '') : attached;
-  return valueProblem(name, value) ?? problemWith(command, takesNext ? rest.slice(1) : rest);
+  // The --role of a grant is a role of RBAC, not balsad's option.
+  const problem = command.name() === 'grant' ? undefined : valueProblem(name, value);
+  return problem ?? problemWith(command, takesNext ? rest.slice(1) : rest);
 }
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };

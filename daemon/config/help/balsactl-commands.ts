@@ -42,6 +42,7 @@ export const balsactlCommands: Readonly<Record<string, Readonly<Record<string, s
   },
   'Manage the cluster': {
     config: "show and change the cluster's settings",
+    access: 'give a colleague or CI access to a namespace',
     token: 'manage the tokens with which nodes join',
     node: 'cordon, drain and remove nodes',
     member: "manage the servers that store the cluster's data",

@@ -58,10 +58,14 @@ async function readJournal(config: Config, maxBytes: number, signal: AbortSignal
 }
 
 /** Runs the bundle of balsactl, which lies beside that of balsad. Exit code 1 is a finding, and the output is returned. */
-export async function runBalsactl(args: readonly string[], timeoutMs: number): Promise<string> {
+export async function runBalsactl(args: readonly string[], timeoutMs: number, env = process.env): Promise<string> {
   const balsactl = fileURLToPath(new URL('balsactl.js', import.meta.url));
   try {
-    const { stdout, stderr } = await runProgram(process.execPath, [balsactl, ...args], { timeoutMs, isTethered: true });
+    const { stdout, stderr } = await runProgram(process.execPath, [balsactl, ...args], {
+      env,
+      timeoutMs,
+      isTethered: true,
+    });
     return stdout + stderr;
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;

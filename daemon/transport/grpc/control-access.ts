@@ -13,15 +13,20 @@ export interface ControlAccess {
  * server is accepted.
  */
 export function controlAccess(
-  { ca, cert, key }: { readonly ca: string; readonly cert: string; readonly key: string },
+  { ca, cert, key }: { readonly ca: string; readonly cert?: string; readonly key?: string },
   serverIp?: string,
 ): ControlAccess {
   return {
-    credentials: credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert), {
-      checkServerIdentity: (_, certificate) =>
-        checkServerIdentity(controlServerName, certificate) ??
-        (serverIp === undefined ? undefined : checkServerIdentity(serverIp, certificate)),
-    }),
+    credentials: credentials.createSsl(
+      Buffer.from(ca),
+      key ? Buffer.from(key) : null,
+      cert ? Buffer.from(cert) : null,
+      {
+        checkServerIdentity: (_, certificate) =>
+          checkServerIdentity(controlServerName, certificate) ??
+          (serverIp === undefined ? undefined : checkServerIdentity(serverIp, certificate)),
+      },
+    ),
     options: { ...controlChannel, 'grpc.ssl_target_name_override': serverNameFor('control', serverIp) },
   };
 }

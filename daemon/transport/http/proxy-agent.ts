@@ -1,5 +1,5 @@
 import { type OutgoingHttpHeaders, request } from 'node:http';
-import { Agent } from 'node:https';
+import { Agent, type AgentOptions } from 'node:https';
 import { connect, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
@@ -38,6 +38,14 @@ export function openTunnel(proxy: HttpProxy, target: string, signal: AbortSignal
 
 /** The agent for servers outside the cluster. Only requests with this agent follow the proxy variables. */
 export class ProxyAgent extends Agent {
+  readonly #proxy: HttpProxy | undefined;
+
+  /** `proxy` overrides the variables for HTTPS. */
+  constructor(options?: AgentOptions, proxy?: HttpProxy) {
+    super(options);
+    this.#proxy = proxy;
+  }
+
   override createConnection(options: DialOptions, done: (error: Error | null, socket: Duplex) => void): undefined {
     this.#connect(options, (socket) => done(null, socket)).catch((error) => done(error, undefined as never));
   }
@@ -46,7 +54,7 @@ export class ProxyAgent extends Agent {
   async #connect(options: DialOptions, use: (socket: Duplex) => void): Promise<void> {
     const host = options.host ?? '';
     const port = Number(options.port);
-    const proxy = proxyFor({ protocol: 'https', host, port });
+    const proxy = this.#proxy ?? proxyFor({ protocol: 'https', host, port });
     const tunnel = proxy && { socket: await openTunnel(proxy, hostPort(host, port), options.tunnelSignal) };
     try {
       use(super.createConnection({ ...options, ...tunnel })!);

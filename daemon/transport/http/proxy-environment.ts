@@ -62,7 +62,7 @@ export function proxyFor(origin: Origin, env: NodeJS.ProcessEnv = process.env): 
 }
 
 /** The errors quote nothing of `value`, which may hold a password. */
-function parseProxy(name: string, value: string): HttpProxy {
+export function parseProxy(name: string, value: string): HttpProxy {
   const text = value.includes('://') ? value : `http://${value}`;
   if (!/^https?:/i.test(text))
     throw new Error(`${name} must name an http:// or https:// proxy: change it, or add this host to NO_PROXY`);

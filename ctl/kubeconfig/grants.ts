@@ -1,0 +1,186 @@
+// A grant is a service account and a role binding, which `balsactl access` creates and deletes together.
+import { status } from '@grpc/grpc-js';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { RoleBinding, RoleRef } from '../../daemon/apimachinery/types/rbac-v1.ts';
+import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
+import { rawJson, rawText } from '../client/raw.ts';
+import { parseIfFound, typedName, write } from '../objects/objects.ts';
+
+export interface Grantee {
+  readonly name: string;
+  readonly namespace: string;
+}
+
+export interface Grant extends Grantee {
+  readonly role: Pick<RoleRef, 'kind' | 'name'>;
+  readonly seconds: number;
+}
+
+export interface IssuedToken {
+  readonly token: string;
+  readonly expirationTimestamp: string;
+}
+
+interface GrantObjects {
+  readonly account: KubernetesObject | undefined;
+  readonly binding: RoleBinding | undefined;
+}
+
+const grantLabel = 'balsa.io/access';
+const rbacGroup = 'rbac.authorization.k8s.io';
+const rbacPath = `/apis/${rbacGroup}/v1`;
+
+const accountsPath = ({ namespace }: Grantee): string => `/api/v1/namespaces/${namespace}/serviceaccounts`;
+const bindingsPath = ({ namespace }: Grantee): string => `${rbacPath}/namespaces/${namespace}/rolebindings`;
+const bindingName = ({ name }: Grantee): string => `balsa-access-${name}`;
+const revokeCommand = ({ name, namespace }: Grantee): string => `balsactl access revoke ${name} -n ${namespace}`;
+const isLabelled = (object: KubernetesObject | undefined): boolean =>
+  object?.metadata?.labels?.[grantLabel] === 'granted';
+
+const readObjects = async (client: ControlClient, grantee: Grantee): Promise<GrantObjects> => ({
+  account: await parseIfFound(rawText(client, `${accountsPath(grantee)}/${grantee.name}`)),
+  binding: await parseIfFound(rawText(client, `${bindingsPath(grantee)}/${bindingName(grantee)}`)),
+});
+
+/** The role `edit` can change an account's labels but not a binding, so the binding says which account was granted. */
+function isPair({ account, binding }: GrantObjects): boolean {
+  const owners = binding?.metadata?.ownerReferences ?? [];
+  return isLabelled(binding) && owners.some(({ uid }) => uid === account?.metadata?.uid);
+}
+
+/** Sorts the objects that have a grant's names by whether `access grant` created them. */
+function byOrigin(objects: GrantObjects): { own: KubernetesObject[]; foreign: KubernetesObject[] } {
+  const present = [objects.account, objects.binding].filter((object) => object !== undefined);
+  const own = isPair(objects) ? present : present.filter(isLabelled);
+  return { own, foreign: present.filter((object) => !own.includes(object)) };
+}
+
+async function deleteByUid(client: ControlClient, { kind, metadata }: KubernetesObject): Promise<void> {
+  const { name = '', namespace = '', uid } = metadata ?? {};
+  const resource = kind === 'RoleBinding' ? `rolebindings.${rbacGroup}` : 'serviceaccounts';
+  await call((done) => client.delete({ resource, name, namespace, uid, labelSelector: '' }, done)).catch((error) => {
+    // The garbage collector also deletes the binding of a deleted account.
+    if (!isNotFound(error)) throw error;
+  });
+}
+
+/** Kubernetes lets an administrator bind a role that does not exist. */
+async function requireRole(client: ControlClient, { role, namespace }: Grant): Promise<void> {
+  const roles = role.kind === 'Role' ? `namespaces/${namespace}/roles` : 'clusterroles';
+  try {
+    await rawText(client, `${rbacPath}/${roles}/${encodeURIComponent(role.name)}`);
+  } catch (error) {
+    if (isNotFound(error))
+      throw new Error(
+        `there is no ${role.kind} ${role.name}\nhint: --role takes view, edit, admin, another ClusterRole, or role/<name> for a Role of the namespace`,
+      );
+    // A namespace's administrator cannot read ClusterRoles. For such a user, the API refuses to bind a missing role.
+    if (!hasCode(error, status.PERMISSION_DENIED)) throw error;
+  }
+}
+
+/** A binding names an account without its UID, so one that is left from an earlier account applies to the new one. */
+async function warnOfOtherBindings(client: ControlClient, grant: Grant): Promise<void> {
+  for (const resource of ['rolebindings', 'clusterrolebindings']) {
+    const { items } = await rawJson<{ items: RoleBinding[] }>(client, `${rbacPath}/${resource}`).catch((error) => {
+      if (hasCode(error, status.PERMISSION_DENIED)) return { items: [] };
+      throw error;
+    });
+    for (const { metadata, subjects = [], roleRef } of items.filter((binding) => !isLabelled(binding))) {
+      const namesAccount = subjects.some(
+        ({ kind, name, namespace = metadata?.namespace }) =>
+          kind === 'ServiceAccount' && name === grant.name && namespace === grant.namespace,
+      );
+      const scope = metadata?.namespace ? `namespace ${metadata.namespace}` : 'the whole cluster';
+      if (namesAccount)
+        warnOnStderr(`the binding ${metadata?.name} also gives ${grant.name} the role ${roleRef.name} in ${scope}`);
+    }
+  }
+}
+
+/** Returns the account of an earlier grant of the same role. Throws if anything else has the grant's names. */
+function accountToRenew(objects: GrantObjects, grant: Grant): KubernetesObject | undefined {
+  const { own, foreign } = byOrigin(objects);
+  if (foreign[0] !== undefined)
+    throw new Error(
+      `${typedName(foreign[0])} exists in namespace ${grant.namespace}, and balsactl access did not create it: choose another name`,
+    );
+  if (own.length === 0) return undefined;
+
+  const isWhole = isPair(objects) && own.every(({ metadata }) => !metadata?.deletionTimestamp);
+  const role = isWhole ? objects.binding?.roleRef : undefined;
+  if (role?.kind === grant.role.kind && role.name === grant.role.name) return objects.account;
+  // The account's earlier tokens would get the new role too.
+  const state = role ? `already has the ${role.kind} ${role.name}` : 'has a part of an earlier grant';
+  throw new Error(`${grant.name} ${state}\nhint: first end its kubeconfigs with ${revokeCommand(grant)}`);
+}
+
+const bindingFor = (grant: Grant, uid: string): RoleBinding => ({
+  apiVersion: 'rbac.authorization.k8s.io/v1',
+  kind: 'RoleBinding',
+  metadata: {
+    name: bindingName(grant),
+    labels: { [grantLabel]: 'granted' },
+    ownerReferences: [{ apiVersion: 'v1', kind: 'ServiceAccount', name: grant.name, uid }],
+  },
+  roleRef: { apiGroup: rbacGroup, ...grant.role },
+  subjects: [{ kind: 'ServiceAccount', name: grant.name, namespace: grant.namespace }],
+});
+
+async function requestToken(client: ControlClient, grant: Grant, account: KubernetesObject): Promise<IssuedToken> {
+  const request = {
+    apiVersion: 'authentication.k8s.io/v1',
+    kind: 'TokenRequest',
+    metadata: { uid: account.metadata?.uid },
+    spec: { expirationSeconds: grant.seconds },
+  };
+  const reply = await write<object>(client, 'POST', `${accountsPath(grant)}/${grant.name}/token`, request);
+  return (reply as { status: IssuedToken }).status;
+}
+
+/** Creates or renews a grant, and passes its token to `deliver`. After any failure, it deletes what it has created. */
+export async function grantAccess(
+  client: ControlClient,
+  grant: Grant,
+  deliver: (token: IssuedToken) => void,
+): Promise<void> {
+  await requireRole(client, grant);
+  let account = accountToRenew(await readObjects(client, grant), grant);
+  await warnOfOtherBindings(client, grant);
+
+  const created: KubernetesObject[] = [];
+  try {
+    if (account === undefined) {
+      const metadata = { name: grant.name, labels: { [grantLabel]: 'granted' } };
+      account = await write<KubernetesObject>(client, 'POST', accountsPath(grant), {
+        apiVersion: 'v1',
+        kind: 'ServiceAccount',
+        metadata,
+      });
+      created.push(account);
+      created.push(await write(client, 'POST', bindingsPath(grant), bindingFor(grant, account.metadata?.uid ?? '')));
+    }
+    deliver(await requestToken(client, grant, account));
+  } catch (error) {
+    for (const object of created)
+      await deleteByUid(client, object).catch((cause: unknown) =>
+        warnOnStderr(`${typedName(object)} is left (${messageOf(cause)}): remove it with ${revokeCommand(grant)}`),
+      );
+    throw error;
+  }
+}
+
+/** Deletes a grant's objects, and returns their names. The deletion of the account invalidates all its tokens. */
+export async function revokeAccess(client: ControlClient, grantee: Grantee): Promise<string[]> {
+  const { own, foreign } = byOrigin(await readObjects(client, grantee));
+  for (const object of foreign) warnOnStderr(`${typedName(object)} stays, because balsactl access did not create it`);
+  for (const object of own) await deleteByUid(client, object);
+
+  const held = own.find(({ metadata }) => metadata?.finalizers?.length);
+  if (held !== undefined)
+    warnOnStderr(`a finalizer delays the deletion of ${typedName(held)}, so the tokens may work for another minute`);
+  return own.map(typedName);
+}
