@@ -50,6 +50,10 @@ const handlers = {
   Echo: duplex(async (_, { requests, send }) => {
     for await (const request of requests) await send(request);
   }),
+  Hold: duplex(async (_, { requests, signal }) => {
+    await requests.next();
+    await once(signal, 'abort');
+  }),
   Twice: streaming(async function* () {
     yield 'before';
     betweenReplies();
@@ -250,6 +254,14 @@ t.test("unfinished requests are bounded in size and in sum, and cost no other us
   await until(() => calls.filter(({ result }) => result.status === grpcStatus.resourceExhausted).length >= 4);
   bystander.stream.end();
   t.match(await bystander.ended, { status: grpcStatus.ok });
+});
+
+t.test('a request counts with the memory that it takes once it is decoded', async (t) => {
+  const request = { elements: new Array(1_100_000).fill(0) };
+  const user = clientOf(server.clientCertificate('inflater', []));
+  const calls = [user.open('Hold'), user.open('Hold')];
+  for (const { stream } of calls) stream.write(frame(encode(request)));
+  t.match(await Promise.race(calls.map(({ ended }) => ended)), { status: grpcStatus.resourceExhausted });
 });
 
 t.test('without the API server a certificate still works and is recorded, and a token is told to wait', async (t) => {

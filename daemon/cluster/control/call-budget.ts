@@ -1,7 +1,7 @@
 interface User {
   bytes: number;
-  /** The oldest call comes first. */
-  readonly calls: Set<() => void>;
+  /** The bytes of each call, by the function that evicts it. */
+  readonly calls: Map<() => void, number>;
 }
 
 /** One call's part of a budget. */
@@ -12,7 +12,7 @@ export interface CallShare {
 }
 
 /**
- * Bounds the bytes that calls hold together. Above the limit, the user who holds the most loses their oldest call.
+ * Bounds the bytes that calls hold together. Above the limit, the user who holds the most loses their largest call.
  * Refusing the newest call instead would let one user keep all others out.
  */
 export class CallBudget {
@@ -26,7 +26,7 @@ export class CallBudget {
 
   /** `onEvicted` must free the call's memory. */
   open(name: string, onEvicted: () => void): CallShare {
-    const user = this.#users.get(name) ?? { bytes: 0, calls: new Set() };
+    const user = this.#users.get(name) ?? { bytes: 0, calls: new Map() };
     this.#users.set(name, user);
     let held = 0;
 
@@ -34,17 +34,19 @@ export class CallBudget {
       user.bytes += bytes - held;
       this.#bytes += bytes - held;
       held = bytes;
+      user.calls.set(evict, bytes);
     };
     const release = (): void => {
-      if (!user.calls.delete(evict)) return;
+      if (!user.calls.has(evict)) return;
       count(0);
+      user.calls.delete(evict);
       if (user.calls.size === 0) this.#users.delete(name);
     };
     const evict = (): void => {
       release();
       onEvicted();
     };
-    user.calls.add(evict);
+    count(0);
 
     return {
       release,
@@ -58,7 +60,7 @@ export class CallBudget {
 
   #evictOne(): void {
     const largest = [...this.#users.values()].reduce((most, user) => (user.bytes > most.bytes ? user : most));
-    const [evictOldest] = largest.calls;
-    evictOldest!();
+    const [evict] = [...largest.calls].reduce((most, call) => (call[1] > most[1] ? call : most));
+    evict();
   }
 }

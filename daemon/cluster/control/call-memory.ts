@@ -18,15 +18,25 @@ const requestBudgets = {
 /** Holds the largest list that `getObjects` returns. */
 const replyBudgets = { users: new CallBudget(heapBytes / 4), administrators: new CallBudget(heapBytes / 2) };
 
+/** Estimates the memory of a decoded value. A message of many empty elements takes far more than its length. */
+function decodedBytes(value: unknown): number {
+  const slotBytes = 24;
+  if (typeof value === 'string' || value instanceof Uint8Array) return slotBytes + value.length;
+  if (typeof value !== 'object' || value === null) return slotBytes;
+  return Object.values(value).reduce<number>((sum, each) => sum + decodedBytes(each), slotBytes);
+}
+
 /** Counts what one control call holds against the budgets of all calls, and ends the call if it is evicted. */
 export class CallMemory {
   readonly #call: ServerCall;
+  readonly #fixedBytes: number;
   #requests: CallShare;
   #replies: CallShare | undefined;
   #requestBytes = 0;
   #collectedBytes = 0;
 
-  constructor(call: ServerCall, address: string) {
+  constructor(call: ServerCall, headers: object, address: string) {
+    this.#fixedBytes = callOverheadBytes + decodedBytes(headers);
     this.#call = call;
     this.#requests = requestBudgets.unauthenticated.open(address, this.#evict);
     call.onBuffered = () => this.#update();
@@ -41,9 +51,9 @@ export class CallMemory {
     this.#update();
   }
 
-  /** The method works on a request of this size, in place of its previous one. */
-  holdRequest(bytes: number): void {
-    this.#requestBytes = bytes;
+  /** The method works on this request, in place of its previous one. */
+  holdRequest(message: Buffer, decoded: object): void {
+    this.#requestBytes = Math.max(message.length, decodedBytes(decoded));
     this.#update();
   }
 
@@ -59,7 +69,7 @@ export class CallMemory {
   }
 
   #update(): void {
-    this.#requests.set(callOverheadBytes + this.#requestBytes + this.#call.unreadBytes);
+    this.#requests.set(this.#fixedBytes + this.#requestBytes + this.#call.unreadBytes);
     this.#replies?.set(Math.max(this.#collectedBytes, this.#call.unsentBytes));
   }
 

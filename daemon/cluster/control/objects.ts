@@ -14,11 +14,9 @@ import {
   type WriteResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
-import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { readManifests } from '../../apimachinery/manifests.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
-import { InputError } from '../../apimachinery/text-file.ts';
 import { heapBytes } from '../../lib/heap-size.ts';
+import { type ApplyDocument, readApplyDocuments } from './apply-documents.ts';
 import { kubectlLeftoverWarning } from './kubectl-leftovers.ts';
 import { removedFieldsWarning } from './removed-fields.ts';
 import { collectionPath, lookupKind, lookupResource, type ServedResource } from './resource-lookup.ts';
@@ -85,24 +83,15 @@ export async function* watchObjects(
   }
 }
 
-function parseDocuments(text: string): KubernetesObject[] {
-  try {
-    // balsactl has warned of repeated keys already, with the names of their files.
-    return readManifests(text, 'documents', () => {});
-  } catch (error) {
-    throw error instanceof InputError ? apiError('BadRequest', error.message) : error;
-  }
-}
-
 const typeName = ({ kind, group }: ServedResource): string => `${kind.toLowerCase()}${group === '' ? '' : `.${group}`}`;
 
 const objectName = (resource: ServedResource, name: string): string => `${typeName(resource)}/${name}`;
 
-async function applyOne(caller: RestCaller, object: KubernetesObject, request: ApplyRequest): Promise<ApplyResponse> {
-  const name = object.metadata?.name;
-  if (name === undefined) throw apiError('BadRequest', `${object.kind}: metadata.name must be set`);
-  const resource = await lookupKind(caller, object.apiVersion ?? '', object.kind ?? '');
-  const path = `${collectionPath(resource, object.metadata?.namespace || request.namespace || 'default')}/${encodeURIComponent(name)}`;
+async function applyOne(caller: RestCaller, document: ApplyDocument, request: ApplyRequest): Promise<ApplyResponse> {
+  const { apiVersion, kind, name, namespace } = document;
+  if (name === undefined) throw apiError('BadRequest', `${kind}: metadata.name must be set`);
+  const resource = await lookupKind(caller, apiVersion, kind);
+  const path = `${collectionPath(resource, namespace || request.namespace || 'default')}/${encodeURIComponent(name)}`;
   const before = await caller.json<KubernetesObject>({ method: 'GET', path }).catch((error: unknown) => {
     if (error instanceof ApiError && error.code === 404) return undefined;
     throw error;
@@ -112,7 +101,7 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
     path,
     query: { fieldManager: 'balsactl', force: String(request.force), dryRun: request.dryRun ? 'All' : undefined },
     contentType: 'application/apply-patch+yaml',
-    body: stringifyExact(object),
+    body: document.json(),
   });
   // A dry run keeps the resource version, also for a change.
   const isUnchanged = request.dryRun
@@ -124,18 +113,21 @@ async function applyOne(caller: RestCaller, object: KubernetesObject, request: A
       : isUnchanged
         ? ApplyResponse_Outcome.UNCHANGED
         : ApplyResponse_Outcome.CONFIGURED;
-  const warnings = [removedFieldsWarning(before?.value, after), kubectlLeftoverWarning(object, after)];
+  const warnings = [
+    removedFieldsWarning(before?.value, after),
+    kubectlLeftoverWarning(JSON.parse(document.json()), after),
+  ];
   return { object: objectName(resource, name), outcome, error: '', warning: warnings.filter(Boolean).join(', and ') };
 }
 
 /** Applies each document in order; one that is refused does not stop the rest. */
 export async function* applyObjects(caller: RestCaller, request: ApplyRequest): AsyncIterable<ApplyResponse> {
-  for (const object of parseDocuments(request.documents)) {
+  for (const document of readApplyDocuments(request.documents, caller.identity)) {
     try {
-      yield await applyOne(caller, object, request);
+      yield await applyOne(caller, document, request);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      const shown = `${object.kind?.toLowerCase()}/${object.metadata?.name ?? ''}`;
+      const shown = `${document.kind.toLowerCase()}/${document.name ?? ''}`;
       yield { object: shown, outcome: ApplyResponse_Outcome.REFUSED, error: error.message, warning: '' };
     }
   }

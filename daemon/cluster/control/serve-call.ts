@@ -47,8 +47,9 @@ async function* requestsOf({ method, call, caller, record, memory }: AdmittedCal
     const message = await call.receive();
     if (message === undefined) return;
 
-    memory.holdRequest(message.length);
     const request = decode(method, message);
+    memory.holdRequest(message, request);
+    call.signal.throwIfAborted();
     if (isFirst) {
       // A client could open a call, and hold its request back until after its credential is revoked.
       await caller.checkCredentials();
@@ -135,7 +136,7 @@ async function serveCall(
     valuesOf: (name: string) => valuesOf(headers, name),
   };
   const record = filters.record(head);
-  const memory = new CallMemory(call, clientAddressOf(socket) ?? '');
+  const memory = new CallMemory(call, headers, clientAddressOf(socket) ?? '');
   try {
     const caller = await filters.authenticate(head, record);
     if (method.onlyAdministrators !== undefined) requireAdministrator(caller.identity, method.onlyAdministrators);

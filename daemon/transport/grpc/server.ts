@@ -6,7 +6,7 @@ import { within } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
-import { admitConnection, markAuthenticated, unauthenticatedConnections } from '../connection-limits.ts';
+import { admitConnection, markAuthenticated } from '../connection-limits.ts';
 import { serverKeepAliveMs } from '../http/stale-connection.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { preface } from '../http2/frames.ts';
@@ -158,7 +158,6 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       maxStreams,
       onStream: (stream, headers) => {
         idle?.refresh();
-        if (methodsAuthenticate) unauthenticatedConnections.onRequest(socket);
         return serve(stream, headers, socket, options);
       },
       onClose: (error) => {

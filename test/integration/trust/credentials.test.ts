@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from 'node:tls';
 import t from 'tap';
 import { createHttpsClient } from '../../../daemon/client/https-client.ts';
 import { loadOrCreatePki, readCa, readPair } from '../../../daemon/cluster/pki/pki.ts';
@@ -9,6 +11,8 @@ import { removedNodesFile, revokeCertificatesOf } from '../../../daemon/cluster/
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
+import { gatewayPath } from '../../../daemon/restic/job-messages.ts';
+import { tunnelAlpn } from '../../../daemon/transport/tunnel/tunnel.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createCredentials, serverName } from './credentials.ts';
 import { methodRows } from './method-table.ts';
@@ -22,7 +26,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   execFileSync('ip', ['address', 'add', `${host}/24`, 'dev', 'lo']);
   const dataDir = mkdtempSync(join(tmpdir(), 'balsa-credentials-'));
-  const flags = { role: 'server', 'data-dir': dataDir, 'run-dir': dataDir, 'node-name': serverName, 'node-ip': host };
+  const policyFile = join(dataDir, 'policy.json');
+  const rules = [{ level: 'RequestResponse', nonResourceURLs: ['/balsa*'] }];
+  writeFileSync(policyFile, JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }));
+  const flags = {
+    'audit-policy-file': policyFile,
+    role: 'server',
+    'data-dir': dataDir,
+    'run-dir': dataDir,
+    'node-name': serverName,
+    'node-ip': host,
+  };
   const config = configFromArguments(Object.entries(flags).map(([name, value]) => `--${name}=${value}`));
   // So that the CAs are older than the expired certificates.
   await loadOrCreatePki(config, new Date(Date.now() - 30 * 86_400_000));
@@ -35,6 +49,15 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const credentials = await createCredentials(client, dataDir);
     await revokeCertificatesOf(client, 'removed');
     await until(() => existsSync(removedNodesFile(dataDir)));
+    for (const [protocol, text] of [
+      [tunnelAlpn, ''],
+      ['http/1.1', `GET ${gatewayPath}config HTTP/1.0\r\n\r\n`],
+    ]) {
+      const socket = connect({ host, port: 6443, ca, ...credentials.agent.pair, ALPNProtocols: [protocol] });
+      socket.write(text);
+      await once(socket, 'data');
+      socket.destroy();
+    }
     for (const row of methodRows) {
       const admitted: string[] = [];
       for (const [kind, credential] of Object.entries(credentials)) {
@@ -43,6 +66,28 @@ if (inPrivateNetwork(t, import.meta.url)) {
       }
       t.same(admitted.sort(), [...row.admits].sort(), row.method);
     }
+
+    const readLog = () => readFileSync(join(dataDir, 'audit.log'), 'utf8');
+    await until(() => readLog().includes('Authorities/Rotate'));
+    const log = readLog();
+    const events = log
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line));
+    const paths = [...methods.values()].map(({ path }) => path).concat('/balsa-tunnel', `${gatewayPath}config`);
+    t.same([...new Set(events.map(({ requestURI }) => requestURI))].sort(), paths.sort(), 'every call is audited');
+    t.same([...new Set(events.flatMap(({ sourceIPs }) => sourceIPs))], [host]);
+    const users = {
+      '/JoinAgent': 'system:bootstrap:agent1',
+      '/RenewAgent': 'system:node:agent',
+      '/balsa-tunnel': 'system:node:agent',
+    };
+    for (const [path, name] of Object.entries(users))
+      t.ok(
+        events.some(({ requestURI, user }) => requestURI.endsWith(path) && user.username === name),
+        `${path} by ${name}`,
+      );
+    t.notOk(/0123456789abcdef|eyJ|BEGIN/.test(log), 'the audit log has no token and no key');
   } finally {
     closeClients();
     client.close();

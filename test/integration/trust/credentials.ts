@@ -36,8 +36,8 @@ async function bootstrapToken(client: ApiClient, id: string, group: string, expi
   return { token: `${id}.${secret}` };
 }
 
-async function serviceAccountToken(client: ApiClient): Promise<Credential> {
-  const key = { namespace: 'default', name: 'robot' };
+async function serviceAccountToken(client: ApiClient, name: string): Promise<Credential> {
+  const key = { namespace: 'default', name };
   await client.create(serviceaccounts, { metadata: key });
   const request = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: {} };
   return { token: (await client.createSubresource(serviceaccounts, key, 'token', request)).status.token };
@@ -50,7 +50,10 @@ async function grantRoles(client: ApiClient): Promise<void> {
     await client.create(clusterrolebindings, {
       metadata: { name: `user-${name}` },
       roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name },
-      subjects: [{ kind: 'User', name }],
+      subjects: [
+        { kind: 'User', name },
+        { kind: 'ServiceAccount', namespace: 'default', name },
+      ],
     });
 }
 
@@ -75,7 +78,8 @@ export async function createCredentials(client: ApiClient, dataDir: string) {
     'server token': await bootstrapToken(client, 'server', 'balsa:server'),
     'expired server token': await bootstrapToken(client, 'former', 'balsa:server', '2020-01-01T00:00:00Z'),
     'bootstrap token of another tool': await bootstrapToken(client, 'other1', 'kubeadm:default-node-token'),
-    'service account token': await serviceAccountToken(client),
+    'service account token': await serviceAccountToken(client, 'robot'),
+    'token of a cluster-admin': await serviceAccountToken(client, 'cluster-admin'),
     "agent's proxy": await ofAgent(agentName, 'kube-proxy'),
     "agent's DNS": await ofAgent(agentName, 'coredns'),
     "agent's network": await ofAgent(agentName, 'balsa-network'),

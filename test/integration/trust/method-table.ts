@@ -16,7 +16,7 @@ export interface MethodRow {
 
 const administrator = ['administrator'] as const;
 /** For methods that act through the Kubernetes API, as the caller. */
-const writers = ['cluster-admin by RBAC', ...administrator] as const;
+const writers = ['cluster-admin by RBAC', 'token of a cluster-admin', ...administrator] as const;
 const readers = ['reader of pods and nodes', ...writers] as const;
 
 const pod = { namespace: 'default', pod: 'absent' };
@@ -43,7 +43,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Join/ConfirmStep', admits: ['agent'], request: signed },
   {
     method: 'Join/Belong',
-    admits: ['agent', 'removed agent', "node with a server's name"],
+    admits: ['agent', "node with a server's name"],
     request: (credential) => signed(credential, credential.pair?.cert),
   },
 

@@ -55,8 +55,11 @@ export async function isAdmitted(
   const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
   const error = await new Promise<Pick<ServiceError, 'code'> | undefined>((resolve) => {
     call.on('error', resolve).on('end', resolve);
-    // Apply reports a refusal in its reply.
-    call.on('data', (reply) => resolve(/forbidden/.test(reply.error) ? { code: status.PERMISSION_DENIED } : undefined));
+    // Apply and Belong report a refusal in their reply. A removed node must get no settings with it.
+    call.on('data', (reply) => {
+      const isRefusal = /forbidden/.test(reply.error) || (reply.removed === true && reply.settings === undefined);
+      resolve(isRefusal ? { code: status.PERMISSION_DENIED } : undefined);
+    });
     call.end(complete(request));
   });
   call.cancel();
