@@ -7,6 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
 import { admitConnection, markAuthenticated } from '../connection-limits.ts';
+import { countRequest } from '../http/server-limits.ts';
 import { serverKeepAliveMs } from '../http/stale-connection.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { preface } from '../http2/frames.ts';
@@ -141,7 +142,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const connections = new Set<{ readonly socket: Socket; close(): void; drain(): void }>();
   const plainServer = guardListeners(
     logger,
-    createHttpServer({ keepAliveTimeout: serverKeepAliveMs }, options.plain ?? answerNotFound),
+    createHttpServer({ keepAliveTimeout: serverKeepAliveMs }, options.plain ?? answerNotFound).on(
+      'request',
+      countRequest,
+    ),
   );
   // Not the socket's own timeout, which any ping or trickled byte would renew.
   const idleTimer = (socket: Socket, onIdle: () => void): NodeJS.Timeout | undefined => {

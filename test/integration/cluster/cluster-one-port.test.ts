@@ -98,16 +98,25 @@ await t.test('balsactl asks each member, and streams', async (t) => {
   await t.resolves(balsactl('snapshot', 'save', join(agent.directory, 'snapshot')));
 });
 
-await t.test('the control API wants a client certificate in the handshake', async (t) => {
+await t.test('the control API refuses a call without credentials', async (t) => {
   const name = `${serverNameFor('control')}:7443`;
-  const curl = ['curl', '-sSk', '--noproxy', '*', '--resolve', `${name}:${balancer.address}`, `https://${name}`];
+  const curl = [
+    'curl',
+    '-sSk',
+    '--noproxy',
+    '*',
+    '--resolve',
+    `${name}:${balancer.address}`,
+    '-D-',
+    '-d',
+    '',
+    '-H',
+    'content-type: application/grpc',
+    `https://${name}/balsa.control.v1.Control/Status`,
+  ];
   const [cert, key] = [join(first.dataDir, 'pki/admin.crt'), join(first.dataDir, 'pki/admin.key')];
-  await t.resolves(agent.namespace.exec([...curl, '--cert', cert, '--key', key]));
-  await t.rejects(
-    agent.namespace.exec(curl),
-    /curl: \((?!(6|7|28)\))/,
-    'the server is reached, and ends the connection',
-  );
+  t.match(await agent.namespace.exec([...curl, '--cert', cert, '--key', key]), /the call has no request/);
+  t.match(await agent.namespace.exec(curl), /grpc-status: 16/);
 });
 
 await t.test('the agent restarts without --join, and renews its certificates in a CA rotation', async (t) => {
