@@ -1,4 +1,5 @@
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import type { IngressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import { isOurGateway } from '../apimachinery/gateway-api.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
@@ -25,7 +26,7 @@ import { deleteRecord, readRecord, recordedKeys } from './order-record.ts';
 import { type CertificateRequest, certificateRequests } from './requests.ts';
 import { recordLifetimeMs, withoutExpired } from './schedule.ts';
 
-export interface AcmeOptions extends AccountOptions {
+export interface AcmeOptions extends AccountOptions, IngressNodeChoice {
   /** How long a change waits for the rest of its chart or restore, which may bring more hosts or the Secret itself. */
   readonly batchMs: number;
   readonly logger: Logger;

@@ -1,7 +1,7 @@
 /** The leader's part of HTTP-01. The nodes' is in haproxy/acme-challenges.ts. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { unlessNotFound } from '../apimachinery/api-error.ts';
-import { servingLabel } from '../apimachinery/ingress-class.ts';
+import { type IngressNodeChoice, ingressNodeSelector } from '../apimachinery/balsa/ingress-nodes.ts';
 import { configmaps, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { challengeRecord, isKeyAuthorization } from '../haproxy/acme-challenges.ts';
@@ -19,7 +19,7 @@ export async function withdrawChallenges(client: ApiClient, key: string): Promis
 }
 
 /**
- * Waits until every node's HAProxy answers, and returns the nodes that do not in time: DNS may not lead to them. Fetching the
+ * Waits until every chosen node's HAProxy answers, and returns the nodes that do not in time: DNS may not lead to them. Fetching the
  * challenge by its host instead would fail behind a NAT without hairpinning, and with split DNS.
  */
 export async function publishChallenges(
@@ -27,6 +27,7 @@ export async function publishChallenges(
   key: string,
   answers: readonly string[],
   signal: AbortSignal,
+  choice: IngressNodeChoice,
 ): Promise<string[]> {
   if (!answers.every(isKeyAuthorization)) throw new AcmeError('the ACME server has sent an invalid token');
   const value = answers.join('\n');
@@ -36,7 +37,7 @@ export async function publishChallenges(
   const deadline = performance.now() + nodeTimeoutMs;
   for (let round = 0; ; round++) {
     await delay(backoffMs(round, pollBackoff), undefined, { signal });
-    const serving = servingNodes((await client.list(nodes, { labelSelector: servingLabel })).items);
+    const serving = servingNodes((await client.list(nodes, ingressNodeSelector(choice))).items);
     const late = serving.filter(({ report }) => !report?.challenges?.includes(digest(value))).map(({ name }) => name);
     const isOver = performance.now() > deadline;
     if (late.length < serving.length && (late.length === 0 || isOver)) return late;

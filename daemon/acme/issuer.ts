@@ -1,4 +1,5 @@
 import type { CertificateReason } from '../apimachinery/balsa/acme.ts';
+import type { IngressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import { digest } from '../haproxy/encoding.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { type Account, type AccountOptions, newPrivateKey } from './account.ts';
@@ -18,7 +19,7 @@ export interface Outcome {
   readonly nextAt?: number;
 }
 
-export interface IssuerOptions extends AccountOptions {
+export interface IssuerOptions extends AccountOptions, IngressNodeChoice {
   readonly account: Account;
   readonly orderShares: OrderShares;
   readonly signal: AbortSignal;
@@ -191,7 +192,9 @@ export class Issuer {
     const order = resumed ?? (await session.createOrder(hosts));
     if (!resumed && !isFirst && !isRenewal) orderShares.spend(this.#key);
     if (!resumed) await this.#save({ order: { at: clock.now(), url: order.url, hosts: hosts.join(), key } });
-    const cert = await completeOrder(session, order, key, (all) => publishChallenges(client, this.#key, all, signal));
+    const cert = await completeOrder(session, order, key, (all) =>
+      publishChallenges(client, this.#key, all, signal, this.#options),
+    );
     const pair = { cert, key };
     const issued = certificateOf({ metadata: {}, data: secretData(pair) });
     if (issued === undefined || !coversHosts(issued, hosts))

@@ -1,3 +1,4 @@
+import type { IngressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { KubeconfigContext } from '../client/kubeconfig.ts';
@@ -26,7 +27,7 @@ import type { ResourceCache } from './watchcache/resource-cache.ts';
 export type AuthorizationMode = 'AlwaysAllow' | 'AlwaysDeny' | 'Node' | 'RBAC' | 'Webhook';
 
 /** The options of authentication and authorization, beyond the cluster's own certificates and service accounts. */
-export interface AccessOptions {
+export interface AccessOptions extends IngressNodeChoice {
   /** Whether requests without credentials are served, as `system:anonymous`; default: yes. */
   readonly anonymous?: boolean;
   /** Path of a file of tokens: `token,user,uid,"group1,group2"` in each line. */

@@ -26,6 +26,7 @@ export const isOurClass = ({ metadata, spec }: IngressClass): boolean =>
 export interface ProxySettings {
   readonly traefikClass?: boolean;
   readonly redirectHttps?: boolean;
+  readonly strictNamespaces?: boolean;
   /** `namespace/name` of a Secret. */
   readonly defaultCertificate?: string | undefined;
 }
@@ -33,6 +34,7 @@ export interface ProxySettings {
 const settingKeys = {
   traefikClass: 'balsa.io/traefik-class',
   redirectHttps: 'balsa.io/redirect-https',
+  strictNamespaces: 'balsa.io/strict-namespaces',
   defaultCertificate: 'balsa.io/default-certificate',
 } as const;
 
@@ -52,6 +54,7 @@ export function proxySettingsOf(classes: readonly IngressClass[]): ProxySettings
   return {
     traefikClass: read(settingKeys.traefikClass) === 'true',
     redirectHttps: read(settingKeys.redirectHttps) === 'true',
+    strictNamespaces: read(settingKeys.strictNamespaces) === 'true',
     defaultCertificate: read(settingKeys.defaultCertificate),
   };
 }

@@ -5,6 +5,9 @@ export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 export const isMirrorPod = ({ metadata }: Pod): boolean => metadata?.annotations?.[mirrorAnnotation] !== undefined;
 
+/** The mirror pods that `--strict-namespaces` refuses. */
+export const isForeignMirrorPod = (pod: Pod): boolean => isMirrorPod(pod) && pod.metadata.namespace !== 'kube-system';
+
 /**
  * The volume types that refer to no API object, unless they have a `secretRef`. A type that is not
  * listed is assumed to refer to one.

@@ -38,6 +38,8 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   profile: { onEveryNode: true },
   tlsMinVersion: { onEveryNode: true },
   certificateLifetime: { onEveryNode: true },
+  strictNamespaces: { onEveryNode: true },
+  ingressNodes: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },
   k3sNames: { inNewCluster: true },
   loadBalancerPool: { onEveryNode: true },

@@ -43,7 +43,7 @@ const dependencies: readonly Dependency[] = [
   },
   { options: /^acme/, needs: '--acme-email', isMet: (config) => config.acmeEmail !== '' },
   {
-    options: /^ingress(NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,
+    options: /^ingress(Nodes|NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,
     needs: '--ingress-controller balsa: configure Traefik in its HelmChartConfig',
     isMet: (config) => config.ingressController !== 'traefik',
   },
@@ -96,7 +96,7 @@ const dependencies: readonly Dependency[] = [
   },
   {
     options:
-      /^ingress(BindAddress|TrustedProxies|ProxyProtocol|AccessLog|NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,
+      /^ingress(BindAddress|TrustedProxies|ProxyProtocol|AccessLog|Nodes|NginxClass|ExclusiveHosts|DefaultCertificate|RedirectHttps)$/,
     needs: 'the parts ingress and gateway, which are disabled',
     isMet: (config) => !isDisabled(config, 'ingress') || !isDisabled(config, 'gateway'),
   },

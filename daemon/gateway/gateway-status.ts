@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
+import { type IngressNodeChoice, ingressNodeSelector } from '../apimachinery/balsa/ingress-nodes.ts';
 import {
   entriesOf,
   type Gateway,
@@ -8,7 +9,7 @@ import {
   gatewayGroup,
   isOurGateway,
 } from '../apimachinery/gateway-api.ts';
-import { className, servingLabel } from '../apimachinery/ingress-class.ts';
+import { className } from '../apimachinery/ingress-class.ts';
 import { keyOf, splitKey } from '../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
@@ -19,9 +20,10 @@ import type { Informer } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import { formatArrivals, writeHostRecord } from '../haproxy/host-record.ts';
+import { MissingIngressNodes } from '../haproxy/missing-ingress-nodes.ts';
 import { onChange, ReferencedObjects } from '../haproxy/referenced-objects.ts';
 import { ownerKey, roundPauseMs } from '../haproxy/routing.ts';
-import { type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
+import { type RouteStatusWriter, type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
@@ -30,7 +32,7 @@ import { GatewayObjects, type GatewaySnapshot, gatewayResource } from './gateway
 import { type GatewayRouting, gatewayRouting } from './routing.ts';
 import { classStatus, gatewayStatus, isOurs, listenerSetStatus, policyStatus, routeStatus } from './statuses.ts';
 
-export interface GatewayStatusOptions {
+export interface GatewayStatusOptions extends IngressNodeChoice {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress-status`. */
   readonly client: ApiClient;
   /** The addresses that Gateways get one of. */
@@ -118,12 +120,14 @@ function dueWrites(snapshot: GatewaySnapshot, routing: GatewayRouting, context: 
 }
 
 /** The cluster's part of Gateway API, run by the leader: keeps the GatewayClass `balsa` and the addresses, and writes all statuses. */
-export function startGatewayStatus({ client, pool = [], logger }: GatewayStatusOptions): { stop(): Promise<void> } {
+export function startGatewayStatus(options: GatewayStatusOptions): RouteStatusWriter {
+  const { client, pool = [], logger } = options;
   const changed = (): void => loop.request();
   const objects = new GatewayObjects(client, logger, changed, true);
   const referenced = new ReferencedObjects(client, logger, changed);
   const informers = createSharedInformers(client, logger);
   const recorder = createEventRecorder(client, { component: 'balsa-ingress', logger });
+  const missingNodes = new MissingIngressNodes(options, recorder);
   const queue = createWorkQueue('gateway_status', { logger });
   let nodeInformer: Informer<Node> | undefined;
   let routeCount = 0;
@@ -133,7 +137,7 @@ export function startGatewayStatus({ client, pool = [], logger }: GatewayStatusO
     const snapshot = objects.read();
     if (snapshot === undefined) return;
     if (snapshot.gateways.length > 0 && nodeInformer === undefined) {
-      nodeInformer = informers.informer(nodes, { labelSelector: servingLabel });
+      nodeInformer = informers.informer(nodes, ingressNodeSelector(options));
       onChange(nodeInformer, changed, servesTheSame);
       await informers.start();
     }
@@ -147,6 +151,8 @@ export function startGatewayStatus({ client, pool = [], logger }: GatewayStatusO
         hasPool: pool.length > 0,
       };
       routeCount = routing.routes.length;
+      const gateways = routing.gateways.map(({ gateway }) => gateway);
+      missingNodes.check(gateways, context.nodes);
       return dueWrites(snapshot, routing, context);
     });
     if (due === undefined) return;
@@ -179,6 +185,7 @@ export function startGatewayStatus({ client, pool = [], logger }: GatewayStatusO
   }, 4);
   changed();
   return {
+    warning: () => missingNodes.warning,
     async stop() {
       await Promise.all([loop.stop(), objects.stop(), referenced.stop(), informers.stop()]);
       await queue.shutDown();

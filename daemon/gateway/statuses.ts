@@ -16,7 +16,7 @@ import { formatTime } from '../apimachinery/time.ts';
 import type { Condition } from '../apimachinery/types/meta-v1.ts';
 import { socketName } from '../haproxy/encoding.ts';
 import { type Owner, ownerKey } from '../haproxy/routing.ts';
-import { conflictOf, type ServingNode } from '../haproxy/serving-nodes.ts';
+import { confirmedBy, conflictOf, type ServingNode } from '../haproxy/serving-nodes.ts';
 import type { PolicyState } from './backend-tls.ts';
 import { type Fault, isFault } from './fault.ts';
 import { supportedFeatures } from './features.ts';
@@ -63,6 +63,16 @@ const serves = ({ report }: ServingNode, { isValid, sockets }: ListenerState): b
     socket.address ? report?.sockets?.includes(socketName(socket)) : report?.ports.gateway?.includes(socket.port),
   );
 
+const runsGateways = ({ report }: ServingNode): boolean => report?.ports.gateway !== undefined;
+
+/** The nodes that can judge a route. A node that can listen on none of the route's ports never gives it to HAProxy. */
+function nodesJudging(state: RouteState | undefined, nodes: readonly ServingNode[]): ServingNode[] {
+  const ports = (state?.attachments ?? []).flatMap(({ listeners }) =>
+    [...listeners.keys()].map(({ spec }) => spec.port),
+  );
+  return nodes.filter((node) => runsGateways(node) && ports.some((port) => !node.report?.unavailable.includes(port)));
+}
+
 /** The nodes that serve every listener that is served or, if there is none, any. */
 export function nodesServing({ listeners }: GatewayState, nodes: readonly ServingNode[]): ServingNode[] {
   const served = listeners.filter((listener) => nodes.some((node) => serves(node, listener)));
@@ -78,7 +88,9 @@ function listenerStatus(
   const { owner, spec, conflict, unresolved, isValid } = listener;
   const servedBy = nodes.filter((node) => serves(node, listener));
   const isTaken =
-    isValid && servedBy.length === 0 && nodes.some(({ report }) => report?.unavailable.includes(spec.port));
+    isValid &&
+    servedBy.length === 0 &&
+    confirmedBy(nodes.filter(runsGateways), ({ report }) => report?.unavailable.includes(spec.port));
   const taken = {
     reason: 'PortUnavailable',
     message: `no node can listen on port ${spec.port}: see the ${owner.kind}'s events`,
@@ -172,8 +184,9 @@ export function routeStatus(
   nodes: readonly ServingNode[],
 ): NonNullable<GatewayRoute['status']> {
   const old = entriesOf(route.status?.parents);
-  const isRejected = nodes.some(({ report }) => report?.rejected.includes(ownerKey(route)));
-  const [conflict] = nodes.flatMap((node) => conflictOf(node, ownerKey(route)) ?? []);
+  const judges = nodesJudging(state, nodes);
+  const isRejected = confirmedBy(judges, ({ report }) => report?.rejected.includes(ownerKey(route)));
+  const conflict = confirmedBy(judges, (node) => conflictOf(node, ownerKey(route)));
   const lost = conflict && { reason: 'PathConflict', message: conflict.message };
   const own = (state?.attachments ?? []).map(({ parentRef: written, fault, gateway }) => {
     const { invalid, hasValidRule, unresolved } = state!.rules;

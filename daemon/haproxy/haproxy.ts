@@ -208,14 +208,6 @@ export class Haproxy {
   async stop(): Promise<void> {
     this.release();
     await stopHaproxy(this.#options.dataDir, this.#options.runDir);
-    this.#removeConfigurations();
-  }
-
-  /** Removes old configurations, because they have the private keys of Ingresses that may be gone. */
-  #removeConfigurations(except?: string): void {
-    if (!existsSync(this.#directory)) return;
-    for (const path of readdirSync(this.#directory).map((name) => join(this.#directory, name)))
-      if (/\/config-\d+$/.test(path) && path !== except) rmSync(path, { recursive: true, force: true });
   }
 
   /** False: it takes a reload. */
@@ -277,7 +269,7 @@ export class Haproxy {
       rmSync(directory, { recursive: true, force: true });
       throw error;
     }
-    this.#removeConfigurations(directory);
+    removeConfigurations(this.#directory, directory);
     this.#options.logger.info(
       { pid: this.#supervisor.pid, backends: slots.size },
       'HAProxy serves a new configuration',
@@ -331,9 +323,17 @@ const haproxyService = (dataDir: string, runDir: string): Required<Service> => (
   gracefulStop: { signal: 'SIGUSR1', timeoutMs: 2000 },
 });
 
-/** Ends this node's HAProxy, if it has one: no new connections, and those in flight get two seconds. */
+/** Removes old configurations, because they have the private keys of Ingresses that may be gone. */
+function removeConfigurations(directory: string, except?: string): void {
+  if (!existsSync(directory)) return;
+  for (const path of readdirSync(directory).map((name) => join(directory, name)))
+    if (/\/config-\d+$/.test(path) && path !== except) rmSync(path, { recursive: true, force: true });
+}
+
+/** Ends this node's HAProxy, if it has one, and removes its keys. Connections in flight get two seconds. */
 export async function stopHaproxy(dataDir: string, runDir: string): Promise<void> {
   const service = haproxyService(dataDir, runDir);
   // A node without routes calls this in every sync, and need not search all processes.
   if (existsSync(service.pidFile)) await stopService(service);
+  removeConfigurations(ingressDirectory(dataDir));
 }

@@ -1,4 +1,5 @@
 import { createServer } from 'node:net';
+import { type IngressNodeChoice, isIngressNode } from '../apimachinery/balsa/ingress-nodes.ts';
 import { servingLabel } from '../apimachinery/ingress-class.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
@@ -33,7 +34,7 @@ import {
 import { type NodeReport, reportAnnotation, type SourceName, servesTheSame, servingNodes } from './serving-nodes.ts';
 import { mergeRoutings } from './tenants.ts';
 
-export interface RouterOptions extends Omit<HaproxyOptions, 'onLost'> {
+export interface RouterOptions extends Omit<HaproxyOptions, 'onLost'>, IngressNodeChoice {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress`. */
   readonly client: ApiClient;
   /** May read NetworkPolicies, pods and namespaces. */
@@ -126,8 +127,9 @@ export class Router {
     this.#recorder = createEventRecorder(client, { component: 'balsa-ingress', host: nodeName, logger });
     this.#informers = createSharedInformers(client, logger);
     this.#nodes = this.#informers.informer(nodes, { labelSelector: servingLabel });
-    onChange(this.#nodes, changed, servesTheSame);
-    inBackground(this.#options.logger, this.#informers.start());
+    const isChosen = (node: Node): boolean => isIngressNode(node, options);
+    onChange(this.#nodes, changed, (a, b) => servesTheSame(a, b) && isChosen(a) === isChosen(b));
+    inBackground(logger, this.#informers.start().then(changed));
   }
 
   /** A source calls this when it would return another routing. */
@@ -167,10 +169,23 @@ export class Router {
     await this.#recorder.flush();
   }
 
-  async #sync(): Promise<void> {
-    const read = await this.#references.read((references) =>
-      [...this.#sources].map(([name, source]) => [name, source(references)] as const),
+  /**
+   * A node that is not chosen has no routes. That ends its HAProxy and its watches of Secrets, and so removes the keys
+   * from its disk and its checkpoint. Returns undefined while the choice is unknown, and once stopped.
+   */
+  async #readSources(): Promise<(readonly [SourceName, Routing | undefined])[] | undefined> {
+    const { nodeName, sources, onlyLabelledNodes } = this.#options;
+    if (onlyLabelledNodes && !this.#nodes.hasSynced()) return undefined;
+
+    return this.#references.read((references) =>
+      isIngressNode(this.#nodes.lister.get(nodeName), this.#options)
+        ? [...this.#sources].map(([name, source]) => [name, source(references)] as const)
+        : sources.map((name) => [name, noRouting] as const),
     );
+  }
+
+  async #sync(): Promise<void> {
+    const read = await this.#readSources();
     if (read === undefined) return;
     for (const [name, routing] of read) if (routing !== undefined) this.#routings.set(name, routing);
     if (this.#routings.size === 0 || this.#waitsForSource()) return;
@@ -323,7 +338,8 @@ export class Router {
   /** Every node finds the same problems in the objects, so only the first Ready one records them. Each records its own. */
   #tell(routings: ReadonlyMap<SourceName, Routing>, merged: Routing, local: readonly Problem[]): void {
     const { nodeName } = this.#options;
-    const earlier = servingNodes(this.#nodes.lister.list()).filter(({ name }) => name < nodeName);
+    const chosen = this.#nodes.lister.list().filter((node) => isIngressNode(node, this.#options));
+    const earlier = servingNodes(chosen).filter(({ name }) => name < nodeName);
     const common = [...routings].flatMap(([source, { problems }]) =>
       earlier.some(({ report }) => report?.ports[source] !== undefined) ? [] : problems,
     );

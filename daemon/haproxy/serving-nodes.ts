@@ -111,3 +111,30 @@ export function servingNodes(nodes: readonly Node[]): ServingNode[] {
 /** Whether a change of a Node makes no difference to `servingNodes`. */
 export const servesTheSame = (a: Node, b: Node): boolean =>
   JSON.stringify(servingNodes([a])) === JSON.stringify(servingNodes([b]));
+
+/**
+ * Returns a finding that two of `nodes` report alike, or that of the only node. Each node writes its own report, so one
+ * stolen agent must not be able to mark a route as refused while the other nodes serve it.
+ */
+export function confirmedBy<Finding>(
+  nodes: readonly ServingNode[],
+  findingOf: (node: ServingNode) => Finding | undefined,
+): Finding | undefined {
+  const seen = new Set<string>();
+  for (const node of nodes) {
+    const finding = findingOf(node);
+    if (!finding) continue;
+
+    const text = JSON.stringify(finding);
+    if (nodes.length === 1 || seen.has(text)) return finding;
+    seen.add(text);
+  }
+  return undefined;
+}
+
+/** The leader's component that writes statuses from the nodes' reports. */
+export interface RouteStatusWriter {
+  /** For `balsactl status`: there are routes, and no node is chosen to serve them. */
+  warning(): string | undefined;
+  stop(): Promise<void>;
+}

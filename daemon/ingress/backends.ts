@@ -4,14 +4,16 @@ import { externalUpstream, portOf, serviceUpstream } from '../haproxy/upstreams.
 import { annotationsOf } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import type { RuleContext } from './rule-context.ts';
+import { externalNameRefusal, isKeptToNamespace } from './strict-namespaces.ts';
 
 /** Returns the upstream of a backend. A Service that cannot be resolved answers 503 until it can: another rule must not get its requests. */
 export function upstreamOf(
-  { references, report }: RuleContext,
+  context: RuleContext,
   ingress: Ingress,
   backend: IngressBackend,
   path = '/',
 ): Upstream | number | undefined {
+  const { references, report } = context;
   if (backend.service === undefined) {
     report(ingress, 'UnsupportedBackend', `backends of kind ${backend.resource?.kind ?? '?'} are not supported`);
     return undefined;
@@ -22,6 +24,10 @@ export function upstreamOf(
   if (service === undefined) {
     report(ingress, 'ServiceNotFound', `service ${key} does not exist`);
     return 503;
+  }
+  if (service.spec.type === 'ExternalName' && isKeptToNamespace(context, ingress)) {
+    report(ingress, 'UnsupportedBackend', externalNameRefusal(key));
+    return 403;
   }
   const port = portOf(service, wanted);
   const { settings, isTraefikClass } = annotationsOf(ingress);

@@ -1,14 +1,23 @@
 import { isApiError } from '../apimachinery/api-error.ts';
-import { isOurs, type ProxySettings, servingLabel, traefikClassName } from '../apimachinery/ingress-class.ts';
+import { type IngressNodeChoice, ingressNodeSelector } from '../apimachinery/balsa/ingress-nodes.ts';
+import { isOurs, type ProxySettings, traefikClassName } from '../apimachinery/ingress-class.ts';
 import { keyOf, splitKey } from '../apimachinery/object-key.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { ingressclasses, ingresses, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { createEventRecorder } from '../client/event-recorder.ts';
 import { createWorkQueue } from '../client/work-queue.ts';
 import { formatArrivals, writeHostRecord } from '../haproxy/host-record.ts';
+import { MissingIngressNodes } from '../haproxy/missing-ingress-nodes.ts';
 import { onChange, type References } from '../haproxy/referenced-objects.ts';
 import { roundPauseMs } from '../haproxy/routing.ts';
-import { conflictOf, type ServingNode, servesTheSame, servingNodes } from '../haproxy/serving-nodes.ts';
+import {
+  conflictOf,
+  type RouteStatusWriter,
+  type ServingNode,
+  servesTheSame,
+  servingNodes,
+} from '../haproxy/serving-nodes.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import { hostOwners, hostRecordData, readHostRecord } from './host-owners.ts';
@@ -17,7 +26,7 @@ import { IngressObjects } from './ingress-objects.ts';
 import { ProxyService } from './proxy-service.ts';
 import { ingressRouting } from './routing.ts';
 
-export interface IngressStatusOptions {
+export interface IngressStatusOptions extends IngressNodeChoice {
   /** Acts as `system:serviceaccount:kube-system:balsa-ingress-status`. */
   readonly client: ApiClient;
   readonly servesNginxClass: boolean;
@@ -73,12 +82,14 @@ export async function withdrawFromIngresses(client: ApiClient): Promise<void> {
  * The cluster's part of ingress, run by the leader: keeps the IngressClasses, the proxy's Service and the record of hosts, and writes to each Ingress's
  * status the addresses of the nodes that serve it.
  */
-export async function startIngressStatus(options: IngressStatusOptions): Promise<{ stop(): Promise<void> }> {
+export async function startIngressStatus(options: IngressStatusOptions): Promise<RouteStatusWriter> {
   const { client, logger, exclusiveHosts: exclusive, settings = {} } = options;
   const changed = (): void => loop.request();
   const objects = new IngressObjects(client, logger, changed);
-  const nodeInformer = objects.informers.informer(nodes, { labelSelector: servingLabel });
+  const nodeInformer = objects.informers.informer(nodes, ingressNodeSelector(options));
   const service = new ProxyService(client, logger, changed);
+  const recorder = createEventRecorder(client, { component: 'balsa-ingress', logger });
+  const missingNodes = new MissingIngressNodes(options, recorder);
   const queue = createWorkQueue('ingress_status', { logger });
   /** By key. Another controller's Ingress is not in it. */
   let wanted = new Map<string, readonly string[]>();
@@ -101,7 +112,8 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
     const data = { ...hostRecordData(hostOwners(read.ours, recorded)), ingresses: formatArrivals(arrivals) };
     // Without a record, an address in a status would count as one from before an upgrade.
     if (recorded.arrivals === undefined && arrivals.size > 0) return writeHostRecord(client, read.record, data);
-    const serving = served.size === 0 ? [] : servingNodes(nodeInformer.lister.list());
+    const serving = read.ours.length === 0 ? [] : servingNodes(nodeInformer.lister.list());
+    missingNodes.check(read.ours, serving);
     const before = wanted;
     wanted = new Map(
       read.ours
@@ -159,10 +171,12 @@ export async function startIngressStatus(options: IngressStatusOptions): Promise
   if (options.signal?.aborted !== true) queue.run(reconcile, 2);
   changed();
   return {
+    warning: () => missingNodes.warning,
     async stop() {
       await Promise.all([loop.stop(), service.stop()]);
       await queue.shutDown();
       await objects.informers.stop();
+      await recorder.flush();
     },
   };
 }

@@ -15,11 +15,13 @@ export interface IngressOptions {
   /** 0: none. */
   readonly httpPort: number;
   readonly httpsPort: number;
+  /** The node's copy of the setting, which holds also while no IngressClass has it as an annotation. */
+  readonly strictNamespaces?: boolean;
   readonly logger: Logger;
 }
 
 /** Gives the Ingresses of our classes to this node's HAProxy. */
-export function startIngress({ client, router, httpPort, httpsPort, logger }: IngressOptions): {
+export function startIngress({ client, router, httpPort, httpsPort, strictNamespaces, logger }: IngressOptions): {
   stop(): Promise<void>;
 } {
   const objects = new IngressObjects(client, logger, router.changed);
@@ -29,7 +31,7 @@ export function startIngress({ client, router, httpPort, httpsPort, logger }: In
     if (read === undefined) return undefined;
     const routing = ingressRouting({
       ingresses: read.ours,
-      settings: read.settings,
+      settings: { ...read.settings, ...(strictNamespaces && { strictNamespaces }) },
       recorded: readHostRecord(read.record),
       references,
       httpPort,

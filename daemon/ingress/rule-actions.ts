@@ -12,6 +12,7 @@ import { readPasswords } from './passwords.ts';
 import { rewriteTargetOf, type WrittenPath } from './paths.ts';
 import type { RuleContext } from './rule-context.ts';
 import { withSnippets } from './snippets/rule-snippets.ts';
+import { authWithinNamespace, UnusableAuthService } from './strict-namespaces.ts';
 import { traefikAnnotations } from './traefik-service.ts';
 import { hostKey } from './virtual-hosts.ts';
 
@@ -85,8 +86,8 @@ export class RuleActions {
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
       this.#context.report(ingress, 'RouteClosed', `host ${host} answers 403: ${error.message}`);
-      // The status is written without reading Secrets, so these do not count as closed.
-      return error instanceof UnusableSecret ? { to: 403 } : closed;
+      // The status is written without reading Secrets and Services, so these do not count as closed.
+      return error instanceof UnusableSecret || error instanceof UnusableAuthService ? { to: 403 } : closed;
     }
   }
 
@@ -109,7 +110,7 @@ export class RuleActions {
     const guards = {
       ...sourceRanges(settings),
       ...(clientAuth && { clientAuth }),
-      ...(external && { externalAuth: external }),
+      ...(external && { externalAuth: authWithinNamespace(this.#context, ingress, external) }),
     };
     const name = basicAuthSecretOf(ingress);
     if (name === undefined) return guards;

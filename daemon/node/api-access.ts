@@ -1,4 +1,5 @@
 import type { AccessOptions } from '../api/access.ts';
+import { ingressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import { readKubeconfig } from '../client/kubeconfig.ts';
 import { type Config, ConfigError } from '../config/config.ts';
@@ -34,6 +35,7 @@ export function accessOf(config: Config): AccessOptions {
     );
   const { authenticationTokenWebhookConfigFile: tokenWebhook, authorizationWebhookConfigFile: accessWebhook } = config;
   return {
+    ...ingressNodeChoice(config),
     anonymous: config.anonymousAuth,
     authenticationConfig: config.authenticationConfig || undefined,
     authorizationConfig: config.authorizationConfig || undefined,

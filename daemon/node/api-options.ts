@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { denyForeignMirrorPods } from '../api/admission/foreign-mirror-pods.ts';
 import type { ApiServerOptions } from '../api/api-server.ts';
 import { cisAdmissionPlugins } from '../config/cis-profile.ts';
 import type { Config } from '../config/config.ts';
@@ -22,7 +23,11 @@ export function apiOptionsOf(
     maxRequestsInflight: config.maxRequestsInflight + config.maxMutatingRequestsInflight,
     maxStoredBytes: config.maxStoredBytes,
     isCis,
-    enableAdmissionPlugins: [...config.enableAdmissionPlugins, ...(isCis ? cisAdmissionPlugins : [])],
+    enableAdmissionPlugins: [
+      ...config.enableAdmissionPlugins,
+      ...(isCis ? cisAdmissionPlugins : []),
+      ...(config.strictNamespaces ? [denyForeignMirrorPods.name] : []),
+    ],
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
     traefik: { isChosen: config.ingressController === 'traefik', ignoredGuards: guardsIgnoredByTraefik },

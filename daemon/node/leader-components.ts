@@ -1,5 +1,6 @@
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
+import type { RouteStatusWriter } from '../haproxy/serving-nodes.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import * as agent from './agent.ts';
 import { backsUp, hasPool, type NodeRows, on, usesEtcd } from './component-rows.ts';
@@ -66,6 +67,7 @@ export const leaderComponents = {
     when: routes.serversHaveIngressPort,
     needs: ['leader'],
     start: fromServer(({ leader }) => leader.startLeaderIngressStatus),
+    warning: (writer: RouteStatusWriter) => writer.warning(),
   }),
   'unserved-ingresses': on('leader', {
     needs: ['leader'],
@@ -76,6 +78,7 @@ export const leaderComponents = {
     when: routes.serversHaveIngressPort,
     needs: ['leader'],
     start: fromServer(({ leader }) => leader.startLeaderGatewayStatus),
+    warning: (writer: RouteStatusWriter) => writer.warning(),
   }),
   acme: on('leader', {
     when: (config) => config.acmeEmail !== '',

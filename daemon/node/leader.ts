@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import { AcmeController } from '../acme/acme-controller.ts';
 import { raiseFence } from '../api/registry/fence.ts';
 import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
+import { ingressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
 import { leases, nodes } from '../apimachinery/types/resources.ts';
@@ -19,6 +20,7 @@ import { startCustomConfigCheck } from '../dns/custom-config.ts';
 import { keepDnsService } from '../dns/dns-service.ts';
 import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
+import type { RouteStatusWriter } from '../haproxy/serving-nodes.ts';
 import { HelmController } from '../helm/helm-controller.ts';
 import { helmOnHost } from '../helm/helm-process.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
@@ -202,15 +204,17 @@ export function startLeaderControllers(
 export function startLeaderIngressStatus(
   { leader }: NodeNeeds<'leader'>,
   { config, logger, signal }: NodeContext,
-): Promise<Stoppable> {
+): Promise<RouteStatusWriter> {
   return startIngressStatus({
     signal,
     client: leader.clientFor(serviceAccount('balsa-ingress-status')),
     servesNginxClass: config.ingressNginxClass,
+    ...ingressNodeChoice(config),
     exclusiveHosts: config.ingressExclusiveHosts,
     settings: {
       traefikClass: config.ingressTraefikClass,
       redirectHttps: config.ingressRedirectHttps,
+      strictNamespaces: config.strictNamespaces,
       defaultCertificate: config.ingressDefaultCertificate,
     },
     logger,
@@ -221,9 +225,12 @@ export function startUnservedIngresses({ leader }: NodeNeeds<'leader'>, { logger
   return reportUnservedIngresses({ client: leader.clientFor(serviceAccount('balsa-ingress-status')), logger });
 }
 
-export function startLeaderGatewayStatus({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): Stoppable {
+export function startLeaderGatewayStatus(
+  { leader }: NodeNeeds<'leader'>,
+  { config, logger }: NodeContext,
+): RouteStatusWriter {
   const client = leader.clientFor(serviceAccount('balsa-ingress-status'));
-  return startGatewayStatus({ client, pool: gatewayPool(config), logger });
+  return startGatewayStatus({ client, pool: gatewayPool(config), ...ingressNodeChoice(config), logger });
 }
 
 export function startAcmeController({ leader }: NodeNeeds<'leader'>, { config, logger }: NodeContext): AcmeController {
@@ -232,6 +239,7 @@ export function startAcmeController({ leader }: NodeNeeds<'leader'>, { config, l
     email: config.acmeEmail,
     server: config.acmeServer,
     ca: config.acmeCaFile === '' ? undefined : readTextFile(config.acmeCaFile),
+    ...ingressNodeChoice(config),
     batchMs: 2000,
     clock: systemClock,
     logger,

@@ -1,4 +1,6 @@
 /** The wiring of HAProxy and of its two sources of routes, Ingresses and Gateways. Either can be absent. */
+
+import { ingressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import type { Config } from '../config/config.ts';
 import { kebab, optionRows } from '../config/options.ts';
 import { hasIngressPort, isDisabled } from '../config/parts.ts';
@@ -41,6 +43,7 @@ export function startRouter({ access }: Pick<Needs, 'access'>, { config, logger 
     policyClient: access.clients['balsa-network'],
     nodeClient: access.clients.kubelet,
     nodeName: config.nodeName,
+    ...ingressNodeChoice(config),
     dataDir: config.dataDir,
     runDir: config.runDir,
     sources: [
@@ -60,8 +63,15 @@ export function startRouter({ access }: Pick<Needs, 'access'>, { config, logger 
 }
 
 export function startIngressRoutes({ access, haproxy: router }: Needs, { config, logger }: Context): Stoppable {
-  const { ingressHttpPort: httpPort, ingressHttpsPort: httpsPort } = config;
-  return startIngress({ client: access.clients['balsa-ingress'], router, httpPort, httpsPort, logger });
+  const { ingressHttpPort: httpPort, ingressHttpsPort: httpsPort, strictNamespaces } = config;
+  return startIngress({
+    client: access.clients['balsa-ingress'],
+    router,
+    httpPort,
+    httpsPort,
+    strictNamespaces,
+    logger,
+  });
 }
 
 export function startGatewayRoutes({ access, haproxy: router }: Needs, { config, logger }: Context): Stoppable {

@@ -16,6 +16,7 @@ import { defaultTolerationSeconds } from './default-tolerations.ts';
 import { denyServiceExternalIps } from './deny-service-external-ips.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
+import { denyForeignMirrorPods } from './foreign-mirror-pods.ts';
 import { helmChartAccess } from './helm-chart-access.ts';
 import { helmChartAdoption } from './helm-chart-adoption.ts';
 import { helmClaimProtection } from './helm-claim-protection.ts';
@@ -94,6 +95,7 @@ export function defaultPlugins({
     mountableSecrets(registry),
     nodeRestriction(registry),
     nodeAddressRestriction(registry, addresses),
+    ...optional(denyForeignMirrorPods),
     taintNodesByCondition,
     ...optional(alwaysPullImages),
     podSecurity(registry, config.PodSecurity ?? noPodSecurityConfig),

@@ -1,3 +1,4 @@
+import type { ApiError } from '../../apimachinery/api-error.ts';
 import { selectedValue } from '../../apimachinery/field-selector.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { pathSegment } from '../../apimachinery/name-syntax.ts';
@@ -113,7 +114,7 @@ export class AuthorizerChain {
   }
 }
 
-export function forbiddenError({ identity, verb, resource, path }: Attributes, reason: string): Error {
+export function forbiddenError({ identity, verb, resource, path }: Attributes, reason: string): ApiError {
   const why = reason === '' ? '' : `: ${reason}`;
   const user = `User ${JSON.stringify(identity.name)}`;
   if (resource === undefined) {

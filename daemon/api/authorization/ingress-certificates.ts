@@ -1,5 +1,7 @@
-import { agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
+import { agentComponentOf, agentNodeOf } from '../../apimachinery/balsa/agent-identity.ts';
+import { type IngressNodeChoice, ingressNodeLabel, isIngressNode } from '../../apimachinery/balsa/ingress-nodes.ts';
 import { selectedValue } from '../../apimachinery/field-selector.ts';
+import type { Identity } from '../../apimachinery/identity.ts';
 import {
   basicAuthSecretOf,
   caAnnotations,
@@ -7,19 +9,32 @@ import {
   proxySettingsOf,
   secretNamedBy,
 } from '../../apimachinery/ingress-class.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { Registry } from '../registry/registry.ts';
-import type { Authorizer } from './authorizer.ts';
+import type { AuthorizedResource, Authorizer } from './authorizer.ts';
 import { isUsedByGateway } from './gateway-references.ts';
 
 /** The proxy of a server, and the leader. */
 const users = ['balsa-ingress', 'balsa-ingress-status'].map((name) => `system:serviceaccount:kube-system:${name}`);
 
+const isAgentProxy = (identity: Identity): boolean => agentComponentOf(identity) === 'balsa-ingress';
+
+const holdsKeys = ({ group, resource }: AuthorizedResource): boolean =>
+  group === '' && (resource === 'secrets' || resource === 'configmaps');
+
+/**
+ * Whether a watch must be authorized again before each event. The client chooses how long its watch lasts, so an agent
+ * that has lost its label would otherwise get the keys that replace the ones it knows.
+ */
+export const isAgentKeyWatch = (identity: Identity, resource: AuthorizedResource): boolean =>
+  holdsKeys(resource) && isAgentProxy(identity);
+
 /**
  * A rule that RBAC cannot express: the nodes that serve routes may list and watch, by name and type, the certificates
  * of served Ingresses and Gateways, the default certificate, and the passwords and CAs of served Ingresses.
  */
-export function ingressCertificates(registry: Registry): Authorizer {
+export function ingressCertificates(registry: Registry, choice: IngressNodeChoice): Authorizer {
   const objects = <T>(group: string, resource: string, namespace = ''): T[] => {
     const row = registry.row(group, 'v1', resource) ?? registry.row(group, 'v1beta1', resource);
     return (row === undefined ? [] : registry.hub.cacheOf(row).list(namespace)).map(({ object }) => object as T);
@@ -38,10 +53,18 @@ export function ingressCertificates(registry: Registry): Authorizer {
     const names = ({ spec }: Ingress): boolean => spec?.tls?.some(({ secretName }) => secretName === name) === true;
     return ofIngress(namespace, names) || isUsedByGateway({ kind: 'Secret', namespace, name }, objects);
   };
+  const isChosen = (nodeName: string): boolean => {
+    const node = registry.objects.cached(registry.require('', 'v1', 'nodes'), nodeName)?.object;
+    return isIngressNode(node as Node | undefined, choice);
+  };
   return {
     authorize({ identity, verb, resource }) {
-      if (resource?.group !== '') return undefined;
-      if (!users.includes(identity.name) && agentComponentOf(identity) !== 'balsa-ingress') return undefined;
+      if (resource === undefined || !holdsKeys(resource)) return undefined;
+      const isAgent = isAgentProxy(identity);
+      if (!isAgent && !users.includes(identity.name)) return undefined;
+      if (isAgent && !isChosen(agentNodeOf(identity)))
+        return { allowed: false, reason: `the node lacks the label ${ingressNodeLabel}=true` };
+
       const { namespace, name, fieldSelector } = resource;
       const watchesOne = (verb === 'list' || verb === 'watch') && namespace !== '' && name !== '';
       if (

@@ -1,5 +1,8 @@
+import type { ApiError } from '../../apimachinery/api-error.ts';
 import { inComingTurn } from '../../lib/time-slices.ts';
-import { isTrue } from '../filters/request-info.ts';
+import { forbiddenError } from '../authorization/authorizer.ts';
+import { isAgentKeyWatch } from '../authorization/ingress-certificates.ts';
+import { isTrue, selectedResource } from '../filters/request-info.ts';
 import { watchStarted } from '../filters/request-metrics.ts';
 import { protobufWatchType } from '../protobuf/envelope.ts';
 import type { ResourceApi } from '../resource-api.ts';
@@ -35,9 +38,21 @@ function joined(frames: readonly Buffer[]): Buffer {
   return bytes;
 }
 
+/** The watches of the network view, which holds no keys, need no authorizer. */
+type WatchApi = Pick<ResourceApi, 'registry'> & Partial<Pick<ResourceApi, 'authorizer'>>;
+
+/** Returns the error that ends an agent's watch of an Ingress's key, once the agent may no longer read that key. */
+function lostAccess({ authorizer }: WatchApi, { identity, info, request }: HandlerContext): ApiError | undefined {
+  if (authorizer === undefined || !isAgentKeyWatch(identity, request)) return undefined;
+
+  const attributes = { identity, verb: 'watch', resource: selectedResource(info) ?? request };
+  const { allowed, reason } = authorizer.authorize(attributes);
+  return allowed ? undefined : forbiddenError(attributes, reason);
+}
+
 /** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. `encode` replaces the form asked for. */
 export async function serveWatch(
-  api: Pick<ResourceApi, 'registry'>,
+  api: WatchApi,
   context: HandlerContext,
   row: ResourceDescriptor,
   encode?: (batch: WatchBatch) => WatchFrames,
@@ -97,9 +112,10 @@ export async function serveWatch(
     if (closed) claim?.release();
   };
   let isFirst = true;
+  let isEnding = false;
   const count = watchEvents(row.handle);
   const send = ({ bytes, sizes }: WatchFrames): void => {
-    if (closed || bytes.length === 0) return;
+    if (closed || isEnding || bytes.length === 0) return;
     count(sizes);
     pending.push(bytes);
     pendingBytes += bytes.length;
@@ -107,6 +123,15 @@ export async function serveWatch(
     scheduled = true;
     // All events that arrive before this watcher's turn go out in one write.
     inComingTurn(flush);
+  };
+  const end = (error?: ApiError): void => {
+    if (isEnding) return;
+    if (error !== undefined) send(errorFrame(error, format));
+    isEnding = true;
+    setImmediate(() => {
+      flush();
+      if (!closed) open().end();
+    });
   };
   stop = await api.registry.watches.watch(
     {
@@ -120,6 +145,8 @@ export async function serveWatch(
     },
     {
       onBatch: (batch) => {
+        const refusal = lostAccess(api, context);
+        if (refusal !== undefined) return end(refusal);
         send(encode?.(batch) ?? watchFrames(batch, form, includeObject, format, isFirst));
         isFirst = false;
       },
@@ -128,13 +155,7 @@ export async function serveWatch(
         send(bookmarkFrame(row, object, form, includeObject, format, isFirst));
         isFirst = false;
       },
-      onEnd: (error) => {
-        if (error !== undefined) send(errorFrame(error, format));
-        setImmediate(() => {
-          flush();
-          if (!closed) open().end();
-        });
-      },
+      onEnd: end,
     },
   );
   if (closed) stop();

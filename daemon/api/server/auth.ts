@@ -39,7 +39,8 @@ export async function createAuth({ registry }: ApiNeeds<'registry'>, { options, 
   const node = new NodeAuthorizer(cacheOf);
   await node.loaded;
   const access = options.access ?? {};
-  const authorizer = authorizersOf(access, { node, rbac, ingress: ingressCertificates(registry) }, { logger, onStop });
+  const ingress = ingressCertificates(registry, access);
+  const authorizer = authorizersOf(access, { node, rbac, ingress }, { logger, onStop });
 
   const { issuer } = options.serviceAccount;
   const tokens = new ServiceAccountTokens(options.serviceAccount, {

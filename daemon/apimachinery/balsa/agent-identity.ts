@@ -38,6 +38,9 @@ export function agentComponentOf({ name, groups }: Identity): AgentComponent | u
   return components.find((component) => name.endsWith(`:${component}`));
 }
 
+/** Returns the node of an agent component's user identity. */
+export const agentNodeOf = ({ name }: Identity): string => name.slice(userPrefix.length, name.lastIndexOf(':'));
+
 /**
  * Returns the user by which API Priority and Fairness classifies a request. For an agent's component this is the
  * subject of its certificate, so that the FlowSchemas for that subject still match.

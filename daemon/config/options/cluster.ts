@@ -58,6 +58,13 @@ export const clusterOptions = {
       help: 'cis hardens the cluster as the CIS Kubernetes Benchmark asks: restricted pods, an audit log, no anonymous requests and more',
     },
     {
+      name: 'strictNamespaces',
+      scope: 'cluster',
+      kind: 'boolean',
+      fallback: false,
+      help: "outside kube-system, refuse mirror pods, Ingress backends of type ExternalName, and an auth-url that is not a Service of the Ingress's namespace",
+    },
+    {
       name: 'tlsMinVersion',
       scope: 'cluster',
       kind: 'choice',

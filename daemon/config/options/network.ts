@@ -62,6 +62,14 @@ export const networkOptions = {
       help: 'keep each Ingress host to the namespace that had it first',
     },
     {
+      name: 'ingressNodes',
+      scope: 'cluster',
+      kind: 'choice',
+      fallback: 'all',
+      choices: ['all', 'labelled'],
+      help: 'nodes that serve Ingresses and Gateways and get their keys: all, or those labelled node-restriction.kubernetes.io/ingress=true',
+    },
+    {
       name: 'acmeEmail',
       scope: 'cluster',
       kind: 'string',

@@ -136,7 +136,7 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
       await lab.stop();
       const client = server.api.clientFor(serviceAccount('balsa-ingress'));
       const leader = server.api.clientFor(serviceAccount('balsa-ingress-status'));
-      const { sources = ['ingress', 'gateway'], pool = [] } = options;
+      const { sources = ['ingress', 'gateway'], pool = [], onlyLabelledNodes } = options;
       const router = new Router({
         client,
         policyClient: server.api.clientFor(serviceAccount('balsa-network')),
@@ -158,7 +158,7 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
       if (sources.includes('gateway'))
         parts.push(
           startGateway({ client, router, pool, logger }),
-          startGatewayStatus({ client: leader, pool, logger }),
+          startGatewayStatus({ client: leader, pool, onlyLabelledNodes, logger }),
         );
       if (sources.includes('ingress'))
         parts.push(
