@@ -80,7 +80,8 @@ const byReason: Readonly<Record<string, string>> = {
     'create the Secret from a file of htpasswd, with kubectl create secret generic and --from-file=auth',
   CanaryWithoutMain:
     'create an Ingress with the same host and path that is no canary, or remove the canary annotations',
-  UnsupportedBackend: 'replace backend.resource with backend.service',
+  UnsupportedBackend: 'use a backend.service that has endpoints in the namespace of the Ingress',
+  NoIngressNode: 'give that label to each node that should serve, or bring a labelled node back',
   NameNotResolved: 'use a name that resolves on the nodes, to an address that is neither loopback nor link-local',
   RejectedByHAProxy: 'replace the certificate or the rule that HAProxy quotes; an RSA key needs 2048 bits',
   PortUnavailable:

@@ -83,6 +83,8 @@ export interface ApiServerOptions {
   /** Names of admission plug-ins that are off by default. */
   readonly enableAdmissionPlugins?: readonly string[];
   readonly disableAdmissionPlugins?: readonly string[];
+  /** 0 or absent: no limit. */
+  readonly maxRoutesPerNamespace?: number;
   readonly traefik?: TraefikOptions;
   /** An AdmissionConfiguration. */
   readonly admissionConfigFile?: string;

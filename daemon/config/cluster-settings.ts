@@ -41,6 +41,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   strictNamespaces: { onEveryNode: true },
   ingressNodes: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },
+  maxRoutesPerNamespace: { inNewCluster: 5000 },
   k3sNames: { inNewCluster: true },
   loadBalancerPool: { onEveryNode: true },
   nodePortRange: { onEveryNode: true, ofFirstServer: true },

@@ -30,6 +30,7 @@ export function apiOptionsOf(
     ],
     disableAdmissionPlugins: config.disableAdmissionPlugins,
     admissionConfigFile: config.admissionControlConfigFile || undefined,
+    maxRoutesPerNamespace: config.maxRoutesPerNamespace,
     traefik: { isChosen: config.ingressController === 'traefik', ignoredGuards: guardsIgnoredByTraefik },
     disabledParts: config.disable,
     k3sNames: config.k3sNames,

@@ -43,6 +43,11 @@ export const leaderComponents = {
     needs: ['store', 'leader', 'informers'],
     start: fromServer(({ leader }) => leader.startServerLabels),
   }),
+  'foreign-mirror-pods': on('leader', {
+    when: (config) => config.strictNamespaces,
+    needs: ['leader', 'informers'],
+    start: fromServer(({ leader }) => leader.startMirrorPodCleaner),
+  }),
   'volume-operations': on('leader', {
     needs: ['certificates', 'store', 'api', 'leader', 'informers'],
     start: fromServer(({ volumes }) => volumes.startVolumeOperations),

@@ -5,13 +5,14 @@ import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
 import { ingressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
-import { leases, nodes } from '../apimachinery/types/resources.ts';
+import { leases, nodes, pods } from '../apimachinery/types/resources.ts';
 import { AbortableRequests, abortableClient } from '../client/abortable-client.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { labelServers } from '../cluster/control-plane-label.ts';
+import { deleteForeignMirrorPods } from '../cluster/foreign-mirror-pods.ts';
 import { showLeader } from '../cluster/leader-lease.ts';
 import { isDisabled } from '../config/parts.ts';
 import { startControllers } from '../controllers/controllers.ts';
@@ -165,6 +166,14 @@ export function startServerLabels(
     logger: context.logger,
   });
   return withInformers(labeller, informers, context);
+}
+
+export function startMirrorPodCleaner(
+  { leader, informers }: NodeNeeds<'leader' | 'informers'>,
+  context: NodeContext,
+): Promise<void> {
+  const cleaner = deleteForeignMirrorPods(leader.clientFor(administrator), informers.informer(pods), context.logger);
+  return withInformers(cleaner, informers, context);
 }
 
 export function startLeaderControllers(

@@ -309,14 +309,18 @@ t.test('a new cluster serves the class traefik, and one with objects only when t
   await fresh.start('a');
   await fresh.store.put({ key: Buffer.from('/registry/namespaces/default'), value: Buffer.from('{}') });
   for (const name of ['a', 'b'])
-    t.has((await fresh.start(name)).config, { ingressTraefikClass: true, k3sNames: true }, name);
+    t.has(
+      (await fresh.start(name)).config,
+      { ingressTraefikClass: true, k3sNames: true, maxRoutesPerNamespace: 5000 },
+      name,
+    );
   await t.test('with a flag', async (t) => {
     t.equal((await createCluster(t).start('a', '--ingress-traefik-class=false')).config.ingressTraefikClass, false);
   });
   await t.test('upgraded or restored', async (t) => {
     const { start, store, state } = createCluster(t);
     await store.put({ key: Buffer.from('/registry/namespaces/default'), value: Buffer.from('{}') });
-    t.has((await start('a')).config, { ingressTraefikClass: false, k3sNames: false });
+    t.has((await start('a')).config, { ingressTraefikClass: false, k3sNames: false, maxRoutesPerNamespace: 0 });
     state.clusterId = 2n;
     const restored = await start('a');
     t.equal(restored.config.ingressTraefikClass, false);

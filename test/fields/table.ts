@@ -570,7 +570,7 @@ const optionRows: readonly Row[] = [
     'ingressTrustedProxies ingressProxyProtocol ingressAccessLog ingressNginxClass ingressExclusiveHosts',
   ),
   options(integration('ingress/ingress'), 'ingressTraefikClass ingressDefaultCertificate ingressRedirectHttps'),
-  options(integration('ingress/trust-settings'), 'ingressNodes strictNamespaces'),
+  options(integration('ingress/trust-settings'), 'ingressNodes strictNamespaces maxRoutesPerNamespace'),
   options(unit('traefik/traefik-switch'), 'ingressController'),
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
   options(integration('network/network-host'), 'proxyMode'),

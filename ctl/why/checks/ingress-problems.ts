@@ -66,6 +66,7 @@ const warnings: Readonly<Record<string, (ingress: Ingress, walk: Walk, event: Ev
   UnsupportedBackend: () => true,
   RejectedByHAProxy: () => true,
   PortUnavailable: (ingress) => addressesOf(ingress).length === 0,
+  NoIngressNode: (ingress) => addressesOf(ingress).length === 0,
   NotServed: (ingress) => addressesOf(ingress).length === 0,
 };
 

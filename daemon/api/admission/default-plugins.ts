@@ -35,6 +35,7 @@ import { policyParamsAccess } from './policy-params-access.ts';
 import { priority, priorityClasses } from './priority.ts';
 import { rbacEscalation } from './rbac-escalation.ts';
 import { resourceQuota } from './resource-quota.ts';
+import { routeBudget } from './route-budget.ts';
 import { runtimeClass } from './runtime-class.ts';
 import { serviceAccountAdmission } from './service-account.ts';
 import { claimResize, storageObjectInUse } from './storage-protection.ts';
@@ -56,6 +57,8 @@ export interface AdmissionContext {
   readonly hasK3sNames: boolean;
   readonly config: AdmissionConfig;
   readonly hasHelmController: boolean;
+  /** 0: no limit. */
+  readonly maxRoutesPerNamespace: number;
   readonly traefik: TraefikOptions | undefined;
   readonly addresses: () => ClusterAddresses;
   /** Webhooks and policies, which come after the plug-ins that are built in. */
@@ -82,6 +85,7 @@ export function defaultPlugins({
   hasK3sNames,
   config,
   hasHelmController,
+  maxRoutesPerNamespace,
   traefik,
   addresses,
   dynamic,
@@ -128,6 +132,7 @@ export function defaultPlugins({
     traefikAnnotationWarnings(registry),
     ...(traefik ? [traefikObjects(registry, traefik)] : []),
     ...dynamic,
+    ...(maxRoutesPerNamespace > 0 ? [routeBudget(registry, maxRoutesPerNamespace)] : []),
     // The last: it charges for what every other step has let through.
     resourceQuota(registry, selfWrite),
   ].filter(({ name }) => !disabled.includes(partOf[name] ?? name));

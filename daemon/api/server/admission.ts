@@ -48,6 +48,7 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
     hasK3sNames: options.k3sNames ?? false,
     config: readAdmissionConfig(options),
     hasHelmController: !options.disabledParts?.includes('helm'),
+    maxRoutesPerNamespace: options.maxRoutesPerNamespace ?? 0,
     traefik: options.traefik,
     addresses: () => ({
       apiAddress: options.network?.apiAddress,

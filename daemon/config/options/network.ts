@@ -70,6 +70,13 @@ export const networkOptions = {
       help: 'nodes that serve Ingresses and Gateways and get their keys: all, or those labelled node-restriction.kubernetes.io/ingress=true',
     },
     {
+      name: 'maxRoutesPerNamespace',
+      scope: 'cluster',
+      kind: 'integer',
+      fallback: 0,
+      help: 'most paths of Ingresses and Gateway API routes in one namespace, or 0 for no limit; a new cluster sets it to 5000',
+    },
+    {
       name: 'acmeEmail',
       scope: 'cluster',
       kind: 'string',

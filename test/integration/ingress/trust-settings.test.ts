@@ -1,4 +1,4 @@
-// A running server and agent get --ingress-nodes and --strict-namespaces by `config set`.
+// A running server and agent get --ingress-nodes, --strict-namespaces and --max-routes-per-namespace by `config set`.
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -68,19 +68,20 @@ await t.test('by default an agent has the keys, and a mirror pod in any namespac
 });
 
 await t.test('the settings apply to what exists', async (t) => {
-  const settings = { ingressNodes: 'labelled', strictNamespaces: true };
+  const settings = { ingressNodes: 'labelled', strictNamespaces: true, maxRoutesPerNamespace: 1 };
   const assignments = Object.entries(settings).map(([name, value]) => `${kebab(name)}=${value}`);
   await server.balsactlOutput('config', 'set', ...assignments);
   await until('the agent has no keys', async () => !hasKeyFiles() && !(await hasKeyInCheckpoint()));
   await until('no address', async () => (await addresses()) === '');
   const proxy = `--as=system:balsa-agent:${agent.name}:balsa-ingress --as-group=system:balsa-agents`;
   await t.rejects(kubectl(`get --raw /api/v1/namespaces/default/secrets ${proxy}`), /lacks the label/);
-  for (const command of [['status']])
+  for (const command of [['status'], ['why', 'ingress/shop']])
     await eventuallyMatches(t, async () => (await server.balsactl(...command)).stdout, /ingress-nodes is labelled/);
 
-  await kubectl('delete pods --all --force');
+  await until('the mirror pod is deleted', async () => (await kubectl('get pods -o name')) === '');
   await until('the agent says why', () => /mirror pods only in kube-system/.test(agent.tail(500)));
   t.match(await kubectl('get pods -n kube-system -o name'), /static-/);
+  await t.rejects(kubectl('create ingress more --rule=more.example/*=web:80'), /its budget is 1/);
 });
 
 await t.test('a labelled agent serves, also when it starts without a server', async (t) => {
@@ -89,6 +90,7 @@ await t.test('a labelled agent serves, also when it starts without a server', as
   await until("the agent's address", async () => (await addresses()) === agent.namespace.address);
   const { stdout } = await server.balsactl('why', 'ingress/shop');
   t.match(stdout, /strict-namespaces/);
+  t.notMatch(stdout, /NoIngressNode/);
 
   await until('the key in the checkpoint', hasKeyInCheckpoint);
   await agent.stop();
