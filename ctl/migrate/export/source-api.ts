@@ -6,7 +6,9 @@ import { homeKubeconfigPath, listedKubeconfigs } from '../../../daemon/client/ku
 import { pollUntil } from '../../../daemon/lib/retry.ts';
 import { sendRequest, targetOf } from '../../../daemon/transport/http/client.ts';
 import { ProxyAgent } from '../../../daemon/transport/http/proxy-agent.ts';
+import { credentialsOf } from '../../client/credentials/user-credentials.ts';
 import { type FoundKubeconfig, readFound } from '../../client/find-kubeconfig.ts';
+import { proxyOfKubeconfig } from '../../client/proxy-route.ts';
 import { explainUnauthorized, explainUnreachable } from './source-failure.ts';
 
 /** Where the distributions keep the administrator's kubeconfig on a server. */
@@ -44,13 +46,7 @@ export function sourceContext(path: string | undefined, contextName: string | un
   const paths = listed ?? [...adminKubeconfigs, homeKubeconfigPath()].filter(existsSync).slice(0, 1);
   if (paths.length === 0) throw new Error("no kubeconfig: name the old cluster's with --from <file>");
   const origin = path !== undefined ? 'from the command line' : listed ? 'from $KUBECONFIG' : 'the default of --from';
-  const found = readFound(paths, origin, contextName);
-  const { cert, token } = found.context;
-  if (cert === undefined && token === undefined)
-    throw new Error(
-      `${found.path}: the user has no client certificate or token; use the server's own admin kubeconfig`,
-    );
-  return found;
+  return readFound(paths, origin, contextName);
 }
 
 function messageOf(body: Buffer): string {
@@ -63,11 +59,17 @@ function messageOf(body: Buffer): string {
 }
 
 export function connectToSource(kubeconfig: FoundKubeconfig): SourceApi {
-  const { server, ca, cert, key, token } = kubeconfig.context;
-  const agent = new ProxyAgent({ ca, cert, key, keepAlive: true });
-  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const { server, ca, tlsServerName: servername } = kubeconfig.context;
+  const user = credentialsOf(kubeconfig);
+  const agent = new ProxyAgent(
+    { ca, servername, rejectUnauthorized: true, keepAlive: true },
+    proxyOfKubeconfig(kubeconfig),
+  );
 
   async function get(path: string): Promise<{ code: number; body: Buffer }> {
+    Object.assign(agent.options, user.certificate());
+    // As with kubectl, a server on plain HTTP gets no credential.
+    const headers = /^https:/i.test(server) ? await user.headers() : {};
     try {
       const target = targetOf(new URL(`${server.replace(/\/$/, '')}${path}`));
       const response = await sendRequest({ ...target, agent, headers, timeoutMs: requestTimeoutMs });

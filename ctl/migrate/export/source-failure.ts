@@ -9,6 +9,7 @@ import {
 import { originOf, proxyFor } from '../../../daemon/transport/http/proxy-environment.ts';
 import { describeKubeconfig, type FoundKubeconfig } from '../../client/find-kubeconfig.ts';
 import { pemProblem } from '../../client/kubeconfig-problems.ts';
+import { proxyOfKubeconfig } from '../../client/proxy-route.ts';
 
 const currentKubeconfig = "name the old cluster's current admin kubeconfig with --from <file>";
 
@@ -18,13 +19,19 @@ const remedies: Readonly<Record<FaultKind, string>> = {
   'other-ca': `the kubeconfig is of another cluster, or from before a CA rotation: ${currentKubeconfig}`,
 };
 
-async function causeAndHint({ context }: FoundKubeconfig, error: unknown): Promise<[cause: string, hint: string]> {
-  const { server, ca } = context;
+async function causeAndHint(kubeconfig: FoundKubeconfig, error: unknown): Promise<[cause: string, hint: string]> {
+  const { context } = kubeconfig;
+  const { server, ca, tlsServerName: name } = context;
   const damage =
     server.startsWith('https://') && URL.canParse(server) ? pemProblem(context) : 'its server is not an https:// URL';
   if (damage !== undefined) return [`the kubeconfig is damaged: ${damage}`, currentKubeconfig];
   const origin = originOf(new URL(server));
-  const fault = await findConnectionFault({ ...origin, ca, proxy: proxyFor(origin) });
+  const fault = await findConnectionFault({
+    ...origin,
+    ca,
+    name,
+    proxy: proxyOfKubeconfig(kubeconfig) ?? proxyFor(origin),
+  });
   return fault ? [fault.cause, remedies[fault.kind]] : [errorMessage(error), 'the server answers now: try again'];
 }
 
