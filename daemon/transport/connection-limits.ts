@@ -25,7 +25,7 @@ export const connectionLimits: ConnectionLimits = {
   firstRequestMs: 60_000,
   nextRequestMs: 120_000,
   maxLasting: 512,
-  burstMs: 15_000,
+  burstMs: 45_000,
   maxInBurst: Math.min(4096, Math.max(1024, 2 * heapMebibytes)),
   maxBufferedBytes: 32 * mebibyte,
 };
