@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { denyForeignMirrorPods } from '../api/admission/foreign-mirror-pods.ts';
 import type { ApiServerOptions } from '../api/api-server.ts';
 import { cisAdmissionPlugins } from '../config/cis-profile.ts';
@@ -6,6 +5,7 @@ import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
 import { guardsIgnoredByTraefik } from '../ingress/annotations.ts';
 import { accessOf } from './api-access.ts';
+import { auditOptionsOf } from './audit-options.ts';
 
 /** The options of the API server that come from the configuration alone. */
 export function apiOptionsOf(
@@ -39,20 +39,6 @@ export function apiOptionsOf(
     requestTimeoutMs: config.requestTimeout,
     shutdownDelayMs: config.shutdownDelayDuration,
     ...(config.encryptionProviderConfig === '' ? {} : { encryptionConfig: config.encryptionProviderConfig }),
-    ...(config.auditPolicyFile === '' && !isCis
-      ? {}
-      : {
-          audit: {
-            policyFile: config.auditPolicyFile || undefined,
-            logPath: config.auditLogPath || join(config.dataDir, 'audit.log'),
-            rotation: {
-              // A number or an age of backups asks for rotation; this size is kube-apiserver's default.
-              maxBytes:
-                (config.auditLogMaxsize || (config.auditLogMaxbackup + config.auditLogMaxage > 0 ? 100 : 0)) * 2 ** 20,
-              maxBackups: config.auditLogMaxbackup,
-              maxAgeMs: config.auditLogMaxage * 86_400_000,
-            },
-          },
-        }),
+    audit: auditOptionsOf(config),
   };
 }

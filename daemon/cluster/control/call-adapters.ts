@@ -3,8 +3,6 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { RestCaller } from './rest-caller.ts';
 
-export type { CallAdapters } from './grpc-js-handlers.ts';
-
 export interface ControlCall<In, Out> {
   /** Throws once the call is over. */
   readonly requests: AsyncIterableIterator<In>;

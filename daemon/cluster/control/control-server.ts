@@ -61,7 +61,6 @@ import { administrative, duplex, type Handlers, streaming, unary } from './call-
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
-import { adapterShim } from './grpc-js-handlers.ts';
 import { importImages, listImages, removeImage } from './images.ts';
 import { importHandlers } from './imports.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
@@ -346,8 +345,8 @@ export async function startControlServer(
     ...serveService(ImagesService, imageHandlers, options),
     ...serveService(AuthoritiesService, caHandlers(options), options),
     ...serveService(SecretsEncryptionService, secretsEncryptionHandlers(options), options),
-    ...serveService(VolumesService, volumeHandlers(client, options.runVolumeJob, adapterShim) as never, options),
-    ...serveService(BackupsService, backupHandlers(backupServer, adapterShim) as never, options),
+    ...serveService(VolumesService, volumeHandlers(client, options.runVolumeJob), options),
+    ...serveService(BackupsService, backupHandlers(backupServer), options),
     ...serveService(ImportsService, importHandlers(options.store.store, logger), options),
     ...serveService(UpgradesService, upgradeHandlers(options), options),
     ...serveService(SupportService, supportHandlers(options), options),

@@ -1,11 +1,11 @@
-import type { BackupsServer } from '../../../proto/generated/balsa/control/v1/backups.ts';
-import type { CallAdapters } from '../../cluster/control/call-adapters.ts';
+import type { BackupsService } from '../../../proto/generated/balsa/control/v1/backups.ts';
+import { type Handlers, unary } from '../../cluster/control/call-adapters.ts';
 import type { BackupServer } from './backups.ts';
 
 const backups = () => import('./backups.ts');
 
 /** The handlers of the backup API. Their code is loaded at the first call. */
-export const backupHandlers = (server: () => BackupServer, { unary }: CallAdapters): BackupsServer => ({
+export const backupHandlers = (server: () => BackupServer): Handlers<BackupsService> => ({
   list: unary(async ({ identity }, request) => (await backups()).listVolumeBackups(server(), identity, request)),
   listClaims: unary(async ({ identity }, { namespace }) =>
     (await backups()).listBackedUpClaims(server(), identity, namespace),

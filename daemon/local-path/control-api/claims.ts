@@ -27,14 +27,15 @@ export interface LocalClaim {
 
 export async function isAllowed(
   client: ApiClient,
-  { name: user, groups }: Identity,
+  { name: user, uid, groups, extra = {} }: Identity,
   resourceAttributes: ResourceAttributes,
 ): Promise<boolean> {
+  const extraCopy = Object.fromEntries(Object.entries(extra).map(([key, values]) => [key, [...values]]));
   const { status } = await client.review(subjectaccessreviews, {
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SubjectAccessReview',
     metadata: {},
-    spec: { user, groups: [...groups], resourceAttributes },
+    spec: { user, uid, groups: [...groups], extra: extraCopy, resourceAttributes },
   });
   return status?.allowed === true;
 }

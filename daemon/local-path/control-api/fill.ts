@@ -1,12 +1,11 @@
 // Relays an import: balsactl sends the files of another cluster's volume, and this server passes them on to the node
 // that receives them. The server stores nothing.
 import { Duplex } from 'node:stream';
-import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { FillRequest, FillResponse } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { writeReply } from '../../cluster/control/write-reply.ts';
+import { type ControlCall, firstRequest } from '../../cluster/control/call-adapters.ts';
 import type { JobRequest } from '../rules/job.ts';
 import { awaitedDirectoryOf, operationOf } from '../rules/operation.ts';
 
@@ -18,19 +17,17 @@ export type RunVolumeJob = (
   signal: AbortSignal,
 ) => Promise<unknown>;
 
-type FillCall = ServerDuplexStream<FillRequest, FillResponse>;
+type FillCall = ControlCall<FillRequest, FillResponse>;
 
-function streamOf(call: FillCall, messages: AsyncIterator<FillRequest>): Duplex {
+function streamOf(call: FillCall): Duplex {
   return new Duplex({
     read() {
-      messages.next().then(
+      call.requests.next().then(
         ({ done, value }) => this.push(done || value.chunk.length === 0 ? null : value.chunk),
         () => this.destroy(),
       );
     },
-    // The chunk is copied, because its memory is freed after this write, when gRPC may not have encoded the reply yet.
-    write: (chunk: Buffer, _, done) =>
-      void writeReply(call, { chunk: Buffer.from(chunk), result: '' }).then(() => done()),
+    write: (chunk: Buffer, _, done) => void call.send({ chunk, result: '' }).then(() => done()),
   });
 }
 
@@ -43,22 +40,18 @@ function parseInput(text: string): unknown {
 }
 
 export async function fill(client: ApiClient, runJob: RunVolumeJob, call: FillCall): Promise<void> {
-  const ended = new AbortController();
-  call.on('cancelled', () => ended.abort());
-  // The end of the client's messages must not destroy the call, because the job's result is sent on it afterwards.
-  const messages: AsyncIterableIterator<FillRequest> = call.iterator({ destroyOnReturn: false });
-  const { volume = '', job = '', input = '' }: Partial<FillRequest> = (await messages.next()).value ?? {};
+  const { volume, job, input } = await firstRequest(call);
   if (volume === '' || !['survey-target', 'receive'].includes(job))
     throw apiError('BadRequest', 'the first message must name a volume, and the job survey-target or receive');
   const operation = operationOf(await client.get(persistentvolumes, { name: volume }));
   if (operation === undefined || awaitedDirectoryOf(operation) === undefined)
     throw apiError('BadRequest', `the volume ${volume} waits for no files`);
   const request = { volume, operation: operation.id, job, input: parseInput(input) };
-  const stream = job === 'receive' ? streamOf(call, messages) : undefined;
+  const stream = job === 'receive' ? streamOf(call) : undefined;
   try {
-    const result = await runJob(client, { node: operation.target.node, request }, stream, ended.signal);
+    const result = await runJob(client, { node: operation.target.node, request }, stream, call.signal);
     if (stream !== undefined) await new Promise((resolve) => stream.end(resolve));
-    call.write({ chunk: Buffer.alloc(0), result: JSON.stringify(result ?? null) });
+    await call.send({ chunk: Buffer.alloc(0), result: JSON.stringify(result ?? null) });
   } finally {
     stream?.destroy();
   }

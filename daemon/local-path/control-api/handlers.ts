@@ -1,25 +1,18 @@
-import type { VolumesServer } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import type { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { type CallAdapters, requireAdministrator } from '../../cluster/control/call-adapters.ts';
+import { duplex, type Handlers, unary } from '../../cluster/control/call-adapters.ts';
 import { requestConversion } from './convert.ts';
 import { fill, type RunVolumeJob } from './fill.ts';
 import { requestMoves } from './move.ts';
 import { cancelOperation, getOperation } from './operations.ts';
 
 /** `client` acts as the administrator. */
-export const volumeHandlers = (
-  client: () => ApiClient,
-  runJob: RunVolumeJob,
-  { unary, duplex }: CallAdapters,
-): VolumesServer => ({
+export const volumeHandlers = (client: () => ApiClient, runJob: RunVolumeJob): Handlers<VolumesService> => ({
   getOperation: unary(({ identity }, request) => getOperation(client(), identity, request)),
   cancelOperation: unary(({ identity }, request) => cancelOperation(client(), identity, request)),
   move: unary(async ({ identity }, { claims, node, force, dryRun }) => ({
     operations: await requestMoves(client(), identity, claims, node, { force, dryRun }),
   })),
   convert: unary(({ identity }, request) => requestConversion(client(), identity, request)),
-  fill: duplex(({ identity }, call) => {
-    requireAdministrator(identity, 'import volumes');
-    return fill(client(), runJob, call);
-  }),
+  fill: duplex((_, call) => fill(client(), runJob, call), { onlyAdministrators: 'import volumes' }),
 });
