@@ -27,3 +27,8 @@ export function shortenLine(line: string): string {
   const { level, time, component, msg, ...others } = fields;
   return lineOf({ level, time, component, fields: JSON.stringify(others), msg }, 600);
 }
+
+/** Cuts the texts of a long JSON line, but keeps all its fields. */
+export function shortenTexts(line: string): string {
+  return Buffer.byteLength(line) <= maxLineBytes ? line : lineOf(JSON.parse(line), 200);
+}

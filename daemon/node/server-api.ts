@@ -73,6 +73,7 @@ export async function startApi(
     ownIp: config.nodeIp,
     service: (name) => (name === 'join' ? state.acceptJoin : state.acceptControl),
     serverIps: async () => (await running.store.members()).flatMap(({ peerUrls }) => peerUrls.map(hostOf)),
+    secret: () => ca.key,
     logger,
   });
   onStop(() => router.stop());

@@ -5,7 +5,9 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
 import type { Status } from '../../apimachinery/types/meta-v1.ts';
 import { plainNumbers } from '../../apimachinery/written-numbers.ts';
+import { shortenTexts } from '../../lib/log-length.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { anonymous } from '../authentication/authenticator.ts';
 import { isLongRunning, type RequestInfo } from '../filters/request-info.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { auditIdOf } from '../http/response.ts';
@@ -131,7 +133,9 @@ class AuditRecord implements AuditedRequest {
   ) {
     this.#exchange = exchange;
     this.#decision = decision;
-    this.#write = write;
+    // Otherwise a few long URLs from anybody would rotate all other records away.
+    const hasCredentials = caller !== nobody && caller !== anonymous;
+    this.#write = hasCredentials ? write : (line) => write(shortenTexts(line));
     this.#info = info;
     this.#notes = openNotes(exchange, decision.level);
     this.#fixed = {

@@ -77,14 +77,18 @@ export function userOf({ name, uid, groups, extra }: Identity): object {
 }
 
 const longestUserAgent = 1024;
+/** An IPv6 address can have a zone of any length. */
+const longestAddress = 64;
+const maxForwardedHops = 32;
 
 /** `sourceIPs` and `userAgent`. Only the last address is known to be true: the others are what headers say. */
 export function originOf({ headers, socket }: CallHead): object {
   const addresses = (header: unknown) =>
     String(header ?? '')
       .split(',')
+      .slice(-maxForwardedHops)
       .map((address) => address.trim())
-      .filter((address) => isIP(address) !== 0);
+      .filter((address) => address.length <= longestAddress && isIP(address) !== 0);
   const sourceIPs = addresses(headers['x-forwarded-for']);
   sourceIPs.push(...addresses(headers['x-real-ip']).filter((address) => !sourceIPs.includes(address)));
   const peer = clientAddressOf(socket);

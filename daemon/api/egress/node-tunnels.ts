@@ -4,6 +4,7 @@ import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
 import { nextTurn } from '../../lib/time-slices.ts';
+import { clientAddressOf } from '../../transport/client-address.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { sendStatus } from '../../transport/tunnel/server-status.ts';
@@ -54,7 +55,7 @@ export class NodeTunnels {
 
   /** Takes over a connection that has asked for the tunnel protocol. */
   accept(socket: TLSSocket, record?: CallRecord): void {
-    const source = socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
+    const source = clientAddressOf(socket) ?? '';
     const node = this.#nodeOf(socket);
     if (node === undefined) {
       this.#logger.warn({ source }, 'refused a tunnel without a valid node certificate');

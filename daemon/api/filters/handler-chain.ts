@@ -25,7 +25,7 @@ import { storeFailure } from '../registry/object-store.ts';
 import { badRequest, internalError, timeout, unauthorized } from '../status-errors.ts';
 import { attempts } from './access-metrics.ts';
 import { isThreadContended, joinRequestBatch } from './request-batch.ts';
-import { isConnection, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
+import { isConnection, isLongRunning, parseRequest, type RequestInfo, selectedResource } from './request-info.ts';
 import { type IsServed, inflightRequests, observeRequest, observeTermination, sourceOf } from './request-metrics.ts';
 
 const readOnlyVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head']);
@@ -166,6 +166,9 @@ export class HandlerChain {
       attempts.authorization[resultOf(decision)]++;
       if (decision.error !== undefined) return sendUndecided(exchange, decision.error);
       if (!decision.allowed) throw forbiddenError(attributes, decision.reason);
+      // An administrator may have allowed anonymous watches or logs, which outlast the connection's deadline.
+      if (caller === anonymous && info.resource !== undefined && isLongRunning(info))
+        markAuthenticated(exchange.socket);
       if (aggregated !== undefined && (await aggregated({ exchange, info, identity }))) return;
       const { resource } = info;
       if (resource !== undefined) await resources.handle({ exchange, info, request: resource, identity, warnings });

@@ -1,11 +1,16 @@
 // Which connections to the API's port stay under the limits of transport/connection-limits.ts.
+
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
 import type { Socket } from 'node:net';
 import t from 'tap';
+import { maxLineBytes } from '../../lib/log-length.ts';
+import { eventually } from '../../lib/testing/eventually.ts';
 import { unauthenticatedConnections } from '../../transport/connection-limits.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 
 let lastAccepted: Socket;
@@ -13,7 +18,9 @@ const divert = (_: string, socket: Socket): boolean => {
   lastAccepted = socket;
   return false;
 };
-const server = await startTestingServer({ settings: { divert } });
+const directory = t.testdir({ policy: 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]' });
+const audit = { policyFile: `${directory}/policy`, logPath: `${directory}/audit.log` };
+const server = await startTestingServer({ settings: { divert, audit } });
 t.teardown(server.stop);
 const target = { host: '127.0.0.1', port: Number(new URL(server.api.url).port), ca: server.ca };
 
@@ -35,6 +42,30 @@ await t.test('only valid credentials free a connection of the limits', async (t)
   t.notOk(await isLimitedAfter(get('/api'), server.admin), 'an administrator');
   const node = server.clientCertificate('system:node:a', ['system:nodes']);
   t.notOk(await isLimitedAfter('', { ...node, ALPNProtocols: [tunnelAlpn] }), "a node's tunnel");
+});
+
+await t.test('a long request without credentials leaves a short audit record', async (t) => {
+  const hops = `X-Forwarded-For: ${'192.0.2.1,'.repeat(5000)}\r\n`;
+  await isLimitedAfter(get(`/api/v1/nodes/${'long'.repeat(50_000)}`, hops));
+  const record = await eventually('the record', async () => {
+    const lines = (await readFile(audit.logPath, 'utf8')).split('\n').slice(0, -1);
+    return lines.find((line) => line.includes('longlong') && line.includes('ResponseComplete'));
+  });
+  t.ok(record.length < maxLineBytes, `${record.length} bytes`);
+  t.equal(JSON.parse(record).sourceIPs.at(-1), '127.0.0.1');
+});
+
+await t.test('an anonymous watch has no deadline if it is allowed', async (t) => {
+  const watch = get('/api/v1/namespaces?watch=1');
+  t.ok(await isLimitedAfter(watch));
+  const admin = new TestingHttp(server);
+  t.teardown(() => admin.close());
+  await admin.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
+    metadata: { name: 'anonymous' },
+    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: [{ kind: 'User', name: 'system:anonymous' }],
+  });
+  await eventually('the watch is allowed', async () => !(await isLimitedAfter(watch)));
 });
 
 await t.test('HTTP/2 requests whose responses are never read cost their connection', async (t) => {

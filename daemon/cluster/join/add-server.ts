@@ -27,8 +27,12 @@ const maxLearners = 8;
 
 type AddedServer = Pick<JoinServerResponse, 'memberId' | 'clusterId' | 'members' | 'secretsKeys'>;
 
-export async function joinServer(context: JoinContext, request: JoinServerRequest): Promise<JoinServerResponse> {
-  await admitNode(context, 'server', request);
+export async function joinServer(
+  context: JoinContext,
+  request: JoinServerRequest,
+  source?: string,
+): Promise<JoinServerResponse> {
+  await admitNode(context, 'server', request, source);
   secretsKeysFor(context, request);
   const { store } = context;
   if (request.usesExternalEtcd !== isExternal(store))

@@ -96,7 +96,8 @@ export async function admitNode(
   }
   await checkPodRanges(context, address, present, replaced);
   await refuseServerName(context, role, node);
-  const holder = await context.addresses.otherHolder(nodeName, address, source);
+  // Only agents may share an address with a node at another site.
+  const holder = await context.addresses.otherHolder(nodeName, address, role === 'agent' ? source : undefined);
   if (holder !== undefined) throw takenBy(holder, `the address ${nodeIp} is that of the node ${holder}`);
   if (rejoin?.dryRun) return;
   await context.addresses.forget(nodeName);

@@ -10,6 +10,7 @@ import type { CallHead, RecordCall } from '../../apimachinery/balsa/call-filters
 import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { StoreError } from '../../store/store.ts';
+import { clientAddressOf } from '../../transport/client-address.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';
 import { type CallStatus, GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
@@ -22,14 +23,14 @@ import { textOf } from './agent-certificates.ts';
 import { checkMembership, memberThatSigned } from './authenticate-node.ts';
 import { admittedRole, proofKeys } from './bootstrap-tokens.ts';
 import type { JoinContext, JoinServerOptions } from './join-context.ts';
-import { canonicalAddress, NodeAddresses } from './node-addresses.ts';
+import { NodeAddresses } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
 import { checkReplaced } from './replaced-store.ts';
 import { channelBinding, isNodeProof, serverProof } from './secret-proof.ts';
 import { caHash } from './token.ts';
 import { tokenFileFlags } from './token-file.ts';
 
-const sourceOf = ({ socket }: Caller): string | undefined => canonicalAddress(socket?.remoteAddress ?? '');
+const sourceOf = ({ socket }: Caller): string | undefined => socket && clientAddressOf(socket);
 
 async function proveSecret(
   context: JoinContext,
@@ -108,7 +109,7 @@ function methodsOf(context: JoinContext, recordCall: RecordCall | undefined): Ma
   return new Map([
     unary(JoinService.proveSecret, (request, caller) => proveSecret(context, request, caller)),
     unary(JoinService.joinAgent, (request, caller) => joinAgent(context, request, sourceOf(caller)), tokenUser),
-    unary(JoinService.joinServer, (request) => joinServer(context, request), tokenUser),
+    unary(JoinService.joinServer, (request, caller) => joinServer(context, request, sourceOf(caller)), tokenUser),
     unary(
       JoinService.renewAgent,
       (request, caller) => renewAgent(context, request, sourceOf(caller)),

@@ -6,6 +6,7 @@ import { within } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners } from '../../lib/uncaught-errors.ts';
+import { clientAddressOf } from '../client-address.ts';
 import { admitConnection, markAuthenticated } from '../connection-limits.ts';
 import { countRequest } from '../http/server-limits.ts';
 import { serverKeepAliveMs } from '../http/stale-connection.ts';
@@ -229,7 +230,7 @@ function secureServer(
   /** Whether the client was, and has been cut off. */
   const isRefused = (client: TLSSocket): boolean => {
     if (!isClientRevoked(client, tls.revocations)) return false;
-    logger.info({ address: client.remoteAddress }, 'a client was refused: its node was removed from the cluster');
+    logger.warn({ address: clientAddressOf(client) }, 'a client was refused: its node was removed from the cluster');
     client.destroy();
     return true;
   };

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { unmappedIp } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -28,7 +27,7 @@ export interface PortRouterOptions {
    */
   readonly serverIps: () => Promise<readonly string[]>;
   /** Returns a secret that all servers have, and nobody else. It signs the address of a forwarded client. */
-  readonly secret?: () => string;
+  readonly secret: () => string;
   readonly logger: Logger;
 }
 
@@ -36,11 +35,11 @@ const connectTimeoutMs = 2000;
 
 /** Takes the connections to the API's port that are not for this server's Kubernetes API. */
 export class PortRouter {
-  readonly #options: Required<PortRouterOptions>;
+  readonly #options: PortRouterOptions;
   readonly #forwarded = new Set<Socket>();
 
   constructor(options: PortRouterOptions) {
-    this.#options = { secret: randomUUID, ...options };
+    this.#options = options;
   }
 
   /** Returns whether it has taken the connection. */
