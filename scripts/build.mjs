@@ -58,7 +58,7 @@ async function bundles() {
   const inputs = await bundle(
     {
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
-      'yaml-worker': 'daemon/api/codec/yaml-worker.ts',
+      'yaml-worker': 'daemon/apimachinery/codec/yaml-worker.ts',
       sdk: 'sdk/index.ts',
       'plugin-process': 'sdk/plugin-process/main.ts',
       testing: 'sdk/test-cluster/index.ts',

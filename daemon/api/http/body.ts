@@ -1,4 +1,5 @@
 import { isCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
+import { convertYaml } from '../../apimachinery/codec/yaml-thread.ts';
 import { parseExact } from '../../apimachinery/exact-json.ts';
 import { maxDepth } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
@@ -14,7 +15,6 @@ import {
   unreadableBody,
 } from '../codec/decode-body.ts';
 import { jsonSyntaxError } from '../codec/json-syntax.ts';
-import { convertYaml } from '../codec/yaml-thread.ts';
 import { decodeProtobuf, openEnvelope, ProtobufError } from '../protobuf/decode.ts';
 import { unsupportedMediaType } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
@@ -157,7 +157,7 @@ export async function parseYaml(text: string, fail: (why: string) => Error): Pro
       // Flow-style YAML that is no JSON: read as YAML below.
     }
   }
-  const converted = await convertYaml(text);
+  const converted = await convertYaml('body', text);
   if ('refusal' in converted) throw fail(converted.refusal);
   const { json, repeated } = converted;
   if (depthBeyond(json, maxDepth)) throw fail('exceeded max depth');

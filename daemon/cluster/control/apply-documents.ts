@@ -1,14 +1,10 @@
 // Reads the documents of an Apply call. Any user can send them, before the API has authorized anything.
 import { apiError } from '../../apimachinery/api-error.ts';
-import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { yamlTasks } from '../../apimachinery/codec/yaml-tasks.ts';
+import { convertYaml } from '../../apimachinery/codec/yaml-thread.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { readManifests } from '../../apimachinery/manifests.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { InputError } from '../../apimachinery/text-file.ts';
 import { isAdministrator } from './call-adapters.ts';
-
-/** A megabyte of YAML can take seconds to read, and hundreds of times its size in memory. */
-const maxYamlLength = 16 * 1024;
 
 /** An object stays text while it waits for the API, because parsed JSON can take twenty times its size. */
 export interface ApplyDocument {
@@ -16,13 +12,13 @@ export interface ApplyDocument {
   readonly kind: string;
   readonly name: string | undefined;
   readonly namespace: string | undefined;
-  readonly json: () => string;
+  readonly json: string;
 }
 
 const scalarText = (value: unknown): string | undefined =>
   value === undefined || typeof value === 'object' ? undefined : String(value);
 
-function documentOf({ apiVersion = '', kind = '', metadata }: KubernetesObject, json: () => string): ApplyDocument {
+function documentOf({ apiVersion = '', kind = '', metadata }: KubernetesObject, json: string): ApplyDocument {
   return { apiVersion, kind, name: scalarText(metadata?.name), namespace: scalarText(metadata?.namespace), json };
 }
 
@@ -38,21 +34,17 @@ function readJsonDocuments(text: string): ApplyDocument[] | undefined {
     }
     if (typeof object?.apiVersion !== 'string' || typeof object.kind !== 'string') return undefined;
     if (object.kind === 'List' || (object.kind.endsWith('List') && 'items' in object)) return undefined;
-    documents.push(documentOf(object, () => json));
+    documents.push(documentOf(object, json));
   }
   return documents;
 }
 
-/** Throws ApiError. */
-export function readApplyDocuments(text: string, caller: Identity): ApplyDocument[] {
+/** Rejects with an ApiError. Only an administrator's YAML is read without the thread's limits on time and memory. */
+export async function readApplyDocuments(text: string, caller: Identity): Promise<ApplyDocument[]> {
   const documents = readJsonDocuments(text);
   if (documents !== undefined) return documents;
 
-  if (text.length > maxYamlLength && !isAdministrator(caller))
-    throw apiError('BadRequest', 'documents: above 16 KiB, send each object as JSON, with a line of --- between them');
-  try {
-    return readManifests(text, 'documents', () => {}).map((object) => documentOf(object, () => stringifyExact(object)));
-  } catch (error) {
-    throw error instanceof InputError ? apiError('BadRequest', error.message) : error;
-  }
+  const converted = isAdministrator(caller) ? yamlTasks.manifests(text) : await convertYaml('manifests', text);
+  if ('refusal' in converted) throw apiError('BadRequest', converted.refusal);
+  return converted.objects.map((json) => documentOf(JSON.parse(json), json));
 }

@@ -101,7 +101,7 @@ async function applyOne(caller: RestCaller, document: ApplyDocument, request: Ap
     path,
     query: { fieldManager: 'balsactl', force: String(request.force), dryRun: request.dryRun ? 'All' : undefined },
     contentType: 'application/apply-patch+yaml',
-    body: document.json(),
+    body: document.json,
   });
   // A dry run keeps the resource version, also for a change.
   const isUnchanged = request.dryRun
@@ -115,14 +115,14 @@ async function applyOne(caller: RestCaller, document: ApplyDocument, request: Ap
         : ApplyResponse_Outcome.CONFIGURED;
   const warnings = [
     removedFieldsWarning(before?.value, after),
-    kubectlLeftoverWarning(JSON.parse(document.json()), after),
+    kubectlLeftoverWarning(JSON.parse(document.json), after),
   ];
   return { object: objectName(resource, name), outcome, error: '', warning: warnings.filter(Boolean).join(', and ') };
 }
 
 /** Applies each document in order; one that is refused does not stop the rest. */
 export async function* applyObjects(caller: RestCaller, request: ApplyRequest): AsyncIterable<ApplyResponse> {
-  for (const document of readApplyDocuments(request.documents, caller.identity)) {
+  for (const document of await readApplyDocuments(request.documents, caller.identity)) {
     try {
       yield await applyOne(caller, document, request);
     } catch (error) {

@@ -1,8 +1,8 @@
-import { mostStrictProblems } from '../../apimachinery/codec/duplicate-keys.ts';
-import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { normalizeText } from '../../apimachinery/text-file.ts';
-import { parseYamlDocuments } from '../../apimachinery/yaml-reader.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { stringifyExact } from '../exact-json.ts';
+import { normalizeText } from '../text-file.ts';
+import { parseYamlDocuments } from '../yaml-reader.ts';
+import { mostStrictProblems } from './duplicate-keys.ts';
 import { yamlSyntaxError } from './yaml-syntax.ts';
 
 /** `repeated`: what a strict reader says of keys that are there twice. `refusal`: in the words of Go's decoder. */

@@ -1,6 +1,6 @@
 import type { SecureContextOptions } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
-import type { Renewals } from '../../transport/tls/renewals.ts';
+import type { Renewals } from '../../../transport/tls/renewals.ts';
 
 export interface GrpcServerTls {
   readonly cert: string;
