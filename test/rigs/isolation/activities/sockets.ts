@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { pollUntil } from '../../../../daemon/lib/retry.ts';
+import { connectionLimits } from '../../../../daemon/transport/connection-limits.ts';
 import { forEachAtOnce } from '../caller.ts';
 import { callAt, ignore, openTcp, reached, request, withSession } from '../connection.ts';
 import { type Endpoint, findListeners, waysTo } from '../listeners.ts';
@@ -11,7 +12,7 @@ import type { Activity, Rig } from '../rig.ts';
 const crowdSize = 700;
 /** A node may admit a burst, but `maxCrowdMs` later it may keep only this many of a crowd. */
 const maxKept = 600;
-const maxCrowdMs = 30_000;
+const maxCrowdMs = connectionLimits.burstMs + 10_000;
 /** Two minutes, which is Node's timeout of a handshake, and time for a busy node to notice. */
 const maxStallMs = 140_000;
 
