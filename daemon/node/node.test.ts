@@ -23,7 +23,15 @@ t.test('the young generation is sized by the role that a node joined with, not b
   const observe = mock.method(PerformanceObserver.prototype, 'observe', () => {});
   const startAs = async (role: 'agent' | 'server') => {
     setFlags.mock.resetCalls();
-    writeMembership(dataDir, { role: [role], nodeName: 'a', nodeIp: config.nodeIp, settings: config, apiServers: [] });
+    const store = role === 'server' ? { memberId: 2, clusterId: '1', members: [] } : undefined;
+    writeMembership(dataDir, {
+      role: [role],
+      nodeName: 'a',
+      nodeIp: config.nodeIp,
+      settings: config,
+      apiServers: [],
+      store,
+    });
     await (await startNode(config, createLogger('test', 'silent'))).stop();
     return { flags: setFlags.mock.calls.flatMap((call) => call.arguments), observers: observe.mock.callCount() };
   };

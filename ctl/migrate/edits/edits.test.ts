@@ -1,7 +1,7 @@
 // An edit of a default object arrives, or is named.
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { traefikChart } from '../../../daemon/traefik/charts.ts';
+import { traefikChart, traefikImage } from '../../../daemon/traefik/charts.ts';
 import { findingsOf } from '../check/report.ts';
 import { surveyOf } from '../check/survey.ts';
 import { describeObject } from '../export-file.ts';
@@ -115,8 +115,9 @@ t.test("edits of k3s's manifest files are found by their content", async (t) => 
     'local-path-config': ['the script setup'],
   });
 
+  const ofK3s = traefikChart().spec.valuesContent.replace(traefikImage.repository, 'rancher/mirrored-library-traefik');
   const traefik = (more) => {
-    const spec = { valuesContent: traefikChart().spec.valuesContent + more };
+    const spec = { valuesContent: ofK3s + more };
     return Object.keys(
       move([object('helm.cattle.io/v1', 'HelmChart', 'kube-system/traefik', { metadata: fromAddon('traefik'), spec })])
         .stored,
