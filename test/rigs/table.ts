@@ -157,7 +157,7 @@ const rows = {
     options: { days: positive("of one node's heartbeats", 30), nodes: positive('that share them', 8) },
   },
   isolation: {
-    summary: 'the trust model, against tenants and a stolen agent',
+    summary: 'the trust model, against tenants, a stolen agent and outsiders',
     file: 'isolation/rounds.ts',
     subjects: ['trust'],
     fullRun: [['--minutes=20']],
