@@ -49,11 +49,12 @@ const actual = new Map([
   ['node-1', node.name],
   ['node/node-1', `node/${node.name}`],
   ['nginx', image],
+  ['50Gi', '1Gi'],
 ]);
 const addedFlags: readonly (readonly [RegExp, ...string[]])[] = [
   [/^doctor/, `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`],
   [/^kubeconfig/, `--kubeconfig=${node.kubeconfig}`],
-  [/^volume restore db$/, '--yes'],
+  [/^volume restore db( --group)?$/, '--yes'],
   [/^snapshot restore --backup-config/, `--data-dir=${inDirectory('from-repository')}`],
 ];
 
