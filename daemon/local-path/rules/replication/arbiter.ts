@@ -1,0 +1,151 @@
+// Decides a node's next step for its copy of a replicated volume. docs/internals/replicated-volumes.md has the invariants.
+//
+// The caller reads the record from a server, then looks at its kernel and disk, takes the one step, and begins again.
+import { type DeviceState, hasPeer } from './device-state.ts';
+import { type Copy, copyOn, peerOf, type Replication } from './record.ts';
+import { afterTransition, isDisputed, isLeftBehind, type NodeTransitionName } from './transitions.ts';
+
+export interface Observation {
+  /** The count of decisions on the copy's disk. Undefined if the copy is not there, or cannot be read. */
+  readonly decisionsOnDisk: number | undefined;
+  /** Undefined while the kernel has no device for the copy. */
+  readonly device: DeviceState | undefined;
+  /** Whether a pod or a job has the volume. This and the next are hints: no invariant depends on them. */
+  readonly isInUse: boolean;
+  /** Whether a connection to the peer is worth trying, or waiting for. */
+  readonly isPeerExpected: boolean;
+}
+
+export type DeviceStep =
+  /** Makes the files of a `Seed` or `New` copy, and last its count of 0. */
+  | 'create'
+  | 'saveDecisions'
+  /** Leaves a device that is `Secondary` and `StandAlone`. */
+  | 'attach'
+  | 'connect'
+  /** With `--discard-my-data`. */
+  | 'connectAsOutdated'
+  /** With `--force`, so that DRBD does not agree with the peer on who is outdated. */
+  | 'disconnect'
+  | 'promote'
+  /** With `--force`. */
+  | 'promoteAlone'
+  | 'resumeWrites'
+  /** Unmounts the volume first. */
+  | 'demote'
+  /** Kills whatever uses the volume, so that nobody learns of a suspended write's end, and then removes the device. */
+  | 'abandon';
+
+export type Step =
+  | { readonly action: DeviceStep | 'wait' }
+  /** A compare-and-swap on the version that was read. */
+  | { readonly action: 'write'; readonly transition: NodeTransitionName; readonly record: Replication };
+
+interface Situation extends Observation {
+  readonly record: Replication;
+  readonly own: Copy;
+  readonly peer: Copy | undefined;
+}
+
+const step = (action: DeviceStep | 'wait'): Step => ({ action });
+const wait = step('wait');
+
+function write({ record, own }: Situation, transition: NodeTransitionName): Step | undefined {
+  const next = afterTransition(record, own.node, transition);
+  return next && { action: 'write', transition, record: next };
+}
+
+/** Only a copy that can no longer be connected knows that its peer has nothing newer. */
+function goOnAlone(situation: Situation, device: DeviceState): Step {
+  const outdate = write(situation, 'outdatePeer');
+  if (outdate === undefined) return wait;
+  return device.connection === 'StandAlone' ? outdate : step('disconnect');
+}
+
+function asOnlyCurrentCopy(situation: Situation, device: DeviceState): Step {
+  if (device.connection !== 'StandAlone') return step('disconnect');
+  if (device.role === 'Secondary') return step('promoteAlone');
+  if (device.isSuspended) return step('resumeWrites');
+  return (situation.isPeerExpected ? write(situation, 'invitePeer') : undefined) ?? wait;
+}
+
+function asSyncSource(situation: Situation, device: DeviceState): Step {
+  if (hasPeer(device)) {
+    if (device.peerDisk === 'Diskless') return goOnAlone(situation, device);
+    return device.role === 'Secondary' ? step('promote') : wait;
+  }
+  const canWait = device.role === 'Primary' && !device.isSuspended && situation.isPeerExpected;
+  if (!canWait) return goOnAlone(situation, device);
+  return device.connection === 'StandAlone' ? step('connect') : wait;
+}
+
+const isPeerInSync = (device: DeviceState): boolean =>
+  device.connection === 'Connected' && device.peerDisk === 'UpToDate';
+
+function asOneOfTwoCurrentCopies(situation: Situation, device: DeviceState): Step {
+  const { record, own, isInUse } = situation;
+  if (record.primary !== own.node || !isPeerInSync(device)) return goOnAlone(situation, device);
+
+  const handOver = isInUse ? undefined : write(situation, 'handOver');
+  if (handOver !== undefined) return device.role === 'Primary' ? step('demote') : handOver;
+  return device.role === 'Secondary' ? step('promote') : wait;
+}
+
+function asCurrentCopy(situation: Situation, device: DeviceState): Step {
+  const { peer } = situation;
+  if (isLeftBehind(peer)) return asOnlyCurrentCopy(situation, device);
+  if (device.disk !== 'UpToDate') return write(situation, 'doubtOwnCopy') ?? wait;
+  if (peer?.state === 'Syncing') return asSyncSource(situation, device);
+  return peer?.state === 'Current' ? asOneOfTwoCurrentCopies(situation, device) : goOnAlone(situation, device);
+}
+
+function asUnconfirmedCopy(situation: Situation, device: DeviceState): Step {
+  if (situation.peer === undefined || situation.peer.state === 'Current') return wait;
+  if (device.connection === 'StandAlone') return step('connect');
+
+  // DRBD also calls a disk UpToDate when it meets a peer that has none.
+  const isCompared = hasPeer(device) && device.peerDisk !== 'Diskless' && device.peerRole === 'Secondary';
+  return (isCompared && device.disk === 'UpToDate' ? write(situation, 'confirmOwnCopy') : undefined) ?? wait;
+}
+
+/** DRBD does not suspend writes when a disk fails, and a restart forgets that failure. So either costs a copy its trust. */
+function withoutDisk(situation: Situation): Step {
+  const { device, decisionsOnDisk } = situation;
+  const doubt = write(situation, 'doubtOwnCopy');
+  if (doubt !== undefined) return doubt;
+  if (device !== undefined) return step('abandon');
+  return decisionsOnDisk === undefined ? wait : step('attach');
+}
+
+/** A node saves each decision before it acts on it, so its disk is never ahead, and at most one behind. */
+function compareDecisions(situation: Situation): Step | undefined {
+  const { own, decisionsOnDisk } = situation;
+  if (decisionsOnDisk === undefined || decisionsOnDisk === own.decisions) return undefined;
+  const isExpected = decisionsOnDisk === own.decisions - 1 || (isLeftBehind(own) && decisionsOnDisk < own.decisions);
+  return isExpected ? step('saveDecisions') : write(situation, 'dispute');
+}
+
+export function nextStep(record: Replication, node: string, observation: Observation): Step {
+  const { device, decisionsOnDisk } = observation;
+  const own = copyOn(record, node);
+  if (own === undefined) return device === undefined ? wait : step('abandon');
+  if (isDisputed(record)) return wait;
+
+  const situation = { ...observation, record, own, peer: peerOf(record, node) };
+  // A failed disk could not save a decision.
+  const comparison = device?.disk === 'Diskless' ? undefined : compareDecisions(situation);
+  if (comparison !== undefined) return comparison;
+
+  const created = write(situation, 'created');
+  if (created !== undefined) return decisionsOnDisk === undefined ? step('create') : created;
+  if (device?.role === 'Primary' && record.primary !== node) return step('abandon');
+
+  const confirmation = device !== undefined && isPeerInSync(device) ? write(situation, 'confirmPeer') : undefined;
+  if (confirmation !== undefined) return confirmation;
+  if (device === undefined || device.disk === 'Diskless' || decisionsOnDisk === undefined)
+    return withoutDisk(situation);
+
+  if (own.state === 'Current') return asCurrentCopy(situation, device);
+  if (own.state === 'Unconfirmed') return asUnconfirmedCopy(situation, device);
+  return device.connection === 'StandAlone' ? step('connectAsOutdated') : wait;
+}

@@ -1,0 +1,38 @@
+// What nodes report about replication. It informs users and the leader's choices; no invariant depends on it.
+import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
+import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import type { DeviceState } from './device-state.ts';
+import type { CopyLocation } from './record.ts';
+
+/** Annotation of a Node: "true" if it can hold a copy, or else what it lacks and how to install that. */
+export const drbdAnnotation = 'balsa.io/drbd';
+
+export function whyNodeHoldsNoCopy(node: Node): string | undefined {
+  const text = reportedAnnotation(node, drbdAnnotation) ?? 'its balsad is too old: upgrade it';
+  return text === 'true' ? undefined : `node ${node.metadata.name}: ${text}`;
+}
+
+/** Annotation of a volume, followed by a copy's ID: a `CopyReport` as JSON. Only that copy's node may write it. */
+export const copyReportPrefix = 'balsa.io/copy-';
+
+export interface CopyReport {
+  readonly device?: DeviceState | undefined;
+  readonly decisionsOnDisk?: number | undefined;
+  /** The length of the copy's image file. The primary grows the volume once both files have grown. */
+  readonly imageBytes?: number | undefined;
+  /** The progress of a resync, from 0 to 100. */
+  readonly syncedPercent?: number | undefined;
+  /** The last complete comparison of the two copies. */
+  readonly verified?: { readonly at: string; readonly differingBytes: number } | undefined;
+  /** Why the node's last step failed. */
+  readonly problem?: string | undefined;
+}
+
+/** An absent or damaged report counts as empty. */
+export function reportOf({ metadata }: PersistentVolume, { id }: CopyLocation): CopyReport {
+  try {
+    return { ...JSON.parse(metadata.annotations?.[copyReportPrefix + id] ?? '{}') };
+  } catch {
+    return {};
+  }
+}
