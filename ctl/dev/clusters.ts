@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { refuseMountsBelow } from '../../daemon/kubelet/mount-table.ts';
+import { refuseMountsBelow } from '../../daemon/host/mount-table.ts';
 import { warnOfLosses } from '../losses/report.ts';
 import { volumeNames } from './real/node.ts';
 import { realCluster } from './real/real-cluster.ts';

@@ -6,12 +6,12 @@ import { repellingEffects, untoleratedTaint } from '../../daemon/apimachinery/ta
 import type { NodeSelectorTerm } from '../../daemon/apimachinery/types/core-v1.ts';
 import { groupBy } from '../../daemon/lib/group-by.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
-import { lacksFirmRoom, NewLocalVolumes } from '../../daemon/local-path/leader/scheduling/free-space.ts';
 import { disksOf } from '../../daemon/local-path/rules/free-space.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { NodeInfo } from '../../daemon/scheduler/node-info.ts';
 import type { Cycle } from '../../daemon/scheduler/plugin.ts';
 import type { AffinityTerm, Resources } from '../../daemon/scheduler/pod-info.ts';
+import { lacksFirmRoom, NewLocalVolumes } from '../../daemon/scheduler/volumes/local-path-free-space.ts';
 import { some } from '../output/words.ts';
 
 export interface Objection {

@@ -1,5 +1,5 @@
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { nodeMatchesVolume } from '../../daemon/apimachinery/volume-match.ts';
+import { nodeMatchesVolume } from '../../daemon/local-path/rules/node-match.ts';
 import { leftoversAnnotation, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import {
   generationOf,

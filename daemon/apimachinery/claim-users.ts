@@ -18,3 +18,8 @@ export function whyPodStays({ metadata }: Pod): string | undefined {
     return undefined;
   return `no controller would create pod ${metadata.namespace}/${metadata.name} again: delete it first, or add --force`;
 }
+
+export function hasStarted({ status }: Pod): boolean {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return status?.phase === 'Running' || containers.some((one) => one.containerID || one.lastState?.terminated);
+}

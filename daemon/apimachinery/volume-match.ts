@@ -1,7 +1,5 @@
 import { own } from '../lib/own-keys.ts';
-import { localPathOf } from '../local-path/rules/volume.ts';
 import { labelSelectorMatcher } from './label-selector.ts';
-import { nodeMatchesTerm } from './node-selector.ts';
 import { parseQuantity, type Quantity } from './quantity.ts';
 import type { Node, ObjectReference, PersistentVolume, PersistentVolumeClaim } from './types/core-v1.ts';
 import type { StorageClass } from './types/storage-v1.ts';
@@ -32,13 +30,6 @@ export function isReservedFor(reference: ObjectReference | undefined, claim: Per
 
 export const isBound = ({ metadata, spec }: PersistentVolumeClaim): boolean =>
   Boolean(spec.volumeName) && metadata.annotations?.[bindCompleted] !== undefined;
-
-/** Whether the node satisfies the volume's node affinity. */
-export function nodeMatchesVolume(node: Node, volume: PersistentVolume): boolean {
-  const matches = volume.spec.nodeAffinity?.required?.nodeSelectorTerms.some((term) => nodeMatchesTerm(node, term));
-  // A node writes its own hostname label, and could draw the pods of another node's local-path volume to itself.
-  return matches === undefined || (matches && (localPathOf(volume)?.node ?? node.metadata.name) === node.metadata.name);
-}
 
 /** Whether the class may have volumes on the node. */
 export const allowsNode = ({ allowedTopologies: terms = [] }: StorageClass, node: Node | undefined): boolean =>

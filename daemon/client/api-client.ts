@@ -128,3 +128,5 @@ export interface ApiClient {
   /** POST of a virtual resource: the review APIs. */
   review<T extends KubernetesObject>(resource: Resource<T>, object: T): Promise<T>;
 }
+
+export type ObjectReader = Pick<ApiClient, 'get'>;

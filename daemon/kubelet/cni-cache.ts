@@ -1,8 +1,8 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { namesIn } from '../host/files.ts';
 import { cniResultsDirectories } from '../lib/cni-results.ts';
 import { ifMissing } from '../lib/errors.ts';
-import { namesIn } from './files.ts';
 
 function isJson(text: string): boolean {
   try {

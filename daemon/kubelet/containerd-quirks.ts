@@ -2,9 +2,9 @@
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { namesIn } from '../host/files.ts';
 import { ifMissing } from '../lib/errors.ts';
 import { isRunning } from '../lib/processes.ts';
-import { namesIn } from './files.ts';
 
 /**
  * Returns the name of the snapshotter that has this directory, or undefined if the directory is not in its default place.

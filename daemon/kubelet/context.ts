@@ -1,5 +1,5 @@
 import type { Node, Pod, Service } from '../apimachinery/types/core-v1.ts';
-import type { ApiClient } from '../client/api-client.ts';
+import type { ApiClient, ObjectReader } from '../client/api-client.ts';
 import type { KubeletSettings } from '../config/kubelet-settings.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { LocalPathGuard } from '../local-path/node/disk/guard.ts';
@@ -30,7 +30,6 @@ import type { RuntimeFeatures } from './runtime-features.ts';
 import type { Simulation } from './simulation.ts';
 import type { StatusManager } from './status/status-manager.ts';
 import type { VolumeManager } from './volumes/volume-manager.ts';
-import type { ObjectReader } from './watched-objects.ts';
 
 /** The dependencies of pod workers: the services of one kubelet, and the facts of its node. */
 export interface KubeletContext {

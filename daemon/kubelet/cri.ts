@@ -8,9 +8,10 @@ import {
   PodSandboxFilter,
   RuntimeServiceService as Runtime,
 } from '../../proto/generated/cri/runtime/v1/api.ts';
+import { isRuntimeError, RuntimeError } from '../host/runtime-error.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../lib/bounded-cache.ts';
 import { despiteTornCniCache } from './cni-cache.ts';
-import { type ContainerRuntime, type ImageConfig, isRuntimeError, RuntimeError } from './runtime.ts';
+import type { ContainerRuntime, ImageConfig } from './runtime.ts';
 import { featuresOf, hostHasSeLinux } from './runtime-features.ts';
 import { connectUnary, type Method } from './unary-client.ts';
 

@@ -1,10 +1,10 @@
+import { shareMounts } from '../host/mount-table.ts';
 import { type Logind, systemLogind } from '../lib/systemd/logind.ts';
 import { type Cgroups, linuxCgroups } from './container/cgroups.ts';
 import { pinSubPath } from './container/sub-path.ts';
 import { cgroupHost } from './containerd-config.ts';
 import { connectRuntime } from './cri.ts';
 import type { KubeletMetrics } from './kubelet-metrics.ts';
-import { shareMounts } from './mount-table.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { CgroupDriver, ContainerRuntime } from './runtime.ts';
 import { mountMemory } from './volumes/in-memory.ts';

@@ -4,11 +4,11 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { LogLimits } from '../config/kubelet-settings.ts';
+import { isRuntimeError } from '../host/runtime-error.ts';
 import { ifMissing } from '../lib/errors.ts';
 import { syncDirectoryAsync } from '../lib/replace-file.ts';
 import { isRunning } from './pods/pod-runtime.ts';
 import type { ContainerRuntime } from './runtime.ts';
-import { isRuntimeError } from './runtime.ts';
 
 async function compress(path: string): Promise<void> {
   const part = `${path}.tmp`;

@@ -51,8 +51,6 @@ export const messagePatterns = {
     overlay: /^mount: (?!.*(No space|quota))/,
     veth: /Unknown device type|not supported/,
   },
-  /** A line of `du` or `df` with LC_ALL=C. */
-  missingFile: /No such file or directory$/,
   /** `mount` without the NFS client: util-linux's words, then BusyBox's. */
   noNfsClient: /helper program|unknown filesystem type|didn't pass remote address|No such device/,
   /** OpenSSL, of an answer in plain HTTP. Node gives any failed handshake the code EPROTO. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
+import { podDirectory } from '../host/pod-directory.ts';
 import { uidOf } from './container/labels.ts';
 
 /** Where things are in a kubelet's directories; the layout is the one that tools beside the kubelet expect. */
@@ -13,7 +14,6 @@ export interface KubeletPaths {
 }
 
 export const podsDirectory = (paths: KubeletPaths): string => join(paths.root, 'pods');
-export const podDirectory = (paths: KubeletPaths, uid: string): string => join(paths.root, 'pods', uid);
 export const volumesDirectory = (paths: KubeletPaths, uid: string): string => join(podDirectory(paths, uid), 'volumes');
 export const volumeDevicesDirectory = (paths: KubeletPaths, uid: string): string =>
   join(podDirectory(paths, uid), 'volumeDevices');

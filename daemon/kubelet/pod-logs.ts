@@ -1,8 +1,8 @@
 import { readdir, realpath, rm, rmdir, stat, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
+import { createIn, namesIn, removeTree } from '../host/files.ts';
 import { ifMissing } from '../lib/errors.ts';
-import { createIn, namesIn, removeTree } from './files.ts';
 import { type KubeletPaths, podsDirectory } from './paths.ts';
 
 /** Log collectors follow `/var/log/containers/*.log`: beside the directory of pods' logs, wherever that is. */

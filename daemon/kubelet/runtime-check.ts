@@ -1,6 +1,7 @@
+import { isRuntimeError } from '../host/runtime-error.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { HostProblem } from './node/host-checks.ts';
-import { type ContainerRuntime, isRuntimeError } from './runtime.ts';
+import type { ContainerRuntime } from './runtime.ts';
 
 /** Says why the runtime at `socket` cannot be used, and the way out. */
 export function runtimeProblem(socket: string, error: unknown): HostProblem {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import t from 'tap';
-import { isRuntimeError, type RpcCode } from './runtime.ts';
+import { isRuntimeError, type RpcCode } from '../host/runtime-error.ts';
 import { connectUnary } from './unary-client.ts';
 
 const bytes = (value: Buffer) => value;

@@ -1,7 +1,7 @@
+import { RuntimeError, rpcCodes } from '../host/runtime-error.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { GrpcSession } from '../transport/grpc/client.ts';
 import { GrpcError } from '../transport/grpc/status.ts';
-import { RuntimeError, rpcCodes } from './runtime.ts';
 
 const maxResponseBytes = 64 * 1024 * 1024;
 

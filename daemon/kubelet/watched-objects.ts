@@ -1,7 +1,7 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
-import type { ApiClient, ObjectKey, WatchEvent } from '../client/api-client.ts';
+import type { ApiClient, ObjectKey, ObjectReader, WatchEvent } from '../client/api-client.ts';
 import { listAndWatch } from '../client/list-and-watch.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../lib/bounded-cache.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
@@ -15,8 +15,6 @@ const unusedMs = 150_000;
 /** compat(0.2.0): Servers of earlier releases let a node watch no claim and no volume. */
 const refusedRetryMs = 300_000;
 const backoff = { initialMs: 800, maxMs: 30_000 };
-
-export type ObjectReader = Pick<ApiClient, 'get'>;
 
 /** A resource version; null: the object does not exist; undefined: not known. */
 type Version = string | null | undefined;

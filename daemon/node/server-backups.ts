@@ -6,7 +6,7 @@ import { withClusterSnapshot } from '../cluster/backup/repository-snapshots.ts';
 import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
-import { DiskReserve } from '../kubelet/node/disk-reserve.ts';
+import { DiskReserve } from '../host/disk-reserve.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { BackupController } from '../local-path/leader/backups/backup-controller.ts';

@@ -2,7 +2,7 @@
 // treat many of them as missing, or fail with an error that does not name the path.
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { mountPoints } from '../kubelet/mount-table.ts';
+import { mountPoints } from '../host/mount-table.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { projectRoot } from '../lib/project-files.ts';
 
 interface Violation {
@@ -24,9 +24,9 @@ const daemonLayers: Layers = {
   node: 'anything',
 
   plugins: belowComponents,
-  scheduler: [...belowComponents, localPath('leader/scheduling')],
+  scheduler: belowComponents,
   controllers: [...belowComponents, localPath('leader/provisioner')],
-  kubelet: [...belowComponents, localPath('node')],
+  kubelet: [...belowComponents, localPath('node'), 'host'],
   proxy: belowComponents,
   network: belowComponents,
   reachability: belowComponents,
@@ -42,22 +42,22 @@ const daemonLayers: Layers = {
   loadbalancer: belowComponents,
   cluster: [...belowComponents, 'store', localPath('control-api')],
 
-  // Each part of local-path storage runs inside other components. The parts share only the rules.
-  'local-path/leader': [...belowComponents, 'controllers', 'scheduler'],
-  'local-path/node': [...belowComponents, 'kubelet'],
-  'local-path/control-api': [...belowComponents, 'cluster'],
+  // Each part of local-path storage runs inside a component, and imports none. The parts share only the rules.
+  'local-path/leader': belowComponents,
+  'local-path/node': [...belowComponents, 'host'],
+  'local-path/control-api': belowComponents,
   'local-path/rules': ['client', 'apimachinery', 'lib'],
 
   api: [storageRules, 'store', 'client', 'transport', 'apimachinery', 'lib'],
   store: ['raft', 'transport', 'lib'],
   raft: ['transport', 'lib'],
 
+  host: ['config', 'lib'],
   restic: ['config', 'transport', 'lib'],
   client: ['apimachinery', 'lib'],
   config: ['apimachinery', 'lib'],
 
-  // The match of a volume and a node has a rule for local-path volumes.
-  apimachinery: [localPath('rules/volume.ts'), 'lib'],
+  apimachinery: ['lib'],
   transport: ['lib'],
   netlink: ['lib'],
   lib: [],
@@ -85,16 +85,16 @@ const ctlLayers: Layers = {
   console: [...belowFeatures, 'why', 'history', 'undo', 'nodes', 'volumes', 'daemon/api/table'],
   nodes: [...belowFeatures, 'volumes', 'why', 'scheduling', localPath('control-api'), 'daemon/kubelet/images'],
   // These three run the daemon's own rules, so that their verdict cannot differ from the daemon's.
-  scheduling: [...belowFeatures, 'daemon/scheduler', localPath('leader/scheduling')],
+  scheduling: [...belowFeatures, 'daemon/scheduler'],
   why: [
     ...belowFeatures,
     'history',
     'undo',
     'scheduling',
-    ...inDaemon('scheduler', 'local-path/leader/scheduling', 'kubelet', 'network', 'haproxy', 'ingress'),
+    ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress'),
   ],
   doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
-  dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet'],
+  dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet', 'daemon/host'],
   // recovery restores a stopped server, and starts its service.
   recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'local-path/node', 'node/service.ts')],
   // support-bundle makes the report of a node whose balsad does not answer.
@@ -109,7 +109,7 @@ const ctlLayers: Layers = {
     'daemon/store/snapshot/bolt-reader.ts',
     'volumes',
     ...inDaemon('api/authorization', 'api/patch/field-set.ts'),
-    ...inDaemon('cluster', 'kubelet', 'local-path', 'dns', 'haproxy', 'ingress'),
+    ...inDaemon('cluster', 'kubelet', 'host', 'local-path', 'dns', 'haproxy', 'ingress'),
   ],
   upgrade: belowFeatures,
   volumes: [...belowFeatures, 'daemon/cluster', localPath('control-api')],
@@ -136,7 +136,7 @@ const sdkLayers: Layers = {
   'test-cluster': [
     ...belowSdk,
     ...clientSide,
-    ...inDaemon('node', 'api', 'store', 'cluster', 'controllers', 'kubelet'),
+    ...inDaemon('node', 'api', 'store', 'cluster', 'controllers', 'kubelet', 'host'),
   ],
 };
 
@@ -209,7 +209,45 @@ function cruise(root: string, files: readonly string[]): Violation[] {
   }
 }
 
-/** Returns the imports that break the layers, and the folders that the table lacks. `files` are relative to `root`. */
+/** Returns the cycles that a table allows, each as "a → b → a". */
+export function cyclesIn(table: ReadonlyMap<string, readonly string[]>): string[] {
+  const cycles: string[] = [];
+  const finished = new Set<string>();
+  const visit = (layer: string, importers: readonly string[]): void => {
+    if (finished.has(layer)) return;
+    if (importers.includes(layer)) {
+      cycles.push([...importers.slice(importers.indexOf(layer)), layer].join(' → '));
+      return;
+    }
+    for (const imported of new Set(table.get(layer))) if (imported !== layer) visit(imported, [...importers, layer]);
+    finished.add(layer);
+  };
+  for (const layer of table.keys()) visit(layer, []);
+  return cycles;
+}
+
+/** Returns the table with each path replaced by its group. "Anything" stands for the restricted layers of the same top folder. */
+function layersGroupedBy(groupOf: (path: string) => string): Map<string, string[]> {
+  const restricted = [...layers.keys()].filter((layer) => layers.get(layer) !== 'anything');
+  const groups = new Map<string, string[]>();
+  for (const [layer, allowed] of layers) {
+    const paths = allowed === 'anything' ? restricted.filter((other) => other.startsWith(dirname(layer))) : allowed;
+    groups.set(groupOf(layer), [...(groups.get(groupOf(layer)) ?? []), ...paths.map(groupOf)]);
+  }
+  return groups;
+}
+
+/** The files at the top of sdk/ are one module. */
+const moduleOf = (path: string): string => (/^sdk\/[^/]+\.ts$/.test(path) ? 'sdk' : path.split('/', 2).join('/'));
+const partOf = (path: string): string => /^daemon\/local-path\/[^/]+/.exec(path)?.[0] ?? moduleOf(path);
+
+/** Neither local-path as a whole nor one of its parts may be in a cycle. */
+function tableProblems(): string[] {
+  const cycles = new Set([moduleOf, partOf].flatMap((groupOf) => cyclesIn(layersGroupedBy(groupOf))));
+  return [...cycles].map((cycle) => `scripts/lint/layers.ts allows the cycle ${cycle}: move the shared code down`);
+}
+
+/** Returns the imports that break the layers, the folders that the table lacks, and its cycles. `files` are relative to `root`. */
 export function layerProblems(root: string, files: readonly string[]): string[] {
   const code = files.filter((file) => /\/.*\.[cm]?[jt]sx?$/.test(file) && !file.startsWith('docs/'));
   const folders = new Set(code.map((file) => /^((daemon\/local-path|daemon|ctl|sdk)\/)?[^/]+/.exec(file)![0]));
@@ -221,6 +259,7 @@ export function layerProblems(root: string, files: readonly string[]): string[] 
     (file) => /^(daemon|ctl|sdk|console|bin)\//.test(file) && !new RegExp(testCode).test(file),
   );
   return [
+    ...tableProblems(),
     ...unknown.map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
     ...cruise(
       root,

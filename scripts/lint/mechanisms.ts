@@ -11,7 +11,7 @@ interface Mechanism {
   readonly files?: RegExp;
 }
 
-const kubeletSource = /^daemon\/(kubelet|local-path\/node)\//;
+const kubeletSource = /^daemon\/(kubelet|host|local-path\/node)\//;
 const inKubelet = (...names: string[]): string[] => names.map((name) => `daemon/kubelet/${name}`);
 const inLocalPath = (...names: string[]): string[] => names.map((name) => `daemon/local-path/node/${name}`);
 
@@ -91,7 +91,7 @@ const mechanisms: readonly Mechanism[] = [
   },
   {
     bypass: /\.(readFile|readdir)\(/,
-    use: 'openBeneath, readBeneath or hasEntries of daemon/kubelet/pod-files/beneath.ts',
+    use: 'openBeneath or readBeneath of daemon/kubelet/pod-files/beneath.ts, or hasEntries of daemon/host/files.ts',
     allowed: [
       'daemon/kubelet/pod-files/',
       // This resolves links as the container does, across layers and mounts, by the same rules.
@@ -99,7 +99,7 @@ const mechanisms: readonly Mechanism[] = [
       // These write volumes that containers get read-only.
       ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload.ts'),
       // These list and read what lies beside volumes, or a copy that no pod has yet.
-      'daemon/kubelet/files.ts',
+      'daemon/host/files.ts',
       'daemon/local-path/node/',
     ],
     files: kubeletSource,

@@ -79,7 +79,7 @@ export const subjects: Readonly<Record<string, readonly string[]>> = {
   balsactl: ['ctl'],
   controllers: ['scenarios', 'control-plane', 'conformance'],
   ingress: ['haproxy', 'acme', 'traefik'],
-  kubelet: ['conformance'],
+  kubelet: ['host', 'conformance'],
   network: ['proxy', 'dns', 'netlink', 'loadbalancer', 'wireguard', 'network-upgrade'],
   scheduler: ['scenarios', 'control-plane'],
   sdk: ['plugins'],

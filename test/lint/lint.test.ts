@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { projectRoot } from '../../scripts/lib/project-files.ts';
 import { checks } from '../../scripts/lint/checks.ts';
+import { cyclesIn } from '../../scripts/lint/layers.ts';
 
 t.setTimeout(600_000);
 
@@ -56,6 +57,12 @@ t.test('imports point down only', async (t) => {
     'other is in no layer',
     'sdk/client.ts imports daemon/api/a.ts',
   ]);
+});
+
+t.test('a cycle in a table of layers is found', async (t) => {
+  const table = { top: ['left', 'right'], left: ['left', 'bottom'], right: ['bottom'] };
+  t.strictSame(cyclesIn(new Map(Object.entries(table))), []);
+  t.strictSame(cyclesIn(new Map(Object.entries({ ...table, bottom: ['top'] }))), ['top → left → bottom → top']);
 });
 
 t.test("the console's page imports only its protocol", async (t) => {

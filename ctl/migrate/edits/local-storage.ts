@@ -6,7 +6,7 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { ConfigMap } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, storageclasses } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
-import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { isBelow } from '../../../daemon/host/mount-table.ts';
 import { flagValue } from '../export/settings.ts';
 import { type ClusterExport, objectsOf } from '../export-file.ts';
 import { addonOf } from '../replaced-parts.ts';

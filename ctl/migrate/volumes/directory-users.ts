@@ -1,7 +1,7 @@
 // Finds what may still write to an old volume, from the mounts and open files of this machine's processes.
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { isBelow, type MountPoint, mountOf, mountPoints } from '../../../daemon/kubelet/mount-table.ts';
+import { isBelow, type MountPoint, mountOf, mountPoints } from '../../../daemon/host/mount-table.ts';
 
 /** A pod that is between two containers has neither a mount nor an open file. */
 const oldDaemons = ['k3s-server', 'k3s-agent', 'kubelite'];

@@ -2,7 +2,7 @@
 
 import { readFile, realpath, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { mountsBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { mountsBelow } from '../../../daemon/host/mount-table.ts';
 import { shell } from '../../../daemon/local-path/node/copy/copy-program.ts';
 import { holeBytesIn, isSparse } from '../../../daemon/local-path/node/copy/source-facts.ts';
 import { timestampsAt } from '../../../daemon/local-path/node/copy/timestamps.ts';

@@ -2,8 +2,9 @@
 import { posix } from 'node:path';
 import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
-import { nodeMatchesVolume, provisionedBy } from '../../../daemon/apimachinery/volume-match.ts';
-import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { provisionedBy } from '../../../daemon/apimachinery/volume-match.ts';
+import { isBelow } from '../../../daemon/host/mount-table.ts';
+import { nodeMatchesVolume } from '../../../daemon/local-path/rules/node-match.ts';
 import type { OldDirectory } from '../../../daemon/local-path/rules/operation.ts';
 import { directoryOf, localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
 import { type ClusterExport, objectsOf } from '../export-file.ts';

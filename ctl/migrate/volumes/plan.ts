@@ -4,7 +4,7 @@ import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../dae
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
-import { isBelow } from '../../../daemon/kubelet/mount-table.ts';
+import { isBelow } from '../../../daemon/host/mount-table.ts';
 import { runsVolumeJobs } from '../../../daemon/local-path/rules/operation.ts';
 import { directoryOf, localPathProvisioner, localPathRootOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';

@@ -36,9 +36,6 @@ import type { CallFilters } from '../../apimachinery/balsa/call-filters.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { backupHandlers } from '../../local-path/control-api/backup-handlers.ts';
-import type { RunVolumeJob } from '../../local-path/control-api/fill.ts';
-import { volumeHandlers } from '../../local-path/control-api/handlers.ts';
 import { volumesOn } from '../../local-path/control-api/stranded.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
@@ -57,10 +54,12 @@ import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotat
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
+import { backupHandlers } from './backup-handlers.ts';
 import { administrative, duplex, type Handlers, streaming, unary } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
+import type { RunVolumeJob } from './fill-volume.ts';
 import { importImages, listImages, removeImage } from './images.ts';
 import { importHandlers } from './imports.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
@@ -76,6 +75,7 @@ import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, 
 import { clusterStatus } from './status.ts';
 import { type ReportRouting, routeReportRequest } from './support.ts';
 import { routeUpgradeStep } from './upgrades.ts';
+import { volumeHandlers } from './volume-handlers.ts';
 
 export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };

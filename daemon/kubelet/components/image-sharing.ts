@@ -1,3 +1,5 @@
+import { DiskReserve } from '../../host/disk-reserve.ts';
+import { findFileSystems } from '../../host/file-systems.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import type { NodeCredentials } from '../images/node-credentials.ts';
@@ -5,8 +7,6 @@ import { sha256 } from '../images/pull-records.ts';
 import type { NodeImages } from '../images/sharing/image-source.ts';
 import type { ImageRelay } from '../images/sharing/relay-client.ts';
 import { SharingImageManager, type SharingOptions } from '../images/sharing/sharing-manager.ts';
-import { DiskReserve } from '../node/disk-reserve.ts';
-import { findFileSystems } from '../node/file-systems.ts';
 import type { PrivateRegistry } from '../registries/private-registry.ts';
 
 interface SharingParts

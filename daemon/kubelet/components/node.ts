@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { findFileSystems } from '../../host/file-systems.ts';
 import { kubernetesVersion } from '../../lib/version.ts';
 import { defaultVolumesDirectory } from '../../local-path/node/disk/directories.ts';
 import { FreeSpaceReport } from '../../local-path/node/disk/free-space-report.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
-import { findFileSystems } from '../node/file-systems.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
 import { orLastKnown } from '../node/last-known.ts';
 import { NodeLease } from '../node/node-lease.ts';

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { type CgroupHost, cgroupMount, podCgroupPaths } from './cgroups.ts';
+import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../host/cgroup-names.ts';
 
 /** A cgroup's reads and writes on one device. */
 export interface DeviceUsage {

@@ -2,24 +2,25 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { CgroupHost } from '../../host/cgroup-names.ts';
+import {
+  cgroupMount,
+  cgroupName,
+  podCgroupName,
+  podCgroupPaths,
+  qosTiers,
+  slicePath,
+  tierName,
+} from '../../host/cgroup-names.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { removeSlices, setSlice } from '../../lib/systemd/slice.ts';
 import { cgroupFacts, podControllers } from '../node/host-probes.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
 import { uidOf } from './labels.ts';
-import { type QosClass, qosClass } from './qos.ts';
+import { qosClass } from './qos.ts';
 import { podLinuxResources } from './resources.ts';
 import { hasSwapController } from './swap.ts';
-
-/** Where the kernel shows cgroups; on v1 there is a directory for each controller. */
-export const cgroupMount = '/sys/fs/cgroup';
-
-export interface CgroupHost {
-  /** systemd names and owns cgroups (as slices), else they are plain directories. */
-  readonly systemd: boolean;
-  readonly cgroup2: boolean;
-}
 
 /** The cgroups of pods and of their QoS classes. */
 export interface Cgroups extends CgroupHost {
@@ -45,36 +46,9 @@ export function linuxCgroups(host: CgroupHost): Cgroups {
   };
 }
 
-export const qosTiers: readonly QosClass[] = ['Guaranteed', 'Burstable', 'BestEffort'];
-
-/** In the form the runtime's cgroup driver takes. */
-const cgroupName = (parts: readonly string[], systemd: boolean): string =>
-  systemd ? `${parts.map((part) => part.replaceAll('-', '_')).join('-')}.slice` : `/${parts.join('/')}`;
-
-/** The cgroup that all pods of a class are in; that of the guaranteed ones has the other two in it. */
-export const tierName = (qos: QosClass): readonly string[] =>
-  qos === 'Guaranteed' ? ['kubepods'] : ['kubepods', qos.toLowerCase()];
-
-const podName = (qos: QosClass, uid: string): readonly string[] => [...tierName(qos), `pod${uid}`];
-
 /** The cgroup that all containers of a pod are below, in the form the runtime's cgroup driver takes. */
 export function podCgroupParent(pod: Pod, systemd: boolean): string {
-  return cgroupName(podName(qosClass(pod), uidOf(pod)), systemd);
-}
-
-/** `kubepods-burstable-podX.slice` lies in `kubepods.slice/kubepods-burstable.slice/`. */
-export function slicePath(slice: string): string {
-  const parts = slice.replace(/\.slice$/, '').split('-');
-  return parts.map((_, index) => `${parts.slice(0, index + 1).join('-')}.slice`).join('/');
-}
-
-/** Where the cgroup of all pods is, below each hierarchy. */
-export const podsCgroupPath = ({ systemd }: CgroupHost): string => cgroupName(tierName('Guaranteed'), systemd);
-
-/** Where a pod's cgroup may be, below each hierarchy: its uid does not tell its QoS class. */
-export function podCgroupPaths(uid: string, { systemd }: CgroupHost): readonly string[] {
-  const names = qosTiers.map((qos) => cgroupName(podName(qos, uid), systemd));
-  return systemd ? names.map(slicePath) : names;
+  return cgroupName(podCgroupName(qosClass(pod), uidOf(pod)), systemd);
 }
 
 async function ignoring(codes: readonly string[], action: Promise<unknown>): Promise<void> {
@@ -133,7 +107,7 @@ async function setCgroup(
 
 /** Gives a pod's cgroup its share of the CPU and its limits: what is set for the pod as a whole, or the sum of its containers. */
 export const ensurePodCgroup = (pod: Pod, cgroups: Cgroups): Promise<void> =>
-  cgroups.set(podName(qosClass(pod), uidOf(pod)), {
+  cgroups.set(podCgroupName(qosClass(pod), uidOf(pod)), {
     ...podLinuxResources(pod),
     pidsLimit: BigInt(cgroups.podPidsLimit ?? 0),
   });

@@ -1,14 +1,7 @@
 import { fnv32a } from '../../apimachinery/hash.ts';
 import type { Pod, Container as PodContainer } from '../../apimachinery/types/core-v1.ts';
+import { labels } from '../../host/container-labels.ts';
 import { isStatic } from '../static-pods/static-mark.ts';
-
-/** The labels that the kubelet writes on sandboxes and containers, so that another kubelet (or tool) knows their pod. */
-export const labels = {
-  podName: 'io.kubernetes.pod.name',
-  podNamespace: 'io.kubernetes.pod.namespace',
-  podUid: 'io.kubernetes.pod.uid',
-  containerName: 'io.kubernetes.container.name',
-} as const;
 
 export const annotations = {
   hash: 'io.kubernetes.container.hash',

@@ -1,6 +1,6 @@
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import { mountOptionsSeenBy } from '../../host/mount-table.ts';
 import type { KubeletContext } from '../context.ts';
-import { mountOptionsSeenBy } from '../mount-table.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { findContainerCgroup, findPodCgroup, processOf } from './cgroup-usage.ts';
 import { uidOf } from './labels.ts';

@@ -1,9 +1,10 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { type QosClass, qosTiers, tierName } from '../../host/cgroup-names.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { CgroupResources } from './cgroup-settings.ts';
-import { type Cgroups, qosTiers, tierName } from './cgroups.ts';
-import { type QosClass, qosClass } from './qos.ts';
+import type { Cgroups } from './cgroups.ts';
+import { qosClass } from './qos.ts';
 import { cpuShare, milliCpuRequest } from './resources.ts';
 
 /** The total resources of all pods: a CPU share, and limits (0: unlimited). */

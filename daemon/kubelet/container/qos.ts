@@ -1,7 +1,6 @@
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-
-export type QosClass = 'Guaranteed' | 'Burstable' | 'BestEffort';
+import type { QosClass } from '../../host/cgroup-names.ts';
 
 const computeResources = ['cpu', 'memory'] as const;
 

@@ -1,10 +1,10 @@
 import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { unmountBelow } from '../../host/mount-table.ts';
 import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { hasType, type IsolatedFiles, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { unmountBelow } from '../mount-table.ts';
 import { entryPath, type Located, openBeneath, openEntry } from '../pod-files/beneath.ts';
 
 /** Makes a directory with the mode and owner of its parent. */

@@ -2,12 +2,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { NamespaceMode, type UserNamespace } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { namesIn } from '../../host/files.ts';
+import { podDirectory } from '../../host/pod-directory.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { formatIds, hasIds, type IdMaps, isInUserNamespace, ownIdMaps } from '../../lib/id-maps.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
-import { namesIn } from '../files.ts';
-import { type KubeletPaths, podDirectory, podsDirectory } from '../paths.ts';
+import { type KubeletPaths, podsDirectory } from '../paths.ts';
 import { uidOf } from './labels.ts';
 
 const idsPerPod = 65_536;

@@ -7,9 +7,9 @@ import {
   type NodePublishVolumeRequest,
   type NodeStageVolumeRequest,
 } from '../../../proto/generated/csi/v1/csi.ts';
+import { isRuntimeError, RuntimeError } from '../../host/runtime-error.ts';
 import { customaryRoot, fromCustomary, toCustomary } from '../customary-root.ts';
 import type { KubeletPaths } from '../paths.ts';
-import { isRuntimeError, RuntimeError } from '../runtime.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
 const timeoutMs = 120_000;

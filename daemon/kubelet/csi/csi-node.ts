@@ -3,10 +3,9 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { csidrivers, csinodes, nodes } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver, CSINode, CSINodeDriver } from '../../apimachinery/types/storage-v1.ts';
-import type { ApiClient } from '../../client/api-client.ts';
+import type { ApiClient, ObjectReader } from '../../client/api-client.ts';
 import { own } from '../../lib/own-keys.ts';
 import { retry } from '../../lib/retry.ts';
-import type { ObjectReader } from '../watched-objects.ts';
 
 const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
 const maxCount = 2_147_483_647n;

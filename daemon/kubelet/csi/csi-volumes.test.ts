@@ -10,9 +10,9 @@ import {
   volumeattachments,
 } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
+import { RuntimeError } from '../../host/runtime-error.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { RuntimeError } from '../runtime.ts';
 import { Capability, CsiDriver } from './csi-driver.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';

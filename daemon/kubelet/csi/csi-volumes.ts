@@ -7,6 +7,9 @@ import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
 import { nodes, volumeattachments } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver } from '../../apimachinery/types/storage-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { statsTimeoutMs } from '../../host/file-system-usage.ts';
+import { removeTree } from '../../host/files.ts';
+import { hasSeLinuxLabels, isMountPoint, refuseMountsBelow } from '../../host/mount-table.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { isResponding } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,8 +18,6 @@ import { grpcStatus } from '../../transport/grpc/status.ts';
 import { decodeSecret } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import { removeTree } from '../files.ts';
-import { hasSeLinuxLabels, isMountPoint, refuseMountsBelow } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { applyFsGroup } from '../volumes/ownership.ts';
 import {
@@ -28,7 +29,6 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from '../volumes/plugin.ts';
-import { statsTimeoutMs } from '../volumes/volume-usage.ts';
 import { Capability, type CsiDriver, isFinalError } from './csi-driver.ts';
 import type { CsiDrivers } from './csi-drivers.ts';
 import { type CsiSource, capabilityOf, checkLifecycleMode, sourceOf, withSeLinuxContext } from './csi-source.ts';

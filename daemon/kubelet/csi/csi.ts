@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
+import type { ObjectReader } from '../../client/api-client.ts';
 import type { KubeletHost } from '../host.ts';
-import type { ObjectReader } from '../watched-objects.ts';
 import { CsiDrivers } from './csi-drivers.ts';
 import { CsiNodeObject } from './csi-node.ts';
 import { CsiVolumes, type CsiVolumesOptions } from './csi-volumes.ts';

@@ -4,9 +4,9 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { isRuntimeError, type RpcCode } from '../../host/runtime-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletEvents } from '../events.ts';
-import { isRuntimeError, type RpcCode } from '../runtime.ts';
 import type { VolumeRequest } from '../volumes/plugin.ts';
 
 /** Conditions of a claim that end with its growth. */

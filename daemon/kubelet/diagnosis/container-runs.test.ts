@@ -1,8 +1,8 @@
 import t from 'tap';
 import { diagnosisOf, isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { configmaps, pods } from '../../apimachinery/types/resources.ts';
+import { RuntimeError } from '../../host/runtime-error.ts';
 import { until } from '../../lib/testing/eventually.ts';
-import { RuntimeError } from '../runtime.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 
 t.test('a diagnosis outlives the kubelet, and ends with its failure', async (t) => {

@@ -1,9 +1,10 @@
 // Why an image cannot be had: by the status code of the pull, the pull policy, and the images that the node has.
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { isRuntimeError, type RpcCode } from '../../host/runtime-error.ts';
 import { nearestName } from '../../lib/near-name.ts';
 import { type PullAttempt, pullHint } from '../images/image-advice.ts';
 import { fullImageName, repositoryOf } from '../images/reference.ts';
-import { type ContainerRuntime, isRuntimeError, type RpcCode } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime.ts';
 
 export const invalidImageName = (image: string): Diagnosis => ({
   reason: 'InvalidImageName',

@@ -1,10 +1,10 @@
 // Where cri-dockerd answers otherwise than CRI says.
 
 import { posix } from 'node:path';
+import type { CgroupHost } from '../../host/cgroup-names.ts';
+import { labels } from '../../host/container-labels.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { cgroupUsage, findContainerCgroup, findPodCgroup } from '../container/cgroup-usage.ts';
-import type { CgroupHost } from '../container/cgroups.ts';
-import { labels } from '../container/labels.ts';
 import { fullImageName } from '../images/reference.ts';
 import { overrideRuntime } from '../override-runtime.ts';
 import type { ContainerRuntime, ContainerStats, Image } from '../runtime.ts';

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type ContainerConfig, type PodSandboxConfig, RuntimeError } from '../runtime.ts';
+import { RuntimeError } from '../../host/runtime-error.ts';
+import type { ContainerConfig, PodSandboxConfig } from '../runtime.ts';
 
 /** A demand of a real runtime on its kubelet. Returns what is wrong with a request, or false. */
 type Rule<Request> = (request: Request) => string | false;

@@ -9,15 +9,15 @@ import {
   PodSandboxState,
   PodSandboxStatus,
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import type { ImageConfig } from '../runtime.ts';
-import {
-  type CgroupDriver,
-  type Container,
-  type ContainerConfig,
-  type ContainerRuntime,
-  type ExecResult,
-  type PodSandboxConfig,
-  RuntimeError,
+import { RuntimeError } from '../../host/runtime-error.ts';
+import type {
+  CgroupDriver,
+  Container,
+  ContainerConfig,
+  ContainerRuntime,
+  ExecResult,
+  ImageConfig,
+  PodSandboxConfig,
 } from '../runtime.ts';
 import { noFeatures, type RuntimeFeatures } from '../runtime-features.ts';
 import { checkContainer } from './contract.ts';

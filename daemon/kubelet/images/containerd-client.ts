@@ -4,7 +4,7 @@ import { ImagesService as Images } from '../../../proto/generated/containerd/ima
 import { type Lease, LeasesService as Leases } from '../../../proto/generated/containerd/leases.ts';
 import { Kind, SnapshotsService as Snapshots } from '../../../proto/generated/containerd/snapshots.ts';
 import type { Descriptor, Mount } from '../../../proto/generated/containerd/types.ts';
-import { isRuntimeError } from '../runtime.ts';
+import { isRuntimeError } from '../../host/runtime-error.ts';
 import { connectUnary, type Method, type UnaryClient } from '../unary-client.ts';
 
 export interface Snapshot {

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { isMountPoint } from '../../host/mount-table.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { isDiskFull, replaceFileAsync } from '../../lib/replace-file.ts';
-import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import type { Snapshot } from './containerd-client.ts';
 import { type ContainerdStore, checkPrefix, type StoredImage } from './containerd-store.ts';

@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isRuntimeError } from '../../host/runtime-error.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { messagePatterns } from '../message-patterns.ts';
-import { isRuntimeError } from '../runtime.ts';
 import type { ContainerdClient } from './containerd-client.ts';
 import { type Descriptor, partsOf } from './image-parts.ts';
 import { pauseImage } from './local-images.ts';

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImportedBuild } from '../../apimachinery/balsa/image-sharing.ts';
+import { labels } from '../../host/container-labels.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import { labels } from '../container/labels.ts';
 import type { ContainerRuntime, Image } from '../runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
 import type { DurableLayers } from './durable-layers.ts';

@@ -1,10 +1,12 @@
 import { specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { labels } from '../../host/container-labels.ts';
+import type { FileSystems } from '../../host/file-systems.ts';
 import { cgroupUsage, findPodCgroup } from '../container/cgroup-usage.ts';
-import { labels, uidOf } from '../container/labels.ts';
+import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodState } from '../pods/pod-state.ts';
-import type { FileSystems, Shortage } from './eviction-signals.ts';
+import type { Shortage } from './eviction-signals.ts';
 import type { PodStorage } from './pod-storage.ts';
 
 /**

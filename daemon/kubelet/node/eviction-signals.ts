@@ -1,13 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import type { EvictionSignal } from '../../config/kubelet-settings.ts';
+import type { FileSystems } from '../../host/file-systems.ts';
 import type { Pressures } from './node-status.ts';
-
-/** Where the node keeps what pods write. `images`: only when images and layers have a file system of their own. */
-export interface FileSystems {
-  readonly node: string;
-  readonly images?: string;
-}
 
 /** How much is left of something that pods can use up. */
 export interface Reading {

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
+import { podsCgroupPath } from '../../host/cgroup-names.ts';
+import type { FileSystems } from '../../host/file-systems.ts';
 import { cgroupUsage } from '../container/cgroup-usage.ts';
-import { podsCgroupPath } from '../container/cgroups.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
@@ -14,14 +15,7 @@ import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
 import { evictionOrder, measurePods } from './eviction-ranking.ts';
-import {
-  describeShortage,
-  evictionMessage,
-  type FileSystems,
-  isDiskFull,
-  readSignals,
-  type Shortage,
-} from './eviction-signals.ts';
+import { describeShortage, evictionMessage, isDiskFull, readSignals, type Shortage } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';

@@ -3,6 +3,7 @@ import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { parseQuantity, unitsOf, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import { usageOf } from '../../host/disk-usage.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, podLogDirectory } from '../paths.ts';
@@ -11,7 +12,6 @@ import { newestContainer } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
-import { usageOf } from './disk-usage.ts';
 import { mountedFiles, type PodStorage, scratchVolumes } from './pod-storage.ts';
 
 const resource = 'ephemeral-storage';

@@ -9,7 +9,7 @@ import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../client/api-client.ts';
+import type { ApiClient, ObjectReader } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { retry } from '../../lib/retry.ts';
@@ -19,7 +19,7 @@ import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
 import { volumeJobsAnnotation, volumeJobsVersion } from '../../local-path/rules/operation.ts';
 import { identitiesAnnotation, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
 import type { KubeletEvents } from '../events.ts';
-import type { ObjectReader, WatchedObjects } from '../watched-objects.ts';
+import type { WatchedObjects } from '../watched-objects.ts';
 import {
   type CloudOptions,
   cloudAddresses,

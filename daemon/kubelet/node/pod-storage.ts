@@ -1,18 +1,18 @@
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { type DiskUnit, usageOf } from '../../host/disk-usage.ts';
+import { namesIn } from '../../host/files.ts';
+import { upperDirectoryOf } from '../../host/mount-table.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { namesIn } from '../files.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
-import { upperDirectoryOf } from '../mount-table.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
 import { emptyDirectory } from '../pod-files/remove.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
 import type { PodState } from '../pods/pod-state.ts';
 import { emptyDir } from '../volumes/empty-dir.ts';
-import { type DiskUnit, usageOf } from './disk-usage.ts';
 
 const containerdTimeoutMs = 10_000;
 

@@ -127,14 +127,3 @@ export async function readBeneath(root: string, path: string, maxBytes: number):
     await file.close();
   }
 }
-
-/** Whether a directory has an entry that `isIgnored` does not accept. It never holds all names in memory. */
-export async function hasEntries(
-  files: Pick<IsolatedFiles, 'opendir'>,
-  directory: string,
-  isIgnored: (name: string) => boolean = () => false,
-): Promise<boolean> {
-  for await (const { name } of await files.opendir(directory, { encoding: 'latin1' }))
-    if (!isIgnored(name)) return true;
-  return false;
-}

@@ -4,10 +4,11 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import t, { type Test } from 'tap';
+import { hasEntries } from '../../host/files.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { resolveSubPath } from '../container/sub-path.ts';
 import { applyFsGroup } from '../volumes/ownership.ts';
-import { hasEntries, readBeneath } from './beneath.ts';
+import { readBeneath } from './beneath.ts';
 import { readMountedFile, writeMountedFile } from './mounted-file.ts';
 import { emptyDirectory, removePodTree } from './remove.ts';
 

@@ -3,12 +3,11 @@
 // follow a directory that has just been replaced by a symbolic link. It also lists a whole directory at once.
 
 import { opendir, rmdir } from 'node:fs/promises';
+import { hasEntries, pathsAroundMounts } from '../../host/files.ts';
+import { mountSuffixes, refuseMountsBelow } from '../../host/mount-table.ts';
 import { argv } from '../../lib/argv.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { pathsAroundMounts } from '../files.ts';
-import { mountSuffixes, refuseMountsBelow } from '../mount-table.ts';
-import { hasEntries } from './beneath.ts';
 
 /** The timeout is long, because a tree may have millions of files. */
 const timeoutMs = 3_600_000;

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unitsOf } from '../../apimachinery/quantity.ts';
+import { podDirectory } from '../../host/pod-directory.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { podDirectory } from '../paths.ts';
 import { readySandbox } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 

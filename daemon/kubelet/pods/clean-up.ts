@@ -1,8 +1,9 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { removeTree } from '../../host/files.ts';
+import { podDirectory } from '../../host/pod-directory.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { removeTree } from '../files.ts';
-import { podDirectory, podLogDirectory } from '../paths.ts';
+import { podLogDirectory } from '../paths.ts';
 import { unlinkContainerLog } from '../pod-logs.ts';
 import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';

@@ -1,7 +1,7 @@
+import { labels } from '../../host/container-labels.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
-import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { Container, ContainerRuntime, PodSandbox } from '../runtime.ts';

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { namesIn } from '../../host/files.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { namesIn } from '../files.ts';
 import { containerDirectory, podLogDirectory } from '../paths.ts';
 import { runOfLog } from '../pod-logs.ts';
 import { removeContainer } from './clean-up.ts';

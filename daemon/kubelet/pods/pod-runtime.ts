@@ -1,6 +1,8 @@
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { annotations, labels } from '../container/labels.ts';
-import { type ContainerRuntime, type ContainerStatus, isRuntimeError, type PodSandboxStatus } from '../runtime.ts';
+import { labels } from '../../host/container-labels.ts';
+import { isRuntimeError } from '../../host/runtime-error.ts';
+import { annotations } from '../container/labels.ts';
+import type { ContainerRuntime, ContainerStatus, PodSandboxStatus } from '../runtime.ts';
 
 /** A container as the runtime has it, with the sandbox it is in. */
 export interface RuntimeContainer {

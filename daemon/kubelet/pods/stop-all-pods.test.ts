@@ -1,6 +1,6 @@
 import t from 'tap';
+import { labels } from '../../host/container-labels.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { labels } from '../container/labels.ts';
 import { stopAllPods } from './stop-all-pods.ts';
 
 t.test('a stop that fails once is retried, and one that keeps failing is reported', async (t) => {

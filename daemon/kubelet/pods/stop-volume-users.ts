@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { namesIn } from '../../host/files.ts';
+import { unmountBelow } from '../../host/mount-table.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { connectRuntime } from '../cri.ts';
 import { pluginName as csi, pluginsDirectory } from '../csi/volume-data.ts';
-import { namesIn } from '../files.ts';
-import { unmountBelow } from '../mount-table.ts';
 import {
   type KubeletPaths,
   podsDirectory,

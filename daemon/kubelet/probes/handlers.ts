@@ -5,13 +5,14 @@ import { createSecureContext } from 'node:tls';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
+import { isRuntimeError } from '../../host/runtime-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { hostPort } from '../../lib/host-port.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { openRequest, targetOf } from '../../transport/http/client.ts';
-import { type ContainerRuntime, isRuntimeError } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime.ts';
 
 export type ProbeFailure =
   | { readonly kind: 'unknown-port' | 'refused' | 'connection' | 'timeout' | 'protocol' | 'not-serving' | 'not-run' }

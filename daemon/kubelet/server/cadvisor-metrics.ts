@@ -3,6 +3,7 @@ import { cpus, totalmem } from 'node:os';
 import { Gauge, Registry } from 'prom-client';
 
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { labels } from '../../host/container-labels.ts';
 import {
   type CgroupUsage,
   cgroupUsage,
@@ -11,7 +12,6 @@ import {
   findPodCgroup,
   processOf,
 } from '../container/cgroup-usage.ts';
-import { labels } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { pauseImage } from '../images/local-images.ts';
 import { type SampledMetric, sampledMetric } from './sampled-metric.ts';

@@ -1,6 +1,6 @@
+import { measureDirectories } from '../../host/disk-usage.ts';
 import { within } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { measureDirectories } from '../node/disk-usage.ts';
 
 const maxAgeMs = 60_000;
 /** A request waits this long for a measurement, and then gets the previous one. */

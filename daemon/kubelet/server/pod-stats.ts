@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatTime } from '../../apimachinery/time.ts';
+import { fileSystemUsage } from '../../host/file-system-usage.ts';
 import { findContainerCgroup, findPodCgroup, processOf } from '../container/cgroup-usage.ts';
 import type { KubeletContext } from '../context.ts';
 import { podLogDirectory } from '../paths.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
 import type { VolumeUsage } from '../volumes/plugin.ts';
-import { fileSystemUsage } from '../volumes/volume-usage.ts';
 import type { DirectorySize, DirectorySizes } from './directory-sizes.ts';
 import { linkUsage } from './node-usage.ts';
 import type { PodSummary } from './stats.ts';

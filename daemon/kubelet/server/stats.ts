@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { formatTime } from '../../apimachinery/time.ts';
-import { labels } from '../container/labels.ts';
+import { labels } from '../../host/container-labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ContainerStats } from '../runtime.ts';
 import type { DirectorySize, DirectorySizes } from './directory-sizes.ts';

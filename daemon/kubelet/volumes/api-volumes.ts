@@ -1,4 +1,4 @@
-import { removeTree } from '../files.ts';
+import { removeTree } from '../../host/files.ts';
 import type { Payload, PayloadFile } from './atomic-writer.ts';
 import { removeFromMemory } from './in-memory.ts';
 import { commonUser } from './ownership.ts';

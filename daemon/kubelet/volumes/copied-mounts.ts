@@ -2,11 +2,11 @@
 // When the copy is put back, those files keep a subPath from being mounted, and the pod from being deleted.
 import { mkdir, mkdtemp, readdir, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { namesIn } from '../../host/files.ts';
+import { isBelow, mountsBelow } from '../../host/mount-table.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { renameDurably } from '../../lib/replace-file.ts';
-import { namesIn } from '../files.ts';
-import { isBelow, mountsBelow } from '../mount-table.ts';
 
 /** The directories below the kubelet's that hold nothing unless something is mounted on them. */
 const mountPoints = [

@@ -1,9 +1,9 @@
 import { mkdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { isBelow } from '../../host/mount-table.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { uidOf } from '../container/labels.ts';
-import { isBelow } from '../mount-table.ts';
 import { volumeDevicesDirectory } from '../paths.ts';
 import type { VolumeRequest } from './plugin.ts';
 

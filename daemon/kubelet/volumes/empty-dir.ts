@@ -1,15 +1,14 @@
 import { mkdir, opendir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { hasStarted } from '../../apimachinery/claim-users.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { hasEntries, namesIn } from '../../host/files.ts';
+import { isMountPoint, unmountBelow } from '../../host/mount-table.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { podRequirements } from '../container/resources.ts';
-import { namesIn } from '../files.ts';
-import { isMountPoint, unmountBelow } from '../mount-table.ts';
-import { hasEntries } from '../pod-files/beneath.ts';
 import { removePodTree } from '../pod-files/remove.ts';
 import { mount } from './mount.ts';
-import { hasStarted } from './mount-checks.ts';
 import { applyFsGroup, ownFiles } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
 

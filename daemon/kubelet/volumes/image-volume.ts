@@ -1,10 +1,10 @@
 import { mkdir } from 'node:fs/promises';
+import { removeTree } from '../../host/files.ts';
+import { isMountPoint } from '../../host/mount-table.ts';
 import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { removeTree } from '../files.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
 import type { ImageManager } from '../images/image-manager.ts';
-import { isMountPoint } from '../mount-table.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { mountSnapshot } from './mount-snapshot.ts';
 import type { VolumePlugin } from './plugin.ts';

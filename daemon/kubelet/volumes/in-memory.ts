@@ -1,10 +1,10 @@
 import { lstat, mkdir, readlink, statfs, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { removeTree } from '../../host/files.ts';
+import { isMountPoint } from '../../host/mount-table.ts';
 import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { uidOf } from '../container/labels.ts';
-import { removeTree } from '../files.ts';
-import { isMountPoint } from '../mount-table.ts';
 import type { KubeletPaths } from '../paths.ts';
 import type { Payload } from './atomic-writer.ts';
 import { type PayloadFiles, pooledFiles, synchronousFiles } from './payload-files.ts';

@@ -1,11 +1,11 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { namesIn } from '../../host/files.ts';
+import { isBelow, isMountPoint, isSourceDeleted, mountsBelow, unmountBelow } from '../../host/mount-table.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { hasType, isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { exists, makeWritable } from '../../local-path/node/disk/directories.ts';
 import { localPathOf } from '../../local-path/rules/volume.ts';
-import { namesIn } from '../files.ts';
-import { isBelow, isMountPoint, isSourceDeleted, mountsBelow, unmountBelow } from '../mount-table.ts';
 import { podsDirectory } from '../paths.ts';
 import { checkHostPath } from './host-path.ts';
 import { mount, mountOptionsOf } from './mount.ts';

@@ -1,7 +1,8 @@
+import { hasStarted } from '../../apimachinery/claim-users.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
-import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
 import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
+import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
 import { localPathOf } from '../../local-path/rules/volume.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
 import { type MountedVolume, VolumeError, type VolumeRequest } from './plugin.ts';
@@ -16,11 +17,6 @@ async function isReachable(own: OwnNode, volume: PersistentVolume): Promise<bool
   if (volume.spec.nodeAffinity === undefined || localPathOf(volume)?.node === own.name) return true;
   const matches = (node: Node | undefined): boolean => node !== undefined && nodeMatchesVolume(node, volume);
   return matches(await own.read(false)) || matches(await own.read(true));
-}
-
-export function hasStarted({ status }: Pod): boolean {
-  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  return status?.phase === 'Running' || containers.some((one) => one.containerID || one.lastState?.terminated);
 }
 
 /** Throws if a container mounts a block volume, or takes a file system as a device. A pod that has started keeps its volume. */

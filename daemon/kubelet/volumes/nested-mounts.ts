@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { isBelow } from '../mount-table.ts';
+import { isBelow } from '../../host/mount-table.ts';
 
 /** In most images /var/run links to /run, which puts the service account's token inside a volume at /run/secrets. */
 const inImage = (mountPath: string): string => resolve('/', mountPath).replace(/^\/var\/run(?=\/|$)/, '/run');

@@ -1,11 +1,11 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
+import { isMountPoint } from '../../host/mount-table.ts';
 import { argv } from '../../lib/argv.ts';
 import { unbracketHost } from '../../lib/host-port.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { messagePatterns } from '../message-patterns.ts';
-import { isMountPoint } from '../mount-table.ts';
 import { mount, mountOptionsOf } from './mount.ts';
 import type { VolumePlugin } from './plugin.ts';
 

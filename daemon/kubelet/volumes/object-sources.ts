@@ -4,9 +4,9 @@ import { referencesOf } from '../../apimachinery/pod-references.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ConfigMap, Pod } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, persistentvolumeclaims, persistentvolumes, secrets } from '../../apimachinery/types/resources.ts';
-import type { ObjectKey } from '../../client/api-client.ts';
+import type { ObjectKey, ObjectReader } from '../../client/api-client.ts';
 import type { ConfigSource } from '../container/environment.ts';
-import { type ObjectReader, referenceTo, type WatchedObjects } from '../watched-objects.ts';
+import { referenceTo, type WatchedObjects } from '../watched-objects.ts';
 import type { VolumeSources } from './plugin.ts';
 import type { TokenManager } from './service-account-token.ts';
 

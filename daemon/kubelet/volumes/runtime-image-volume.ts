@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removeTree } from '../../host/files.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
-import { removeTree } from '../files.ts';
 import type { ImageManager } from '../images/image-manager.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { traitsOf } from '../runtime-traits.ts';

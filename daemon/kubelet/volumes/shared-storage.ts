@@ -3,11 +3,11 @@
 import type { NodeSelectorTerm, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { mountOf } from '../../host/mount-table.ts';
 import { within } from '../../lib/bounded-wait.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { directoryOf } from '../../local-path/rules/volume.ts';
-import { mountOf } from '../mount-table.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
 
 const serverTimeoutMs = 10_000;

@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import { namesIn } from '../files.ts';
+import { namesIn } from '../../host/files.ts';
 import { type KubeletPaths, podsDirectory } from '../paths.ts';
 
 /**

@@ -1,8 +1,8 @@
 import fs, { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { removeTree } from '../../host/files.ts';
 import { beforeFileCall, failWith } from '../../lib/testing/file-faults.ts';
-import { removeTree } from '../files.ts';
 import { emptyDirectory } from '../pod-files/remove.ts';
 import { pretendMounted } from '../testing/mount-table.ts';
 import { localVolume } from './local-volume.ts';

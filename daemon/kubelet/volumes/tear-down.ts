@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import { namesIn, removeTree } from '../../host/files.ts';
+import { unmountBelow } from '../../host/mount-table.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
-import { namesIn, removeTree } from '../files.ts';
-import { unmountBelow } from '../mount-table.ts';
 import { type KubeletPaths, subPathsDirectory, volumeDevicesDirectory, volumesDirectory } from '../paths.ts';
 import type { VolumePlugin } from './plugin.ts';
 import type { VolumeMetrics } from './volume-metrics.ts';

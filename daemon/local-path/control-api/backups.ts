@@ -11,7 +11,6 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import { namespaces, persistentvolumeclaims, persistentvolumes, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { ClusterStore } from '../../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage, type Repository } from '../../config/backup-config.ts';
 import type { Config } from '../../config/options.ts';
 import { FairMutex } from '../../lib/mutex.ts';
@@ -30,7 +29,7 @@ export interface BackupServer {
   /** A client with the administrator's rights. */
   readonly client: ApiClient;
   readonly config: Config;
-  readonly store: ClusterStore;
+  readonly store: Parameters<typeof backupOriginOf>[1];
 }
 
 export interface VisibleBackup extends Backup, Doubts {

@@ -13,9 +13,10 @@ import {
   pods,
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
-import { classOf, nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
+import { classOf } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../rules/move-target.ts';
+import { nodeMatchesVolume } from '../rules/node-match.ts';
 import { describeOperation, operationOf, outcomesOf, type VolumeOperation } from '../rules/operation.ts';
 import { newOperationId, requestOperation } from '../rules/operation-writes.ts';
 import { classDirectoryOf, isMissing, type LocalPath, localPathOf, localPathRootOf } from '../rules/volume.ts';

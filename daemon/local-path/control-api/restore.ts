@@ -19,7 +19,6 @@ import {
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { RestCaller } from '../../cluster/control/rest-caller.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { groupRestoreCommand, groupSizeOf } from '../../restic/backup-groups.ts';
 import { type Backup, shortId } from '../../restic/backups.ts';
@@ -37,6 +36,17 @@ import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './
 import { replyFor } from './operations.ts';
 import { restoreGroup } from './restore-group.ts';
 import { checkPods } from './restore-pods.ts';
+
+/** The user who asks for a restore. `json` sends a request to the API with that user's rights. */
+interface RestoreCaller {
+  readonly identity: Identity;
+  json(request: {
+    method: 'POST';
+    path: string;
+    query: Record<string, string | undefined>;
+    body: string;
+  }): Promise<unknown>;
+}
 
 export interface VolumeRestoreRequest extends ClaimName, Pick<OperationSpec, 'force' | 'isRecovery' | 'generation'> {
   /** Must come from `chooseBackup`, or from `visibleBackups` for this caller. */
@@ -182,7 +192,7 @@ async function firstOperationOf(client: ApiClient, name: ClaimName): Promise<Res
 
 async function restoreInto(
   client: ApiClient,
-  caller: RestCaller,
+  caller: RestoreCaller,
   backup: VisibleBackup,
   request: RestoreBackupRequest,
 ) {
@@ -208,7 +218,7 @@ async function restoreInto(
 
 export async function restoreBackup(
   server: BackupServer,
-  caller: RestCaller,
+  caller: RestoreCaller,
   given: RestoreBackupRequest,
 ): Promise<RestoreBackupResponse> {
   if (given.groupOf !== '') return restoreGroup(server, caller.identity, given);

@@ -2,8 +2,8 @@ import type { NodeVolume } from '../../../proto/generated/balsa/control/v1/nodes
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { nodeMatchesVolume } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { nodeMatchesVolume } from '../rules/node-match.ts';
 import { hasDeleteRequest, localPathOf } from '../rules/volume.ts';
 
 function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume): boolean {

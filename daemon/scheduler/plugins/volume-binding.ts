@@ -8,13 +8,12 @@ import {
   availableVolumes,
   classOf,
   isBound,
-  nodeMatchesVolume,
   noProvisioner,
   requestOf,
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
-import { NewLocalVolumes } from '../../local-path/leader/scheduling/free-space.ts';
+import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
 import { blockingOperationOf, describeOperation } from '../../local-path/rules/operation.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
@@ -27,6 +26,7 @@ import {
 } from '../plugin.ts';
 import type { ClaimBinding } from '../volumes/assumed-bindings.ts';
 import { reserveBindings } from '../volumes/bind-volumes.ts';
+import { NewLocalVolumes } from '../volumes/local-path-free-space.ts';
 
 const nodeConflict = rejection("node(s) didn't match PersistentVolume's node affinity", true);
 const bindConflict = rejection("node(s) didn't find available persistent volumes to bind", true);

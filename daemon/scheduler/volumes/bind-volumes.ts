@@ -1,16 +1,11 @@
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import {
-  boundByController,
-  isBound,
-  isReservedFor,
-  nodeMatchesVolume,
-  selectedNode,
-} from '../../apimachinery/volume-match.ts';
+import { boundByController, isBound, isReservedFor, selectedNode } from '../../apimachinery/volume-match.ts';
 import type { InformerHandler } from '../../client/informer.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
 import type { Cycle, Reservation } from '../plugin.ts';
 import type { ClaimBinding } from './assumed-bindings.ts';
 

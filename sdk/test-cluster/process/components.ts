@@ -5,7 +5,7 @@ import { ServerRotation } from '../../../daemon/cluster/pki/rotation.ts';
 import { NodeSettings } from '../../../daemon/cluster/settings/node-settings.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import { isDisabled } from '../../../daemon/config/parts.ts';
-import { assumeNoMounts } from '../../../daemon/kubelet/mount-table.ts';
+import { assumeNoMounts } from '../../../daemon/host/mount-table.ts';
 import { type ComponentTable, componentsOf } from '../../../daemon/lib/components/component.ts';
 import { ComponentManager } from '../../../daemon/lib/components/manager.ts';
 import type { Logger } from '../../../daemon/lib/logger.ts';

@@ -3,16 +3,13 @@ import { parseDuration } from '../../../daemon/apimachinery/duration.ts';
 import { milliOf, unitsOf } from '../../../daemon/apimachinery/quantity.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../../../daemon/client/event-recorder.ts';
-import { labels, uidOf } from '../../../daemon/kubelet/container/labels.ts';
+import { labels } from '../../../daemon/host/container-labels.ts';
+import { RuntimeError } from '../../../daemon/host/runtime-error.ts';
+import { uidOf } from '../../../daemon/kubelet/container/labels.ts';
 import { HollowRuntime } from '../../../daemon/kubelet/hollow/hollow-runtime.ts';
 import { withDefaultTag } from '../../../daemon/kubelet/images/reference.ts';
 import type { Machine } from '../../../daemon/kubelet/node/host-facts.ts';
-import {
-  type ContainerConfig,
-  type ExecResult,
-  type PodSandboxConfig,
-  RuntimeError,
-} from '../../../daemon/kubelet/runtime.ts';
+import type { ContainerConfig, ExecResult, PodSandboxConfig } from '../../../daemon/kubelet/runtime.ts';
 import type { NodeUsage } from '../../../daemon/kubelet/server/node-usage.ts';
 import type { Simulation } from '../../../daemon/kubelet/simulation.ts';
 import { nthAddress } from '../../../daemon/lib/ip.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
-import { cgroupMount } from '../../../daemon/kubelet/container/cgroups.ts';
+import { cgroupMount } from '../../../daemon/host/cgroup-names.ts';
 import {
   hasCgroup2,
   lacksCapSysResource,

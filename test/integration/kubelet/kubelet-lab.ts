@@ -8,10 +8,10 @@ import { events, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { loadOrCreatePki, type Pki } from '../../../daemon/cluster/pki/pki.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
+import { unmountBelow } from '../../../daemon/host/mount-table.ts';
 import { type Containerd, startContainerd } from '../../../daemon/kubelet/containerd.ts';
 import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import type { Kubelet } from '../../../daemon/kubelet/kubelet.ts';
-import { unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { dockerSocket, OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { DiskReserve } from '../../../daemon/kubelet/node/disk-reserve.ts';
+import { DiskReserve } from '../../../daemon/host/disk-reserve.ts';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
 import { reserveIn } from '../../../daemon/local-path/node/copy/free-space.ts';
 import { sh } from '../../harness/commands.ts';

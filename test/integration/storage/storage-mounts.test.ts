@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { removeTree } from '../../../daemon/host/files.ts';
+import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
-import { removeTree } from '../../../daemon/kubelet/files.ts';
-import { isMountPoint, unmountBelow } from '../../../daemon/kubelet/mount-table.ts';
 import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
 import { inspectVolume, writeIdentity } from '../../../daemon/local-path/node/disk/identity.ts';
 import { planVolumes } from '../../../daemon/local-path/node/disk/uninstall.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { labels } from '../../../daemon/kubelet/container/labels.ts';
+import { labels } from '../../../daemon/host/container-labels.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';

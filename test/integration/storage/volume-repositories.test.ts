@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
-import { DiskReserve } from '../../../daemon/kubelet/node/disk-reserve.ts';
+import { DiskReserve } from '../../../daemon/host/disk-reserve.ts';
 import { systemClock as clock } from '../../../daemon/lib/clock.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { resticActions } from '../../../daemon/local-path/leader/backups/repository-actions.ts';

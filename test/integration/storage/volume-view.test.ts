@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import t from 'tap';
-import { podCgroupPaths } from '../../../daemon/kubelet/container/cgroups.ts';
+import { podCgroupPaths } from '../../../daemon/host/cgroup-names.ts';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
 import { surveySource } from '../../../daemon/local-path/node/copy/checks.ts';
 import { send } from '../../../daemon/local-path/node/copy/copy-jobs.ts';

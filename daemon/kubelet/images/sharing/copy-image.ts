@@ -1,9 +1,9 @@
 // The receiving side: copies an image from the first node that delivers it intact.
 import type { FoundImage, ImageQuery, ImageSource } from '../../../apimachinery/balsa/image-sharing.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
+import type { DiskReserve } from '../../../host/disk-reserve.ts';
 import { withTimeout } from '../../../lib/bounded-wait.ts';
 import { errorMessage } from '../../../lib/errors.ts';
-import type { DiskReserve } from '../../node/disk-reserve.ts';
 import { podGrant } from '../image-access.ts';
 import { anyone } from '../pull-records.ts';
 import type { NodeImages } from './image-source.ts';

@@ -3,9 +3,9 @@ import { isApiError } from '../../../apimachinery/api-error.ts';
 import type { Node } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, storageclasses } from '../../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
-import type { ControllerContext } from '../../../controllers/controller-context.ts';
 import { classPathsAnnotation, freeSpaceAnnotation } from '../../rules/free-space.ts';
 import { classDirectoryOf, isLocalPathClass } from '../../rules/volume.ts';
+import type { ProvisionerContext } from './provisioner-context.ts';
 
 /** The most class paths on a Node. The limit keeps the object small, and the measurements few. */
 const maxPaths = 32;
@@ -20,7 +20,7 @@ function pathsOf(classes: readonly StorageClass[]): string | undefined {
 }
 
 /** Writes the `path` of each local-path class to the Nodes that report free space, because nodes may not read StorageClasses. */
-export function tellClassPaths(context: ControllerContext): void {
+export function tellClassPaths(context: ProvisionerContext): void {
   let wanted: string | undefined;
   const isBehind = ({ metadata: { annotations } }: Node): boolean =>
     annotations?.[freeSpaceAnnotation] !== undefined && annotations[classPathsAnnotation] !== wanted;

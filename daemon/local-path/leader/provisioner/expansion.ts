@@ -5,7 +5,6 @@ import { withCondition } from '../../../apimachinery/conditions.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
-import type { ControllerContext } from '../../../controllers/controller-context.ts';
 import {
   bytesOf,
   enforcesSize,
@@ -14,6 +13,7 @@ import {
   mayGrow,
   sizeNotApplied,
 } from '../../rules/size.ts';
+import type { ProvisionerContext } from './provisioner-context.ts';
 
 type ClaimStatus = NonNullable<PersistentVolumeClaim['status']>;
 
@@ -21,7 +21,7 @@ const resizeConditions = ['Resizing', 'NodeResizeError'];
 
 /** Sets or removes the request to grow, and sets the capacity. */
 async function writeVolume(
-  { client }: ControllerContext,
+  { client }: ProvisionerContext,
   volume: PersistentVolume,
   order: string | undefined,
   storage = volume.spec.capacity?.['storage'] ?? '0',
@@ -35,7 +35,7 @@ async function writeVolume(
 
 /** Returns whether the status has changed. */
 async function writeStatus(
-  { client }: ControllerContext,
+  { client }: ProvisionerContext,
   claim: PersistentVolumeClaim,
   status: ClaimStatus,
 ): Promise<boolean> {
@@ -49,7 +49,7 @@ async function writeStatus(
  * that sees the larger volume and no such condition assumes that the resize has finished.
  */
 async function markResizing(
-  context: ControllerContext,
+  context: ProvisionerContext,
   claim: PersistentVolumeClaim,
   storage: string,
 ): Promise<PersistentVolumeClaim> {
@@ -95,7 +95,7 @@ function growingStatus(
  * the object has changed.
  */
 export async function expandLocalPath(
-  context: ControllerContext,
+  context: ProvisionerContext,
   claim: PersistentVolumeClaim,
   volume: PersistentVolume,
 ): Promise<void> {

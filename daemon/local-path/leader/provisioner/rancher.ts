@@ -7,10 +7,10 @@ import type { Container, PersistentVolumeClaim } from '../../../apimachinery/typ
 import { configmaps, deployments, subjectaccessreviews } from '../../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
 import { selectedNode, storageProvisioner } from '../../../apimachinery/volume-match.ts';
-import type { ControllerContext } from '../../../controllers/controller-context.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { own } from '../../../lib/own-keys.ts';
 import { classDirectoryOf, localPathProvisioner, rancherProvisioner } from '../../rules/volume.ts';
+import type { ProvisionerContext } from './provisioner-context.ts';
 
 const configKey = { namespace: 'kube-system', name: 'local-path-config' };
 const otherNodes = 'DEFAULT_PATH_FOR_NON_LISTED_NODES';
@@ -39,7 +39,7 @@ export const isRancherProvisioner = ({ spec }: Deployment): boolean =>
  * Whether the Deployment's service account may create PersistentVolumes. Any user can write a Deployment that looks
  * like Rancher's provisioner, but only an administrator can give it that permission.
  */
-async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec }: Deployment): Promise<boolean> {
+async function mayCreateVolumes({ client }: ProvisionerContext, { metadata, spec }: Deployment): Promise<boolean> {
   const account = `${metadata.namespace}:${spec.template.spec?.serviceAccountName || 'default'}`;
   const { status } = await client.review(subjectaccessreviews, {
     apiVersion: 'authorization.k8s.io/v1',
@@ -54,14 +54,15 @@ async function mayCreateVolumes({ client }: ControllerContext, { metadata, spec 
   return status?.allowed === true;
 }
 
-const standsIn = ({ settings }: ControllerContext): boolean => settings.k3sNames === true && !settings.withoutLocalPath;
+const standsIn = ({ settings }: ProvisionerContext): boolean =>
+  settings.k3sNames === true && !settings.withoutLocalPath;
 
 /**
  * Returns the name of the provisioner that is to serve a claim. A provisioner acts only on claims that are annotated with its
  * name, and a claim that is annotated with Balsa's keeps that name. So two provisioners never serve the same claim.
  */
 export async function provisionerFor(
-  context: ControllerContext,
+  context: ProvisionerContext,
   claim: PersistentVolumeClaim,
   { provisioner }: StorageClass,
 ): Promise<string> {
@@ -73,7 +74,7 @@ export async function provisionerFor(
 }
 
 /** Returns a sentence to append to the event of a claim that waits for `provisioner`, or ''. */
-export const standInAdvice = ({ settings }: ControllerContext, provisioner: string): string =>
+export const standInAdvice = ({ settings }: ProvisionerContext, provisioner: string): string =>
   provisioner === rancherProvisioner && !settings.k3sNames && !settings.withoutLocalPath
     ? ` To let ${localPathProvisioner} stand in for it, run: balsactl config set k3s-names=true`
     : '';
@@ -100,7 +101,7 @@ function pathIn(text: string, className: string, claim: PersistentVolumeClaim): 
  * `local-path-config`. An undefined `directory` means the node's default directory.
  */
 export async function chooseDirectory(
-  context: ControllerContext,
+  context: ProvisionerContext,
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
 ): Promise<{ directory?: string | undefined; problem?: string }> {

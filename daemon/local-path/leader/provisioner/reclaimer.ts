@@ -1,11 +1,9 @@
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { stableStringify } from '../../../apimachinery/hash.ts';
+import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import type { Informer } from '../../../client/informer.ts';
-import type { ControllerContext } from '../../../controllers/controller-context.ts';
-import { objectKey } from '../../../controllers/object-key.ts';
-import { isTerminating } from '../../../controllers/workload/pod-state.ts';
 import { operationOf } from '../../rules/operation.ts';
 import {
   deleteRequestAnnotation,
@@ -17,6 +15,7 @@ import {
   usesDirectory,
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
+import type { ProvisionerContext } from './provisioner-context.ts';
 
 /** How long the deletion of a volume waits for a Node that no longer exists. A deleted Node may register again. */
 const missingNodeTimeoutMs = 120_000;
@@ -32,14 +31,14 @@ const otherFinalizers = ({ metadata }: PersistentVolume): string[] =>
 
 /** The controller's part in deleting a local-path volume: asks its node to remove the directory, then deletes the object. */
 export class LocalPathReclaimer {
-  readonly #context: ControllerContext;
+  readonly #context: ProvisionerContext;
   readonly #nodes: Informer<Node>;
   readonly #volumes: Informer<PersistentVolume>;
   readonly #recheck: (volume: string, afterMs: number) => void;
   /** When each volume's node was first found missing, by the volume's name, in elapsed milliseconds. */
   readonly #nodeMissingSince = new Map<string, number>();
 
-  constructor(context: ControllerContext, recheck: (volume: string, afterMs: number) => void) {
+  constructor(context: ProvisionerContext, recheck: (volume: string, afterMs: number) => void) {
     this.#context = context;
     this.#recheck = recheck;
     const nodeQueue = context.reconciler('local_path_nodes', 1, (name) => this.#tellNode(name));
@@ -84,7 +83,7 @@ export class LocalPathReclaimer {
     // The finalizer is removed from a volume that is terminating and unbound. Such a volume can no longer be bound, so
     // it is never released, and the finalizer would keep it for ever.
     const isUnbound = !spec.claimRef?.uid || ['Pending', 'Available'].includes(volume.status?.phase ?? '');
-    const hold = deletes && (!isTerminating(volume) || (isHeld && !isUnbound));
+    const hold = deletes && (volume.metadata.deletionTimestamp === undefined || (isHeld && !isUnbound));
     const { [deleteRequestAnnotation]: order, ...annotations } = metadata.annotations ?? {};
     const next = {
       ...metadata,
@@ -135,9 +134,9 @@ export class LocalPathReclaimer {
    */
   async #delete(volume: PersistentVolume): Promise<void> {
     const { uid = '', resourceVersion = '', finalizers = [] } = volume.metadata;
-    if (!isTerminating(volume)) {
+    if (volume.metadata.deletionTimestamp === undefined) {
       const options = { preconditions: { uid, resourceVersion } };
-      await unlessNotFound(this.#context.client.delete(persistentvolumes, objectKey(volume), options));
+      await unlessNotFound(this.#context.client.delete(persistentvolumes, { name: keyOf(volume) }, options));
     } else if (finalizers.includes(localPathFinalizer))
       await this.#update(volume, { ...volume.metadata, finalizers: otherFinalizers(volume) });
   }

@@ -1,7 +1,8 @@
 // Finds out what a backup holds, and which of the application's files are not in its volume.
 import { join, relative, resolve } from 'node:path';
-import { isBelow, type MountPoint, mountPoints, mountsBelow } from '../../../kubelet/mount-table.ts';
-import { type Container, isRuntimeError } from '../../../kubelet/runtime.ts';
+import type { Container } from '../../../../proto/generated/cri/runtime/v1/api.ts';
+import { isBelow, type MountPoint, mountPoints, mountsBelow } from '../../../host/mount-table.ts';
+import { isRuntimeError } from '../../../host/runtime-error.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { FileCount, MissedPath } from '../../../restic/job-messages.ts';

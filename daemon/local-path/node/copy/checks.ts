@@ -1,6 +1,6 @@
 // The checks on both nodes before a volume is copied between them.
 
-import { mountsBelow } from '../../../kubelet/mount-table.ts';
+import { mountsBelow } from '../../../host/mount-table.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { CopySize, CopySource } from '../../rules/copy-pass.ts';
 import { openDirectory } from '../disk/backing.ts';

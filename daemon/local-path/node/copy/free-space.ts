@@ -1,8 +1,8 @@
 // A copy must neither fill the target's disk nor get the target's pods evicted.
 
 import { dirname } from 'node:path';
-import { DiskReserve, type ReserveOptions } from '../../../kubelet/node/disk-reserve.ts';
-import { findFileSystems } from '../../../kubelet/node/file-systems.ts';
+import { DiskReserve, type ReserveOptions } from '../../../host/disk-reserve.ts';
+import { findFileSystems } from '../../../host/file-systems.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';

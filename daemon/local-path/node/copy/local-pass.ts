@@ -1,6 +1,6 @@
 // A pass whose source is on this node. rsync reads it directly, so the files do not travel to the leader and back.
 import { join } from 'node:path';
-import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { every } from '../../../lib/periodic.ts';
 import type { CopyPass, PassResult } from '../../rules/copy-pass.ts';

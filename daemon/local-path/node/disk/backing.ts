@@ -2,7 +2,7 @@
 
 import { basename, dirname, join } from 'node:path';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import { mountsBelow, refuseMountsBelow } from '../../../kubelet/mount-table.ts';
+import { mountsBelow, refuseMountsBelow } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';

@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, readlink, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { entriesOf, namesIn } from '../../../kubelet/files.ts';
-import { isMountPoint } from '../../../kubelet/mount-table.ts';
-import { hasEntries } from '../../../kubelet/pod-files/beneath.ts';
+import { entriesOf, hasEntries, namesIn } from '../../../host/files.ts';
+import { isMountPoint } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { ifHung, isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { replaceFileAsync } from '../../../lib/replace-file.ts';

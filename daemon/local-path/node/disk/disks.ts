@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isMountPoint, mountPointOf } from '../../../kubelet/mount-table.ts';
+import { isMountPoint, mountPointOf } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { replaceFileAsync } from '../../../lib/replace-file.ts';

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { freeSpaceAt } from '../../../kubelet/node/free-space.ts';
+import { freeSpaceAt } from '../../../host/free-space.ts';
 import { createLogger } from '../../../lib/logger.ts';
 import { classPathsAnnotation, disksOf, freeSpaceAnnotation } from '../../rules/free-space.ts';
 import { FreeSpaceReport } from './free-space-report.ts';

@@ -1,9 +1,9 @@
 // The node's report of its free space for local-path volumes. Every change of a Node goes to all nodes, so the report is coarse.
 import type { Node } from '../../../apimachinery/types/core-v1.ts';
 import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
-import type { FileSystems } from '../../../kubelet/node/eviction-signals.ts';
-import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../kubelet/node/free-space.ts';
-import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { fileSystemUsage } from '../../../host/file-system-usage.ts';
+import type { FileSystems } from '../../../host/file-systems.ts';
+import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../host/free-space.ts';
 import { within } from '../../../lib/bounded-wait.ts';
 import { addHealthCheck } from '../../../lib/components/health-checks.ts';
 import { DiskHealth, diskAdvice, writeTimestamp } from '../../../lib/disk-health.ts';

@@ -1,9 +1,8 @@
 import { isApiError } from '../../../apimachinery/api-error.ts';
+import { hasStarted } from '../../../apimachinery/claim-users.ts';
 import type { PersistentVolume, Pod } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../../client/api-client.ts';
-import { hasStarted } from '../../../kubelet/volumes/mount-checks.ts';
-import type { ObjectReader } from '../../../kubelet/watched-objects.ts';
+import type { ApiClient, ObjectReader } from '../../../client/api-client.ts';
 import { NotRespondingError } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { KeyedMutex } from '../../../lib/mutex.ts';

@@ -1,7 +1,7 @@
 // The identity of a local-path volume: a file beside its directory, so on the same disk and out of the pod's sight.
 
 import { basename, dirname, join } from 'node:path';
-import { hasEntries } from '../../../kubelet/pod-files/beneath.ts';
+import { hasEntries } from '../../../host/files.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { type FileStatus, hasType, isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { LocalPath } from '../../rules/volume.ts';

@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { mountsBelow, refuseMountsBelow } from '../../../kubelet/mount-table.ts';
+import { mountsBelow, refuseMountsBelow } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { errorMessage, ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';

@@ -1,4 +1,4 @@
-import { type DiskUnit, measureDirectories, type WalkOptions } from '../../../kubelet/node/disk-usage.ts';
+import { type DiskUnit, measureDirectories, type WalkOptions } from '../../../host/disk-usage.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 
 /** The timeout is long, because a volume may have millions of files. */

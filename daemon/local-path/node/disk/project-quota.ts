@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { fileSystemOptionsOf, mountPointOf } from '../../../kubelet/mount-table.ts';
-import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { fileSystemUsage } from '../../../host/file-system-usage.ts';
+import { fileSystemOptionsOf, mountPointOf } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';

@@ -1,9 +1,8 @@
 import { isApiError } from '../../../apimachinery/api-error.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../../client/api-client.ts';
-import { refuseMountsBelow } from '../../../kubelet/mount-table.ts';
-import type { ObjectReader } from '../../../kubelet/watched-objects.ts';
+import type { ApiClient, ObjectReader } from '../../../client/api-client.ts';
+import { refuseMountsBelow } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../../lib/logger.ts';

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { isBelow, mountsBelow } from '../../../kubelet/mount-table.ts';
+import { isBelow, mountsBelow } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { stagingName } from '../../rules/operation.ts';

@@ -1,6 +1,6 @@
 // Measures the space that each local-path volume of this node uses. docs/internals/storage.md says when volumes are walked.
 import { formatTime } from '../../../apimachinery/time.ts';
-import { type FileSystemUsage, fileSystemUsage, statsTimeoutMs } from '../../../kubelet/volumes/volume-usage.ts';
+import { type FileSystemUsage, fileSystemUsage, statsTimeoutMs } from '../../../host/file-system-usage.ts';
 import { within } from '../../../lib/bounded-wait.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../../lib/logger.ts';

@@ -3,8 +3,8 @@
 
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { isMountPoint, unmountBelow } from '../../../kubelet/mount-table.ts';
-import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { fileSystemUsage } from '../../../host/file-system-usage.ts';
+import { isMountPoint, unmountBelow } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { ProgramError, runProgram } from '../../../lib/run-program.ts';

@@ -1,15 +1,14 @@
 import type { Duplex } from 'node:stream';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import type { KubeletContext } from '../../../kubelet/context.ts';
-import type { PodWorkers } from '../../../kubelet/pods/pod-workers.ts';
 import type { Progress, VolumeOperation } from '../../rules/operation.ts';
+import type { KubeletServices, PodWorkers } from '../kubelet-services.ts';
 
 /** Opens a loopback port that leads to the API port of a server that is ready. */
 export type OpenApiRelay = () => Promise<{ readonly port: number; stop(): Promise<void> }>;
 
 /** The node that runs jobs. */
 export interface JobHost {
-  readonly kubelet: KubeletContext;
+  readonly kubelet: KubeletServices;
   readonly workers: PodWorkers;
   readonly nodeName: string;
   readonly dataDir: string;

@@ -1,9 +1,9 @@
 // The jobs on the node that has a volume's old files.
 
 import { ContainerState } from '../../../../proto/generated/cri/runtime/v1/api.ts';
-import { labels } from '../../../kubelet/container/labels.ts';
-import { refuseMountsBelow } from '../../../kubelet/mount-table.ts';
-import { isRuntimeError } from '../../../kubelet/runtime.ts';
+import { labels } from '../../../host/container-labels.ts';
+import { refuseMountsBelow } from '../../../host/mount-table.ts';
+import { isRuntimeError } from '../../../host/runtime-error.ts';
 import { argv } from '../../../lib/argv.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';

@@ -2,7 +2,7 @@
 // reflinks, so the files are cloned within the image, beside the directory that the pods see.
 
 import { basename, dirname, join } from 'node:path';
-import { fileSystemUsage } from '../../../kubelet/volumes/volume-usage.ts';
+import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import { sleepUnlessAborted } from '../../../lib/bounded-wait.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { cloneMarginBytes, roomToClone } from '../../rules/conversion.ts';

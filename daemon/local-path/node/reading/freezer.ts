@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../../kubelet/container/cgroups.ts';
+import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../../host/cgroup-names.ts';
 import { argv } from '../../../lib/argv.ts';
 import { unlessAborted, within } from '../../../lib/bounded-wait.ts';
 import { ifMissing } from '../../../lib/errors.ts';

@@ -1,6 +1,6 @@
 // Undoes the freezes, hooks and snapshots that a backup or a clone has left behind after a crash or an error.
 import { existsSync } from 'node:fs';
-import { podDirectory } from '../../../kubelet/paths.ts';
+import { podDirectory } from '../../../host/pod-directory.ts';
 import { backoffMs } from '../../../lib/backoff.ts';
 import { unlessAborted } from '../../../lib/bounded-wait.ts';
 import type { Logger } from '../../../lib/logger.ts';

@@ -1,6 +1,6 @@
 // A backup freezes the pods of a volume for a moment. Their starts, probes and stops wait for that here.
-import { isBelow } from '../../../kubelet/mount-table.ts';
-import type { MountedVolume } from '../../../kubelet/volumes/plugin.ts';
+import { isBelow } from '../../../host/mount-table.ts';
+import type { MountedVolume } from '../kubelet-services.ts';
 
 interface Start {
   readonly paths: readonly string[];

@@ -2,7 +2,7 @@
 // docs/internals/volume-operations.md has the design.
 
 import { randomBytes } from 'node:crypto';
-import { mountsBelow } from '../../../kubelet/mount-table.ts';
+import { mountsBelow } from '../../../host/mount-table.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { generationOf, missingMessage } from '../../rules/volume.ts';
 import { timestampsAt } from '../copy/timestamps.ts';

@@ -1,6 +1,7 @@
+import type { Container } from '../../../../proto/generated/cri/runtime/v1/api.ts';
 import { formatDuration } from '../../../apimachinery/duration.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
-import { type Container, isRuntimeError } from '../../../kubelet/runtime.ts';
+import { isRuntimeError } from '../../../host/runtime-error.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import type { JobHost } from '../jobs/job.ts';
 import type { Hook } from './hook-annotations.ts';

@@ -1,8 +1,8 @@
 // Removes a point-in-time copy as soon as pods need its space: while it is made or read, and also while it waits for a
 // hook or for the other volumes of its group.
 import { dirname } from 'node:path';
-import { DiskReserve } from '../../../kubelet/node/disk-reserve.ts';
-import { findFileSystems } from '../../../kubelet/node/file-systems.ts';
+import { DiskReserve } from '../../../host/disk-reserve.ts';
+import { findFileSystems } from '../../../host/file-systems.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { lock } from './locks.ts';
 import { removeScratch } from './snapshots.ts';

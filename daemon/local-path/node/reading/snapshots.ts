@@ -2,7 +2,7 @@
 
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
-import { isBelow, mountOf } from '../../../kubelet/mount-table.ts';
+import { isBelow, mountOf } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { removeDirectory } from '../disk/backing.ts';

@@ -1,7 +1,7 @@
 // Records each freeze, hook and snapshot on disk beforehand, so that a kubelet can undo it after a crash.
 import { readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { namesIn } from '../../../kubelet/files.ts';
+import { namesIn } from '../../../host/files.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isDiskFull, replaceFileAsync } from '../../../lib/replace-file.ts';
 import type { Freeze } from './freezer.ts';

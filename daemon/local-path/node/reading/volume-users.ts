@@ -1,10 +1,10 @@
-import { ContainerState } from '../../../../proto/generated/cri/runtime/v1/api.ts';
+import { type Container, ContainerState } from '../../../../proto/generated/cri/runtime/v1/api.ts';
 import { claimNameOf } from '../../../apimachinery/attached-volume.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
 import { pods } from '../../../apimachinery/types/resources.ts';
-import { labels } from '../../../kubelet/container/labels.ts';
-import { isBelow } from '../../../kubelet/mount-table.ts';
-import { type Container, isRuntimeError } from '../../../kubelet/runtime.ts';
+import { labels } from '../../../host/container-labels.ts';
+import { isBelow } from '../../../host/mount-table.ts';
+import { isRuntimeError } from '../../../host/runtime-error.ts';
 import { type LocalPath, parseDirectoryName } from '../../rules/volume.ts';
 import { isAbsent } from '../disk/guard.ts';
 import type { JobHost } from '../jobs/job.ts';

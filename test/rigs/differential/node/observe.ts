@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../../../../daemon/apimachinery/json-value.ts';
 import type { ContainerStatus, Event, Pod } from '../../../../daemon/apimachinery/types/core-v1.ts';
-import { cgroupMount, slicePath } from '../../../../daemon/kubelet/container/cgroups.ts';
+import { cgroupMount, slicePath } from '../../../../daemon/host/cgroup-names.ts';
 import { hasCgroup2 } from '../../../../daemon/kubelet/containerd-config.ts';
 import type { CreateContainerRequest } from '../../../../proto/generated/cri/runtime/v1/api.ts';
 import { containerView, environment, logLines } from './container-view.ts';

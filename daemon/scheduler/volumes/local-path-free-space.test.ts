@@ -1,22 +1,22 @@
 import t from 'tap';
-import { pod } from '../../../apimachinery/testing/objects.ts';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import {
   nodes,
   persistentvolumeclaims,
   persistentvolumes,
   pods,
   storageclasses,
-} from '../../../apimachinery/types/resources.ts';
-import { selectedNode } from '../../../apimachinery/volume-match.ts';
-import { createSharedInformers } from '../../../client/shared-informers.ts';
-import { FakeClient } from '../../../client/testing/fake-client.ts';
-import { createLogger } from '../../../lib/logger.ts';
-import { ManualClock } from '../../../lib/testing/manual-clock.ts';
-import { startScheduler } from '../../../scheduler/scheduler.ts';
-import { freeSpaceAnnotation } from '../../rules/free-space.ts';
-import { volumeJobsAnnotation } from '../../rules/operation.ts';
-import { enforceSizeAnnotation } from '../../rules/size.ts';
-import { generationAnnotation, localPathObject, localPathRootAnnotation } from '../../rules/volume.ts';
+} from '../../apimachinery/types/resources.ts';
+import { selectedNode } from '../../apimachinery/volume-match.ts';
+import { createSharedInformers } from '../../client/shared-informers.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
+import { createLogger } from '../../lib/logger.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
+import { volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
+import { enforceSizeAnnotation } from '../../local-path/rules/size.ts';
+import { generationAnnotation, localPathObject, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
+import { startScheduler } from '../scheduler.ts';
 
 const logger = createLogger('test', 'silent');
 const classes = { plain: {}, firm: { enforceSize: 'true' }, other: { path: '/other/' } };

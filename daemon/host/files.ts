@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { argv } from '../lib/argv.ts';
 import { ifMissing } from '../lib/errors.ts';
-import type { Files } from '../lib/isolated-files/isolated-files.ts';
+import type { Files, IsolatedFiles } from '../lib/isolated-files/isolated-files.ts';
 import { runProgram } from '../lib/run-program.ts';
 import { isBelow, refuseMountsBelow } from './mount-table.ts';
 
@@ -53,3 +53,17 @@ export async function pathsAroundMounts(
   };
   return around(Buffer.from(directory));
 }
+
+/** Whether a directory has an entry that `isIgnored` does not accept. It never holds all names in memory. */
+export async function hasEntries(
+  files: Pick<IsolatedFiles, 'opendir'>,
+  directory: string,
+  isIgnored: (name: string) => boolean = () => false,
+): Promise<boolean> {
+  for await (const { name } of await files.opendir(directory, { encoding: 'latin1' }))
+    if (!isIgnored(name)) return true;
+  return false;
+}
+
+/** The line that `du` or `df` prints, with LC_ALL=C, for a path that does not exist. */
+export const missingFileLine = /No such file or directory$/;

@@ -1,12 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type Identity, isClusterAdministrator } from '../../../apimachinery/identity.ts';
-import { urlOf } from '../../../kubelet/server/access.ts';
-import { HttpError } from '../../../kubelet/server/http-error.ts';
-import { textChunks } from '../../../transport/http/client.ts';
-import { type JobReply, type JobRequest, jobStreamProtocol, type StreamJobs } from '../../rules/job.ts';
-import type { JobHost } from './job.ts';
-import type { JobRunner } from './job-runner.ts';
+import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
+import type { JobHost } from '../../local-path/node/jobs/job.ts';
+import type { JobRunner } from '../../local-path/node/jobs/job-runner.ts';
+import { type JobReply, type JobRequest, jobStreamProtocol, type StreamJobs } from '../../local-path/rules/job.ts';
+import { textChunks } from '../../transport/http/client.ts';
+import type { KubeletContext } from '../context.ts';
+import { urlOf } from './access.ts';
+import { HttpError } from './http-error.ts';
+
+interface RouteHost extends JobHost {
+  readonly kubelet: KubeletContext;
+}
 
 const maxRequestBytes = 1 << 20;
 
@@ -17,10 +22,10 @@ function admit(request: IncomingMessage, caller: Identity): void {
 
 /** Serves `POST /volume-jobs`. The jobs' code is loaded for the first request. */
 export class VolumeJobsRoute implements StreamJobs {
-  readonly #host: JobHost;
+  readonly #host: RouteHost;
   #runner: Promise<JobRunner> | undefined;
 
-  constructor(host: JobHost) {
+  constructor(host: RouteHost) {
     this.#host = host;
   }
 
@@ -49,9 +54,10 @@ export class VolumeJobsRoute implements StreamJobs {
   }
 
   #load(): Promise<JobRunner> {
-    this.#runner ??= Promise.all([import('./job-runner.ts'), import('./job-table.ts')]).then(
-      ([{ JobRunner }, { jobs }]) => new JobRunner(this.#host, jobs),
-    );
+    this.#runner ??= Promise.all([
+      import('../../local-path/node/jobs/job-runner.ts'),
+      import('../../local-path/node/jobs/job-table.ts'),
+    ]).then(([{ JobRunner }, { jobs }]) => new JobRunner(this.#host, jobs));
     return this.#runner;
   }
 

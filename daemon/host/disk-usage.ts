@@ -1,9 +1,8 @@
-import { argv } from '../../lib/argv.ts';
-import type { Files } from '../../lib/isolated-files/isolated-files.ts';
-import { type ProgramError, runProgram } from '../../lib/run-program.ts';
-import { pathsAroundMounts } from '../files.ts';
-import { messagePatterns } from '../message-patterns.ts';
-import { mountSuffixes } from '../mount-table.ts';
+import { argv } from '../lib/argv.ts';
+import type { Files } from '../lib/isolated-files/isolated-files.ts';
+import { type ProgramError, runProgram } from '../lib/run-program.ts';
+import { missingFileLine, pathsAroundMounts } from './files.ts';
+import { mountSuffixes } from './mount-table.ts';
 
 export type DiskUnit = 'bytes' | 'inodes';
 
@@ -61,7 +60,7 @@ export async function measureDirectories(
   }
   return {
     sizes,
-    problem: stderr.split('\n').find((line) => line !== '' && !messagePatterns.missingFile.test(line)),
+    problem: stderr.split('\n').find((line) => line !== '' && !missingFileLine.test(line)),
   };
 }
 

@@ -1,10 +1,10 @@
 import type { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { duplex, type Handlers, unary } from '../../cluster/control/call-adapters.ts';
-import { requestConversion } from './convert.ts';
-import { fill, type RunVolumeJob } from './fill.ts';
-import { requestMoves } from './move.ts';
-import { cancelOperation, getOperation } from './operations.ts';
+import { requestConversion } from '../../local-path/control-api/convert.ts';
+import { requestMoves } from '../../local-path/control-api/move.ts';
+import { cancelOperation, getOperation } from '../../local-path/control-api/operations.ts';
+import { duplex, type Handlers, unary } from './call-adapters.ts';
+import { fill, type RunVolumeJob } from './fill-volume.ts';
 
 /** `client` acts as the administrator. */
 export const volumeHandlers = (client: () => ApiClient, runJob: RunVolumeJob): Handlers<VolumesService> => ({

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { localPathObject } from '../local-path/rules/volume.ts';
-import { nodeMatchesVolume } from './volume-match.ts';
+import { nodeMatchesVolume } from './node-match.ts';
+import { localPathObject } from './volume.ts';
 
 t.test("a node does not get another's local-path volume by taking its hostname label", async (t) => {
   const volume = localPathObject({ volume: 'pvc-1', node: 'server', path: '/v/pvc-1_team_db' }, {});

@@ -1,12 +1,12 @@
 // Keeps Balsa's own large writes, such as copies and restores of volumes, from taking the bytes and inodes that pods need.
 import { freemem, totalmem } from 'node:os';
-import { amountOf, type EvictionSignal, type EvictionThreshold } from '../../config/kubelet-settings.ts';
-import { sleepUnlessAborted, unlessAborted } from '../../lib/bounded-wait.ts';
-import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { mebibytes } from '../../lib/mebibytes.ts';
-import { NotEnoughSpace, type SpareSpace } from '../../lib/spare-space.ts';
+import { amountOf, type EvictionSignal, type EvictionThreshold } from '../config/kubelet-settings.ts';
+import { sleepUnlessAborted, unlessAborted } from '../lib/bounded-wait.ts';
+import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
+import { mebibytes } from '../lib/mebibytes.ts';
+import { NotEnoughSpace, type SpareSpace } from '../lib/spare-space.ts';
 import type { DiskUnit } from './disk-usage.ts';
-import type { FileSystems } from './eviction-signals.ts';
+import type { FileSystems } from './file-systems.ts';
 import { freeSpaceAt } from './free-space.ts';
 
 export type DiskAmounts = Readonly<Record<DiskUnit, number>>;

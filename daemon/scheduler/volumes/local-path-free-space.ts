@@ -1,15 +1,21 @@
 // Whether a node has free space for a pod's new local-path volumes. docs/guide/storage.md has the rules.
 import { dirname, resolve } from 'node:path';
-import type { Node, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
-import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
-import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
-import type { NodeInfo } from '../../../scheduler/node-info.ts';
-import { type Cycle, type Rejection, rejection } from '../../../scheduler/plugin.ts';
-import { type DiskFreeSpace, diskOf, disksOf, freeSpaceTolerance } from '../../rules/free-space.ts';
-import { imageBytesFor } from '../../rules/image-size.ts';
-import { runsVolumeJobs } from '../../rules/operation.ts';
-import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../rules/size.ts';
-import { classDirectoryOf, generationOf, isLocalPathClass, localPathOf, localPathRootOf } from '../../rules/volume.ts';
+import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
+import { type DiskFreeSpace, diskOf, disksOf, freeSpaceTolerance } from '../../local-path/rules/free-space.ts';
+import { imageBytesFor } from '../../local-path/rules/image-size.ts';
+import { runsVolumeJobs } from '../../local-path/rules/operation.ts';
+import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../local-path/rules/size.ts';
+import {
+  classDirectoryOf,
+  generationOf,
+  isLocalPathClass,
+  localPathOf,
+  localPathRootOf,
+} from '../../local-path/rules/volume.ts';
+import type { NodeInfo } from '../node-info.ts';
+import { type Cycle, type Rejection, rejection } from '../plugin.ts';
 
 /** For this long after its creation, a volume's whole requested size counts as taken, because its pod may still be filling it. */
 const fillingMs = 300_000;

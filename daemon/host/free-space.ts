@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
-import { amountOf, type EvictionThreshold } from '../../config/kubelet-settings.ts';
-import { argv } from '../../lib/argv.ts';
-import { type ProgramError, runProgram } from '../../lib/run-program.ts';
-import { messagePatterns } from '../message-patterns.ts';
+import { amountOf, type EvictionThreshold } from '../config/kubelet-settings.ts';
+import { argv } from '../lib/argv.ts';
+import { type ProgramError, runProgram } from '../lib/run-program.ts';
+import { missingFileLine } from './files.ts';
 
 const timeoutMs = 10_000;
 
@@ -37,7 +37,7 @@ export async function freeSpaceAt(directory: string): Promise<FreeSpace> {
   const options = { env: { ...process.env, LC_ALL: 'C' }, timeoutMs };
   const { stdout } = await runProgram('df', argv`${args}`, options).catch((error: ProgramError) => {
     const lines = error.stderr.trimEnd().split('\n');
-    if (error.exitCode === 1 && lines.every((line) => messagePatterns.missingFile.test(line))) return error;
+    if (error.exitCode === 1 && lines.every((line) => missingFileLine.test(line))) return error;
     throw error;
   });
   const [, size, available, inodes, inodesFree, source, target] =

@@ -5,9 +5,9 @@ import type { FillRequest, FillResponse } from '../../../proto/generated/balsa/c
 import { apiError } from '../../apimachinery/api-error.ts';
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { type ControlCall, firstRequest } from '../../cluster/control/call-adapters.ts';
-import type { JobRequest } from '../rules/job.ts';
-import { awaitedDirectoryOf, operationOf } from '../rules/operation.ts';
+import type { JobRequest } from '../../local-path/rules/job.ts';
+import { awaitedDirectoryOf, operationOf } from '../../local-path/rules/operation.ts';
+import { type ControlCall, firstRequest } from './call-adapters.ts';
 
 /** Runs a job on a node to its end, with `caller` at the other end of its stream, and returns its result. */
 export type RunVolumeJob = (

@@ -1,0 +1,63 @@
+// The parts of the kubelet that local-path storage uses. The kubelet passes its own objects, which fit these interfaces.
+import type {
+  Container,
+  ContainerFilter,
+  ContainerStatus,
+  FilesystemUsage,
+} from '../../../proto/generated/cri/runtime/v1/api.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { KubeletSettings } from '../../config/kubelet-settings.ts';
+import type { CgroupHost } from '../../host/cgroup-names.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { LocalPathGuard } from './disk/guard.ts';
+import type { PodFreezes } from './reading/pod-freezes.ts';
+
+/** Every failure is a `RuntimeError`. */
+interface ContainerRuntime {
+  listContainers(filter?: Partial<ContainerFilter>): Promise<readonly Container[]>;
+  containerStatus(id: string): Promise<ContainerStatus>;
+  containerPid(id: string): Promise<number | undefined>;
+  execSync(
+    id: string,
+    command: readonly string[],
+    timeoutSeconds: number,
+    signal?: AbortSignal,
+  ): Promise<{ readonly exitCode: number; readonly stderr: Buffer }>;
+  imageFsInfo(): Promise<readonly FilesystemUsage[]>;
+}
+
+export interface KubeletServices {
+  readonly client: ApiClient;
+  readonly logger: Logger;
+  readonly runtime: ContainerRuntime;
+  readonly events: { pod(pod: Pod, type: 'Normal' | 'Warning', reason: string, message: string): void };
+  readonly paths: { readonly root: string };
+  readonly settings: KubeletSettings;
+  readonly cgroups: CgroupHost;
+  readonly localPaths: LocalPathGuard;
+  readonly freezes: PodFreezes;
+}
+
+export interface MountedVolume {
+  /** The host path that is mounted into containers. */
+  readonly path: string;
+  /** The host's directory or device that is mounted at `path`. */
+  readonly source?: string;
+}
+
+interface PodWorker {
+  readonly phase: string;
+  readonly state: {
+    readonly pod: Pod;
+    /** By their names in the pod. Undefined until they are set up. */
+    readonly volumes?: ReadonlyMap<string, MountedVolume> | undefined;
+    readonly ending: { readonly signal: AbortSignal };
+  };
+}
+
+export interface PodWorkers {
+  readonly all: readonly PodWorker[];
+  get(uid: string): PodWorker | undefined;
+  wakeAll(): void;
+}
