@@ -1,0 +1,228 @@
+// Drives the DRBD device of one copy. It decides nothing: the arbiter says which step is safe.
+import { readFile } from 'node:fs/promises';
+import { isIPv6 } from 'node:net';
+import { dirname } from 'node:path';
+import { argv } from '../../../lib/argv.ts';
+import { errorMessage } from '../../../lib/errors.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import type { Addresses } from './addresses.ts';
+import { loopDevicesOf, withLoopDevice } from './loop-device.ts';
+import { loadModule } from './module.ts';
+import { diskOptions, netOptions } from './options.ts';
+import { drbdsetup, programPath, runTethered } from './programs.ts';
+import { type DeviceStatus, listCopies, readStatus, resourceName } from './status.ts';
+
+export interface CopyFiles {
+  readonly dataFile: string;
+  readonly metadataFile: string;
+}
+
+export interface Connection {
+  readonly addresses: Addresses;
+  readonly port: number;
+  /** At most 63 characters. */
+  readonly secret: string;
+  /** If both copies have changed, this one gives way. */
+  readonly discardsOwnData: boolean;
+}
+
+const MiB = 2 ** 20;
+/** Far above the minors of administrators and of LINSTOR. The kernel's end at 2^20. */
+const minors = { first: 500_000, count: 500_000 };
+
+/** A bit for each 4 KiB of data, and room for the superblock and the activity log. */
+export const metadataBytesFor = (dataBytes: number): number => (Math.ceil(dataBytes / 4096 / 8 / MiB) + 1) * MiB;
+
+const endpoint = (address: string, port: number): string =>
+  isIPv6(address) ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
+
+/** Every method can be repeated after a kill. Those that change something must not overlap. */
+export class DrbdDevice {
+  readonly #copyId: string;
+  readonly #resource: string;
+  readonly #signal: AbortSignal | undefined;
+  #knownMinor: number | undefined;
+
+  constructor(copyId: string, signal?: AbortSignal) {
+    this.#copyId = copyId;
+    this.#resource = resourceName(copyId);
+    this.#signal = signal;
+  }
+
+  /** Undefined while the kernel has no device. Once the device is known, this starts no program. */
+  async status(): Promise<DeviceStatus | undefined> {
+    const minor = await this.#findMinor();
+    return minor === undefined ? undefined : readStatus(minor);
+  }
+
+  async path(): Promise<string> {
+    return `/dev/drbd${await this.#minor()}`;
+  }
+
+  async sizeBytes(): Promise<number> {
+    return Number(await readFile(`/sys/block/drbd${await this.#minor()}/size`, 'utf8')) * 512;
+  }
+
+  /** Replaces any earlier metadata, and leaves the data as it is. The disk is then `Inconsistent`. */
+  async createMetadata(files: CopyFiles): Promise<void> {
+    const disk = isolatedFiles(dirname(files.metadataFile), { signal: this.#signal });
+    await disk.appendFile(files.metadataFile, '', { mode: 0o600 });
+    await this.#reserveMetadata(files);
+    await withLoopDevice(files.metadataFile, this.#signal, (device) => this.#drbdmeta(device, 'create-md'));
+    await disk.sync(files.metadataFile);
+  }
+
+  /** Leaves the device `Secondary` and `StandAlone`. An attach that was interrupted leaves it `Diskless`. */
+  async attach(files: CopyFiles): Promise<void> {
+    await loadModule(this.#signal);
+    const minor = (await this.#findMinor()) ?? (await this.#createDevice());
+    if (readStatus(minor)?.state.disk !== 'Diskless') return;
+
+    await this.#reserveMetadata(files);
+    await withLoopDevice(files.metadataFile, this.#signal, async (metadata) => {
+      // After a primary's crash, this marks the blocks that it may have been writing.
+      await this.#drbdmeta(metadata, 'apply-al');
+      await withLoopDevice(files.dataFile, this.#signal, (data) =>
+        this.#drbdsetup(argv`attach ${minor} ${data} ${metadata} flexible ${diskOptions}`),
+      );
+    });
+  }
+
+  /** For a device that is `StandAlone`. It does not wait for the peer. */
+  async connect({ addresses, port, secret, discardsOwnData }: Connection): Promise<void> {
+    const ends = [endpoint(addresses.own, port), endpoint(addresses.peer, port)];
+    const discard = discardsOwnData ? argv`--discard-my-data` : [];
+    try {
+      await this.#drbdsetup(argv`connect ${this.#resource} ${ends} ${netOptions} ${discard} --shared-secret=${secret}`);
+    } catch (error) {
+      throw new Error(errorMessage(error).replaceAll(secret, '<secret>'));
+    }
+  }
+
+  /** Whether the device was told to connect elsewhere, as before a node's address changed or WireGuard was turned on. */
+  async hasOtherEndpoints({ own, peer }: Addresses, port: number): Promise<boolean> {
+    const ends = await this.#endpoints();
+    return ends.length > 0 && ends.join() !== [endpoint(own, port), endpoint(peer, port)].join();
+  }
+
+  /** Always by force: after an orderly goodbye, the primary would go on alone without the arbiter. */
+  async disconnect(): Promise<void> {
+    const ends = await this.#endpoints();
+    if (ends.length > 0) await this.#drbdsetup(argv`disconnect ${ends} --force`);
+  }
+
+  /** Without its peer, a device becomes the primary only by force, whatever the state of its disk. */
+  async promote({ force }: { readonly force: boolean }): Promise<void> {
+    await this.#drbdsetup(argv`primary ${await this.#minor()} ${force ? argv`--force` : []}`);
+  }
+
+  /** Fails while the device is mounted. */
+  async demote(): Promise<void> {
+    await this.#drbdsetup(argv`secondary ${await this.#minor()}`);
+  }
+
+  /** Acknowledges the suspended writes, and all later ones, without the peer. */
+  async resumeWrites(): Promise<void> {
+    await this.#drbdsetup(argv`resume-io ${await this.#minor()}`);
+  }
+
+  /**
+   * Takes the peer and the disk from a primary, so that it can be unmounted without a write or a new generation of its
+   * data. Writes that were suspended may end as a SUCCESS, so the volume's users must have been sent SIGKILL.
+   */
+  async failWrites(): Promise<void> {
+    const status = await this.status();
+    if (status?.state.role !== 'Primary') return;
+    await this.disconnect();
+    await this.#drbdsetup(argv`detach ${await this.#minor()} --force`);
+    await this.resumeWrites();
+  }
+
+  /** Fails while the device is mounted. `files` stay, but lose the loop devices that an interrupted step has left. */
+  async remove(files?: CopyFiles): Promise<void> {
+    if ((await listCopies(this.#signal)).has(this.#copyId)) {
+      await this.disconnect();
+      if ((await this.status())?.state.isSuspended) await this.failWrites();
+      await this.#drbdsetup(argv`down ${this.#resource}`);
+    }
+    if (files !== undefined) await this.#onLoopDevices(files, argv`--detach`);
+  }
+
+  /** Each node calls this after its data file has grown. The primary refuses a peer that is smaller than the volume. */
+  async growDisk(files: CopyFiles): Promise<void> {
+    await this.#reserveMetadata(files);
+    await this.#onLoopDevices(files, argv`--set-capacity`);
+  }
+
+  /**
+   * Grows the primary to the smaller of the two disks, or without a peer to its own. It fails during a resync or a
+   * comparison. The new space is zeros on both disks, so no resync follows. `sizeBytes` changes when the peer has answered.
+   */
+  async grow(): Promise<void> {
+    const isAlone = (await this.status())?.state.connection === 'StandAlone';
+    const alone = isAlone ? argv`--assume-peer-has-space` : [];
+    await this.#drbdsetup(argv`resize ${await this.#minor()} --assume-clean ${alone}`);
+  }
+
+  /** Starts to compare the connected copies. What differs is added to `outOfSyncBytes`. */
+  async verify(): Promise<void> {
+    await this.#drbdsetup(argv`verify ${await this.#minor()} --start=0`);
+  }
+
+  /** This node's and the peer's, or none for a device that is `StandAlone`. */
+  async #endpoints(): Promise<string[]> {
+    const configuration = await this.#drbdsetup(argv`show ${this.#resource}`);
+    return ['_this_host', '_remote_host'].flatMap((section) => {
+      const address = new RegExp(`${section} \\{\\s*address\\s+(ipv[46]) (\\S+);`).exec(configuration);
+      return address === null ? [] : [`${address[1]}:${address[2]}`];
+    });
+  }
+
+  async #findMinor(): Promise<number | undefined> {
+    if (this.#knownMinor === undefined || readStatus(this.#knownMinor) === undefined)
+      this.#knownMinor = (await listCopies(this.#signal)).get(this.#copyId);
+    return this.#knownMinor;
+  }
+
+  async #minor(): Promise<number> {
+    const minor = await this.#findMinor();
+    if (minor === undefined) throw new Error(`the kernel has no DRBD device for ${this.#resource}`);
+    return minor;
+  }
+
+  /** The search begins at a minor of the copy's own, so that a path is not soon reused for another volume. */
+  #freeMinor(): number {
+    let minor = minors.first + (Number.parseInt(this.#copyId, 16) % minors.count);
+    while (readStatus(minor) !== undefined) minor++;
+    return minor;
+  }
+
+  async #createDevice(): Promise<number> {
+    await this.#drbdsetup(argv`new-resource ${this.#resource}`);
+    await this.#drbdsetup(argv`new-minor ${this.#resource} ${this.#freeMinor()} 0`);
+    return this.#minor();
+  }
+
+  async #reserveMetadata({ dataFile, metadataFile }: CopyFiles): Promise<void> {
+    const disk = isolatedFiles(dirname(metadataFile), { signal: this.#signal });
+    const bytes = metadataBytesFor((await disk.stat(dataFile)).size);
+    if ((await disk.stat(metadataFile)).size >= bytes) return;
+    await runTethered('fallocate', argv`--length ${bytes} ${metadataFile}`, this.#signal);
+    await disk.sync(metadataFile);
+  }
+
+  async #onLoopDevices({ dataFile, metadataFile }: CopyFiles, option: readonly string[]): Promise<void> {
+    for (const file of [metadataFile, dataFile])
+      for (const device of await loopDevicesOf(file, this.#signal))
+        await runTethered('losetup', argv`${option} ${device}`, this.#signal);
+  }
+
+  /** The dash stands for the minor, about which drbdmeta would ask the drbdsetup of DRBD 9. */
+  #drbdmeta(device: string, command: 'create-md' | 'apply-al'): Promise<string> {
+    return runTethered(programPath('drbdmeta'), argv`--force - v08 ${device} flex-external ${command}`, this.#signal);
+  }
+
+  #drbdsetup(args: readonly string[]): Promise<string> {
+    return drbdsetup(args, this.#signal);
+  }
+}
