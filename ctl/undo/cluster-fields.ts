@@ -86,13 +86,14 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
     ...annotationsLike(/^(balsa\.io|(node\.alpha|volumes|csi\.volume)\.kubernetes\.io)\//, ...both),
   ],
   // With the UID of a claim that is gone, a volume would be reclaimed.
-  PersistentVolume: (_old, present) => [
+  PersistentVolume: (old, present) => [
     ...(present ? [['spec', 'claimRef']] : ['uid', 'resourceVersion'].map((field) => ['spec', 'claimRef', field])),
     ...annotations(boundByController, deleteRequestAnnotation, makeRequestAnnotation),
     ...annotations(operationAnnotation, outcomesAnnotation, growRequestAnnotation, grownAnnotation),
     // A move has changed them, and only a move can.
     ...(present && localPathOf(present as PersistentVolume) ? below('spec', 'nodeAffinity', 'local', 'hostPath') : []),
     ...(present ? annotations(generationAnnotation) : []),
+    ...(present ? annotationsLike(/^balsa\.io\/(replication$|copy-)/, old, present) : []),
   ],
   PersistentVolumeClaim: (old, present) => [
     ...(present || !valueAt(old, 'spec', 'volumeName') ? annotations(boundByController) : []),

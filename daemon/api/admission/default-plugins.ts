@@ -34,6 +34,7 @@ import { podSecurity } from './pod-security/pod-security.ts';
 import { policyParamsAccess } from './policy-params-access.ts';
 import { priority, priorityClasses } from './priority.ts';
 import { rbacEscalation } from './rbac-escalation.ts';
+import { replicationRecord } from './replication-record.ts';
 import { resourceQuota } from './resource-quota.ts';
 import { routeBudget } from './route-budget.ts';
 import { runtimeClass } from './runtime-class.ts';
@@ -130,6 +131,7 @@ export function defaultPlugins({
     helmChartAccess(registry, authorizer),
     helmInputs(registry, authorizer),
     helmClaimProtection(registry),
+    replicationRecord,
     k3sNames(registry, hasK3sNames),
     traefikAnnotationWarnings(registry),
     ...(traefik ? [traefikObjects(registry, traefik)] : []),

@@ -5,10 +5,13 @@ import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
+import { changedReplicationAnnotations } from '../../local-path/rules/replication/node-rights.ts';
+import { replicationAnnotation } from '../../local-path/rules/replication/record.ts';
 import { grownAnnotation, growRequestAnnotation } from '../../local-path/rules/size.ts';
 import {
   generationAnnotation,
   generationOf,
+  localPathOf,
   makeRequestAnnotation,
   makeRequestOf,
 } from '../../local-path/rules/volume.ts';
@@ -101,9 +104,15 @@ function checkVolume(request: AdmissionRequest, node: string): void {
   if (request.subresource !== 'status') return;
   const [volume, old] = [request.object, request.old] as [PersistentVolume, PersistentVolume];
   const [now = {}, before = {}] = [volume.metadata.annotations, old.metadata.annotations];
+  // The plugin ReplicationRecord checks these.
+  const ofReplication = new Set(changedReplicationAnnotations(volume, old));
+  const isStandby = replicationAnnotation in before && localPathOf(old)?.node !== node;
+  if (isStandby && !(equalJson(now, before, ofReplication) && equalJson(volume.status ?? {}, old.status ?? {})))
+    throw refusal(request, `node "${node}" is not the volume's node, and may report only on its own copy`);
+
   if (
     equalJson(volume.metadata, old.metadata, new Set(['managedFields', 'annotations'])) &&
-    equalJson(now, before, ofLocalPath) &&
+    equalJson(now, before, new Set([...ofLocalPath, ...ofReplication])) &&
     [before[grownAnnotation], before[growRequestAnnotation] ?? before[grownAnnotation]].includes(
       now[grownAnnotation],
     ) &&

@@ -5,6 +5,7 @@ import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import { operationOf } from '../../local-path/rules/operation.ts';
+import { hasAnyCopyOn, mayReadSecret, volumeOfSecret } from '../../local-path/rules/replication/node-rights.ts';
 import { localPathOf } from '../../local-path/rules/volume.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
@@ -51,7 +52,7 @@ export class NodeReferences {
       case 'persistentvolumes': {
         const volume = this.#cacheOf('', resource).get(name)?.object as PersistentVolume | undefined;
         if (volume === undefined) return false;
-        const keepsIt = localPathOf(volume)?.node === node;
+        const keepsIt = localPathOf(volume)?.node === node || hasAnyCopyOn(volume, node);
         const { source, target } = operationOf(volume) ?? {};
         const takesPart = source?.node === node || target?.node === node;
         return keepsIt || (subresource !== 'status' && (takesPart || this.#holdsVolume(node, volume)));
@@ -66,7 +67,10 @@ export class NodeReferences {
       }
       default: {
         const reference = `${resource} ${namespace}/${name}`;
-        return this.#isHeld(node, reference) || (resource === 'secrets' && this.#opensVolume(node, reference));
+        if (this.#isHeld(node, reference)) return true;
+        return (
+          resource === 'secrets' && (this.#opensVolume(node, reference) || this.#connectsCopies(node, namespace, name))
+        );
       }
     }
   }
@@ -91,6 +95,14 @@ export class NodeReferences {
       if (volume !== undefined && this.#holdsVolume(node, volume) && secretsOf(volume).includes(secret)) return true;
     }
     return false;
+  }
+
+  /** Whether the node's copy of a replicated volume authenticates its peer with the secret. */
+  #connectsCopies(node: string, namespace: string, secret: string): boolean {
+    const name = volumeOfSecret(secret);
+    if (name === undefined) return false;
+    const volume = this.#cacheOf('', 'persistentvolumes').get(name)?.object as PersistentVolume | undefined;
+    return volume !== undefined && mayReadSecret(volume, node, namespace, secret);
   }
 
   async #load(): Promise<void> {

@@ -4,6 +4,7 @@ import { basename, dirname, isAbsolute, join } from 'node:path';
 import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { asFileBacked } from './conversion.ts';
+import { pointedAtPrimary } from './replication/primary.ts';
 import { nextStepOf, type OperationStep, type OperationType, ruleOf, stepsOf, type VolumeCase } from './step-table.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './volume.ts';
 
@@ -218,10 +219,13 @@ export function committed(volume: PersistentVolume, operation: VolumeOperation):
 /**
  * Returns the object against which the API validates an update of a PersistentVolume. A volume's node and path are immutable,
  * except in the update that commits an operation. For that update, this returns `stored` with the target's node and path.
+ * A replicated volume may also follow its primary copy.
  */
 export function relocated(stored: PersistentVolume, update: PersistentVolume): PersistentVolume {
   const operation = operationOf(stored);
-  return operation !== undefined && ruleOf(operation).commits && operationOf(update)?.step === nextStepOf(operation)
-    ? committed(stored, operation)
-    : stored;
+  if (operation !== undefined && ruleOf(operation).commits && operationOf(update)?.step === nextStepOf(operation))
+    return committed(stored, operation);
+
+  const [before, now] = [localPathOf(stored), localPathOf(update)];
+  return now?.node === before?.node && now?.path === before?.path ? stored : pointedAtPrimary(stored);
 }

@@ -1,5 +1,6 @@
 // What nodes report about replication. It informs users and the leader's choices; no invariant depends on it.
 import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
+import { isObject } from '../../../apimachinery/json-value.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { DeviceState } from './device-state.ts';
 import type { CopyLocation } from './record.ts';
@@ -26,6 +27,37 @@ export interface CopyReport {
   readonly verified?: { readonly at: string; readonly differingBytes: number } | undefined;
   /** Why the node's last step failed. */
   readonly problem?: string | undefined;
+}
+
+export const maxReportLength = 4096;
+
+const isAmount = (value: unknown): boolean => Number.isFinite(value) && (value as number) >= 0;
+const isWord = (value: unknown): boolean => typeof value === 'string' && /^[A-Za-z]{1,20}$/.test(value);
+const isTime = (value: unknown): boolean =>
+  typeof value === 'string' && /^[\dT:.-]+Z$/.test(value) && !Number.isNaN(Date.parse(value));
+
+const fieldChecks: Readonly<Record<keyof CopyReport, (value: unknown) => boolean>> = {
+  device: (device) =>
+    isObject(device) &&
+    ['role', 'disk', 'connection', 'peerRole', 'peerDisk'].every((field) => isWord(device[field])) &&
+    typeof device['isSuspended'] === 'boolean',
+  decisionsOnDisk: (count) => Number.isSafeInteger(count) && isAmount(count),
+  imageBytes: isAmount,
+  syncedPercent: (percent) => isAmount(percent) && (percent as number) <= 100,
+  verified: (verified) => isObject(verified) && isTime(verified['at']) && isAmount(verified['differingBytes']),
+  problem: (text) => typeof text === 'string',
+};
+
+/** Whether the API accepts a report. Unknown fields pass, because the node may run a later release. */
+export function isValidReport(text: string): boolean {
+  if (text.length > maxReportLength) return false;
+  try {
+    const report: unknown = JSON.parse(text);
+    if (!isObject(report)) return false;
+    return Object.entries(fieldChecks).every(([field, check]) => report[field] === undefined || check(report[field]));
+  } catch {
+    return false;
+  }
 }
 
 /** An absent or damaged report counts as empty. */
