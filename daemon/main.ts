@@ -29,6 +29,7 @@ import { releaseIdleMemory, releaseScarceMemory } from './node/idle-memory.ts';
 import { startNode } from './node/node.ts';
 import { checkOptionsAtStart } from './node/option-warnings.ts';
 import { lowerOomScore, raiseLimits, resetEnvironment } from './node/process-settings.ts';
+import { renewLeaseAfterSlowLoad } from './node/restart-heartbeat.ts';
 import { writeRunRecord } from './node/run-record.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { recordRun } from './node/support/last-run.ts';
@@ -210,6 +211,7 @@ async function runNode(config: Config, logger: Logger, manager: ServiceManager, 
   // Before the start: a node may wait for hours to become Ready, and run its pods from the checkpoint meanwhile.
   exitOnSignals({ config, logger, manager }, () => node, cleanUp);
   catchUncaught(logger);
+  await renewLeaseAfterSlowLoad(config, logger);
 
   const waited = await waitForPlausibleClock((status) => {
     logger.warn(status);

@@ -35,6 +35,8 @@ const guardMs = { takeover: 4000, handOver: 30_000 };
 /** `IFF_LOWER_UP`; `NUD_INCOMPLETE | NUD_FAILED` */
 const carrierFlag = 0x10000;
 const unresolvedStates = 0x21;
+/** `IFA_F_PERMANENT` */
+const permanentFlag = 0x80;
 
 /** The pool's addresses with a full prefix are ours, whichever run of the daemon added them. */
 async function heldAddresses(netlink: Netlink, pool: AddressPool, nodeIps: readonly string[]): Promise<LinkAddress[]> {
@@ -119,6 +121,17 @@ export function createAddressHolder(netlink: Netlink, pool: AddressPool, nodeIps
   }
 
   return { read, hold, stop: () => syncGuard(Infinity) };
+}
+
+/** Renews the pool addresses that would expire on this host, while no announcer runs. It adds none. */
+export async function prolongAddresses(
+  entries: readonly string[],
+  nodeIps: readonly string[],
+  netlink: Netlink = loadNetlink(),
+): Promise<void> {
+  const held = await heldAddresses(netlink, new AddressPool(entries), nodeIps);
+  for (const { index, address } of held.filter(({ flags }) => (flags & permanentFlag) === 0))
+    await netlink.addressReplace({ ...virtualAddress(index, address), validSeconds: holdSeconds });
 }
 
 /** Takes back every address of the pool that a run of the daemon added to this host. */

@@ -244,6 +244,8 @@ export interface AddressChange {
 }
 
 export interface LinkAddress extends AddressChange {
+  /** `IFA_F_*` */
+  readonly flags: number;
   readonly family: 'ip' | 'ip6';
   readonly scope: number;
 }

@@ -152,6 +152,14 @@ export const agentComponents = {
     needs: ['access', 'addresses', 'network', 'proxy', 'reachability'],
     start: agent.startAddressAnnouncer,
   }),
+  // From here to its stop, the kubelet renews the Lease, and the announcer the pool addresses.
+  'restart-heartbeat-off': on('agent', {
+    needs: ['restart-heartbeat'],
+    start({ 'restart-heartbeat': heartbeat }, { onStop }) {
+      heartbeat.onStarted();
+      onStop(() => heartbeat.onStopping());
+    },
+  }),
   haproxy: on('agent', {
     when: routes.runsHaproxy,
     needs: ['access', 'reachability'],

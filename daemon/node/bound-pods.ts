@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
-import { createHttpsClient } from '../client/https-client.ts';
+import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import { readCa, readPair } from '../cluster/pki/pki.ts';
 import type { Config } from '../config/config.ts';
 import { unlessAborted, withTimeout } from '../lib/bounded-wait.ts';
@@ -27,18 +27,20 @@ async function isListening(server: string, signal: AbortSignal): Promise<boolean
   return socket !== undefined;
 }
 
-/** Lists this node's pods as its kubelet. The list is a consistent read, so only a server with a quorum answers. */
-export async function listOwnPods(
-  { dataDir, nodeName }: Config,
-  server: string,
-  signal: AbortSignal,
-): Promise<readonly Pod[]> {
+/** Needs no component: the certificate is read from the disk. */
+export function connectAsKubelet({ dataDir }: Config, server: string, stopConnecting: AbortSignal): HttpsClient {
   const pki = join(dataDir, 'pki');
   const tls = { ...readPair(pki, 'kubelet'), ca: readCa(pki, 'ca'), checkServerIdentity: checkApiServerIdentity };
+  return createHttpsClient({ servers: [server], tls, userAgent: 'balsad', stopConnecting });
+}
+
+/** Lists this node's pods as its kubelet. The list is a consistent read, so only a server with a quorum answers. */
+export async function listOwnPods(config: Config, server: string, signal: AbortSignal): Promise<readonly Pod[]> {
   const limited = withTimeout(signal, answerTimeoutMs);
-  const client = createHttpsClient({ servers: [server], tls, userAgent: 'balsad', stopConnecting: limited });
+  const client = connectAsKubelet(config, server, limited);
   try {
-    return (await unlessAborted(client.list(pods, { fieldSelector: `spec.nodeName=${nodeName}` }), limited)).items;
+    return (await unlessAborted(client.list(pods, { fieldSelector: `spec.nodeName=${config.nodeName}` }), limited))
+      .items;
   } finally {
     client.close();
   }

@@ -19,7 +19,8 @@ const logger = createLogger('test', 'silent');
 const seenThrough = {
   'nothing runs after its start': `network-guard runtime-change kubelet-link disabled-parts secrets-encryption quorum online
     applied-settings settings-served plugin-clients cluster-defaults network-encryption leader leader-requests disabled-objects
-    control-access checkpoint-off access addresses agent-online disabled-network network-record haproxy-off node`,
+    control-access checkpoint-off access addresses agent-online disabled-network network-record haproxy-off node
+    restart-heartbeat restart-heartbeat-off`,
   'its loops, informers or retries': `server-list certificate-changes leader-leases scheduler informers server-labels
     volume-operations node-loss controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
     dns-service node-load-balancer agent-certificates agent-server-list api-relay reachability announcer ingress gateway`,

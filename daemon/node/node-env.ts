@@ -28,6 +28,7 @@ import type { ImportHold } from './import-hold.ts';
 import type { Leader } from './leader.ts';
 import type { NodeState, StateField } from './node-state.ts';
 import type { OfflineMode } from './offline.ts';
+import type { RestartHeartbeat } from './restart-heartbeat.ts';
 import type { EarlyControl } from './server-control.ts';
 import type { Certificates, ServerStore } from './server-store.ts';
 
@@ -61,6 +62,7 @@ export interface NodeParts {
   certificates: Certificates;
   'secrets-encryption': SecretsKeys;
   store: ServerStore;
+  'restart-heartbeat': RestartHeartbeat;
   snapshots: RunningSchedule;
   'early-control': EarlyControl;
   'membership-check': MembershipCheck;

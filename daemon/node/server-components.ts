@@ -7,6 +7,7 @@ import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './compon
 import { fromServer } from './load-server.ts';
 import { setNetworkEncryption } from './network-encryption.ts';
 import { watchOptions } from './option-warnings.ts';
+import { startRestartHeartbeat } from './restart-heartbeat.ts';
 import { applySettings, followSettings } from './settings.ts';
 
 /** The rows that bring up the store and the API server. */
@@ -33,6 +34,7 @@ export const serverComponents = {
     writes: ['isOnlyServer'],
     start: fromServer(({ store }) => store.startStore),
   }),
+  'restart-heartbeat': on('agent', { needs: ['store'], start: startRestartHeartbeat }),
   // Runs the pods while the rows below wait for a quorum or a server.
   offline: on('agent', {
     when: startsOffline,

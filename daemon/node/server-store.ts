@@ -37,6 +37,8 @@ import type { NodeContext, NodeNeeds } from './node-env.ts';
 /** How long a start waits to hear from the other servers that this one was removed. */
 const membershipCheckTimeoutMs = 1500;
 const quorumPollMs = 200;
+/** How long the components of a stopping server may use the store. The cluster does without their last writes, as after a crash. */
+const lastWritesMs = 15_000;
 
 export interface Certificates {
   readonly pki: LivePki;
@@ -91,12 +93,18 @@ async function connectToEtcd(
   return { running, isOnlyServer: false };
 }
 
-/** Without a quorum, each stopping component would wait for its last write to time out. Returns the function that ends this. */
-function failFastWhileStopping(running: RunningStore, stopping: AbortSignal, logger: Logger): () => void {
+/** Without a quorum, or with a slow one, each stopping component would wait for its last write. Returns the function that ends this. */
+function failFastWhileStopping(
+  running: RunningStore,
+  stopping: AbortSignal,
+  limitMs: number,
+  logger: Logger,
+): () => void {
   let poll: ReturnType<typeof every> | undefined;
   stopping.addEventListener('abort', () => {
+    const deadline = performance.now() + limitMs;
     poll = every(quorumPollMs, { logger }, () => {
-      if (running.problem() !== undefined) running.refuseRequests();
+      if (running.problem() !== undefined || performance.now() > deadline) running.refuseRequests();
     });
   });
   return () => void poll?.stop();
@@ -168,7 +176,7 @@ async function startEmbedded(
   onStop(() => running.stop());
   // The store's own port takes only a certificate that can write every key, which Prometheus should not have.
   if (running.alertMetrics) onStop(includeInApiMetrics(running.alertMetrics));
-  onStop(failFastWhileStopping(running, signal, logger));
+  onStop(failFastWhileStopping(running, signal, config.shutdownDelayDuration + lastWritesMs, logger));
   state.isOnlyServer = async () => (await running.store.members()).length === 1;
   const isOnlyServer = await state.isOnlyServer();
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);

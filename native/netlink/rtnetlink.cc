@@ -215,6 +215,7 @@ bool ReadAddress(const nlmsghdr* message, Row* row) {
   if (!address.present()) address = fields.Find(IFA_ADDRESS);
   row->numbers.emplace_back("index", header.ifa_index);
   row->numbers.emplace_back("prefixLength", header.ifa_prefixlen);
+  row->numbers.emplace_back("flags", header.ifa_flags);
   row->numbers.emplace_back("scope", header.ifa_scope);
   row->strings.emplace_back("family", header.ifa_family == AF_INET6 ? "ip6" : "ip");
   row->strings.emplace_back("address", FormatAddress(header.ifa_family, address.data, address.size));

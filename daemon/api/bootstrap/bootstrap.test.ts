@@ -52,3 +52,34 @@ t.test('the class local-path allows expansion, unless its user has said false', 
     await server.stop();
   }
 });
+
+t.test('a restart asks the store for no default role that is unchanged', async (t) => {
+  const store = new MemoryStore();
+  await (await startTestingServer({ store })).stop();
+  const ranges = t.capture(store, 'range', store.range);
+  await (await startTestingServer({ store })).stop();
+  const singleKeys = ranges().flatMap(({ args: [{ key, rangeEnd }] }) => (rangeEnd?.length ? [] : `${key}`));
+  t.same(
+    singleKeys.filter((key) => /role(binding)?s\/./.test(key)),
+    [],
+  );
+});
+
+t.test("a server's lease is extended while a slow store holds up the repair of the endpoints", async (t) => {
+  const store = new MemoryStore();
+  const [range, keepAlive] = [store.range.bind(store), store.leaseKeepAlive.bind(store)];
+  const extended = new Promise((resolve) => {
+    store.leaseKeepAlive = (id) => {
+      const answer = keepAlive(id);
+      resolve(answer);
+      return answer;
+    };
+  });
+  store.range = async (request) => {
+    if (`${request.key}` === '/registry/masterleases/') await extended;
+    return range(request);
+  };
+  const server = await startTestingServer({ store });
+  t.teardown(server.stop);
+  t.ok((await extended).ttl > 0);
+});

@@ -1,7 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { copyJson } from '../../apimachinery/json-value.ts';
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
@@ -54,6 +54,15 @@ export async function reconcile(
   const { namespace = '', name = '' } = object.metadata ?? {};
   await registry.writes.update({ row, namespace, name, subresource: '' }, change, selfWrite);
 }
+
+/** Skips the round trip to the store if the cached object needs no change. For a fresh cache, or a step that is repeated. */
+export const reconcileUnlessCached: typeof reconcile = async (registry, group, version, resource, object, change) => {
+  const row = registry.require(group, version, resource);
+  const { namespace = '', name = '' } = object.metadata ?? {};
+  const cached = registry.objects.cached(row, namespace === '' ? name : `${namespace}/${name}`)?.object;
+  if (cached === undefined || !equalJson(cached, change(cached)))
+    await reconcile(registry, group, version, resource, object, change);
+};
 
 const systemNamespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
 

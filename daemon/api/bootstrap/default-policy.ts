@@ -18,7 +18,7 @@ import {
 } from '../authorization/default-roles.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
 import type { Registry } from '../registry/registry.ts';
-import { ensure, selfWrite } from './bootstrap.ts';
+import { ensure, reconcileUnlessCached } from './bootstrap.ts';
 
 const group = 'rbac.authorization.k8s.io';
 
@@ -70,10 +70,7 @@ async function each<T extends KubernetesObject>(
       const { namespace = '', name = '' } = object.metadata ?? {};
       const present = registry.objects.cached(row, namespace === '' ? name : `${namespace}/${name}`) !== undefined;
       if (!present) await ensure(registry, group, 'v1', resource, object);
-      else {
-        const target = { row, namespace, name, subresource: '' };
-        await registry.writes.update(target, (current) => merge(current, object), selfWrite);
-      }
+      else await reconcileUnlessCached(registry, group, 'v1', resource, object, (current) => merge(current, object));
     }),
   );
 }

@@ -7,10 +7,10 @@ import type { Endpoints } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { isIpv6, nthAddress } from '../../lib/ip.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { every } from '../../lib/periodic.ts';
+import { every, type Periodic } from '../../lib/periodic.ts';
 import type { Registry } from '../registry/registry.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
-import { ensure, reconcile } from './bootstrap.ts';
+import { ensure, reconcile, reconcileUnlessCached } from './bootstrap.ts';
 import { ServerLeases } from './server-leases.ts';
 
 export interface ServiceAddress {
@@ -35,7 +35,7 @@ async function publishKubernetesService(registry: Registry, own: ServiceAddress,
     },
   } as KubernetesObject);
   await leases.renew();
-  await setEndpoints(registry, await leases.live(), own);
+  await setEndpoints(registry, await leases.live(), own, reconcileUnlessCached);
 }
 
 /** Takes this server out of the endpoints, as it does when it stops in order. */
@@ -46,6 +46,8 @@ async function withdrawKubernetesService(registry: Registry, leases: ServerLease
 
 /** As often as kube-apiserver: a dead server is out of the endpoints within this and the time of its lease. */
 const repairMs = 10_000;
+/** With a slow store, the lease would expire between two repairs, and the agents would forget a live server. */
+const slowStore = { repairTakesMs: 1000, extendEveryMs: 3000 };
 
 export interface KubernetesService {
   /** Takes a server out that has left the cluster, at once where that can be done now. */
@@ -61,11 +63,18 @@ export async function maintainKubernetesService(
   logger: Logger,
 ): Promise<KubernetesService> {
   const leases = new ServerLeases(registry.store, address.advertiseAddress);
-  const publish = () =>
-    publishKubernetesService(registry, address, leases).catch((error: unknown) =>
+  let extensions: Periodic | undefined;
+  const publish = async (): Promise<void> => {
+    const began = performance.now();
+    extensions ??= every(slowStore.extendEveryMs, { logger }, () => void leases.extend());
+    await publishKubernetesService(registry, address, leases).catch((error: unknown) =>
       // The API itself serves all the same.
       logger.error({ err: error }, 'cannot publish the service default/kubernetes'),
     );
+    if (performance.now() - began >= slowStore.repairTakesMs) return;
+    void extensions.stop();
+    extensions = undefined;
+  };
   let publishing = publish();
   await publishing;
   const timer = every(repairMs, { logger }, () => {
@@ -87,6 +96,7 @@ export async function maintainKubernetesService(
       void timer.stop();
       // A write in flight must finish first, or it would add this server to the endpoints again.
       await publishing;
+      void extensions?.stop();
       await withdrawKubernetesService(registry, leases, address).catch((error: unknown) =>
         logger.warn({ err: error }, 'cannot withdraw the service default/kubernetes'),
       );
@@ -108,7 +118,12 @@ function withExternalAddresses(slice: EndpointSlice, own: ServiceAddress): Endpo
   return { ...slice, metadata: { ...slice.metadata, annotations } };
 }
 
-async function setEndpoints(registry: Registry, servers: readonly string[], own: ServiceAddress): Promise<void> {
+async function setEndpoints(
+  registry: Registry,
+  servers: readonly string[],
+  own: ServiceAddress,
+  write = reconcile,
+): Promise<void> {
   // No endpoint may have a loopback address, and only a server's own pods reach the fallback address.
   const addresses = servers
     .filter((address) => !address.startsWith('127.') && address !== '::1')
@@ -130,24 +145,17 @@ async function setEndpoints(registry: Registry, servers: readonly string[], own:
     endpoints: addresses.map((address) => ({ addresses: [address], conditions: { ready: true } })),
   };
   try {
-    await reconcile(registry, '', 'v1', 'endpoints', endpoints, (current) => {
+    await write(registry, '', 'v1', 'endpoints', endpoints, (current) => {
       const next = copyJson(current) as Endpoints;
       setOrDelete(next, 'subsets', subsets);
       return next;
     });
-    await reconcile(
-      registry,
-      'discovery.k8s.io',
-      'v1',
-      'endpointslices',
-      withExternalAddresses(slice, own),
-      (current) => {
-        const next = copyJson(current) as EndpointSlice;
-        next.endpoints = slice.endpoints;
-        next.ports = ports;
-        return withExternalAddresses(next, own);
-      },
-    );
+    await write(registry, 'discovery.k8s.io', 'v1', 'endpointslices', withExternalAddresses(slice, own), (current) => {
+      const next = copyJson(current) as EndpointSlice;
+      next.endpoints = slice.endpoints;
+      next.ports = ports;
+      return withExternalAddresses(next, own);
+    });
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }

@@ -18,7 +18,7 @@ export class ServerLeases {
 
   /** Renews this server's own; to be called well within the 15 s that it lasts. Throws StoreError. */
   async renew(): Promise<void> {
-    if (this.#lease !== undefined && (await this.#extend(this.#lease))) return;
+    if (await this.extend()) return;
     const { id } = await this.#store.leaseGrant(ttlSeconds);
     const object = {
       kind: 'Endpoints',
@@ -31,9 +31,11 @@ export class ServerLeases {
     this.#lease = id;
   }
 
-  async #extend(lease: bigint): Promise<boolean> {
+  /** Returns whether this server's lease was extended. It requests no new one. */
+  async extend(): Promise<boolean> {
+    if (this.#lease === undefined) return false;
     try {
-      return (await this.#store.leaseKeepAlive(lease)).ttl > 0;
+      return (await this.#store.leaseKeepAlive(this.#lease)).ttl > 0;
     } catch {
       // The lease has expired, or the store has no leader. A new lease is requested either way, and that request reports any error.
       return false;
