@@ -4,6 +4,7 @@ import { findFileSystems } from '../../host/file-systems.ts';
 import { kubernetesVersion } from '../../lib/version.ts';
 import { defaultVolumesDirectory } from '../../local-path/node/disk/directories.ts';
 import { FreeSpaceReport } from '../../local-path/node/disk/free-space-report.ts';
+import { whyHostHoldsNoCopy } from '../../local-path/node/drbd/module.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
 import { orLastKnown } from '../node/last-known.ts';
@@ -96,6 +97,7 @@ export function createNodeParts(
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
     room: room && { annotationFor: orLastKnown(room.annotationFor.bind(room), mayHang) },
+    drbd: isOnDisk ? orLastKnown(async () => (await whyHostHoldsNoCopy()) ?? 'true', mayHang) : undefined,
     annotations: options.nodeAnnotations ?? {},
     settingOverrides: options.settingOverrides,
     componentReport: options.componentReport,

@@ -17,6 +17,7 @@ import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import type { FreeSpaceReport } from '../../local-path/node/disk/free-space-report.ts';
 import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
 import { volumeJobsAnnotation, volumeJobsVersion } from '../../local-path/rules/operation.ts';
+import { drbdAnnotation } from '../../local-path/rules/replication/report.ts';
 import { identitiesAnnotation, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { WatchedObjects } from '../watched-objects.ts';
@@ -58,6 +59,8 @@ export interface RegistrationOptions {
   readonly localPathRoot: string;
   /** Absent on a node that has no disk of its own. */
   readonly room?: Pick<FreeSpaceReport, 'annotationFor'> | undefined;
+  /** Whether the node can hold a copy of a replicated volume, as its annotation says it. */
+  readonly drbd?: (() => Promise<string>) | undefined;
   readonly cloud: CloudOptions;
   readonly facts: () => Promise<NodeFacts>;
   readonly podRanges: PodRanges;
@@ -252,6 +255,7 @@ export class NodeRegistration {
   async #annotationsPatch(node: Node, components: ComponentReport | undefined): Promise<object | undefined> {
     const overrides = this.#options.settingOverrides?.();
     const room = await this.#options.room?.annotationFor(node);
+    const drbd = await this.#options.drbd?.();
     const report = JSON.stringify(components);
     const annotations = {
       ...(components &&
@@ -261,6 +265,7 @@ export class NodeRegistration {
         [settingOverridesAnnotation]: overrides ?? null,
       }),
       ...(room !== undefined && { [freeSpaceAnnotation]: room }),
+      ...(drbd !== undefined && node.metadata.annotations?.[drbdAnnotation] !== drbd && { [drbdAnnotation]: drbd }),
     };
     return Object.keys(annotations).length === 0 ? undefined : { metadata: { annotations } };
   }

@@ -1,11 +1,15 @@
 // Drives the DRBD device of one copy. It decides nothing: the arbiter says which step is safe.
+
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { isIPv6 } from 'node:net';
+import { createServer, isIPv6 } from 'node:net';
 import { dirname } from 'node:path';
 import { argv } from '../../../lib/argv.ts';
 import { errorMessage } from '../../../lib/errors.ts';
-import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { type IsolatedFiles, isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Addresses } from './addresses.ts';
+import { guardPort, releasePort } from './firewall.ts';
+import { registerWithHelper, unregisterFromHelper } from './host-helper.ts';
 import { loopDevicesOf, withLoopDevice } from './loop-device.ts';
 import { loadModule } from './module.ts';
 import { diskOptions, netOptions } from './options.ts';
@@ -27,6 +31,8 @@ export interface Connection {
 }
 
 const MiB = 2 ** 20;
+/** A sync may have to wait behind the resyncs of other volumes. */
+const diskTimeoutMs = 120_000;
 /** Far above the minors of administrators and of LINSTOR. The kernel's end at 2^20. */
 const minors = { first: 500_000, count: 500_000 };
 
@@ -35,6 +41,18 @@ export const metadataBytesFor = (dataBytes: number): number => (Math.ceil(dataBy
 
 const endpoint = (address: string, port: number): string =>
   isIPv6(address) ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
+
+/** If the kernel cannot listen, it falls back to `StandAlone`, and tells only its log why. */
+async function requireFreePort(host: string, port: number): Promise<void> {
+  const server = createServer((socket) => socket.destroy()).listen({ host, port });
+  try {
+    await once(server, 'listening');
+  } catch (error) {
+    throw new Error(`DRBD cannot use the volume's port: ${errorMessage(error)}`);
+  } finally {
+    server.close();
+  }
+}
 
 /** Every method can be repeated after a kill. Those that change something must not overlap. */
 export class DrbdDevice {
@@ -65,7 +83,7 @@ export class DrbdDevice {
 
   /** Replaces any earlier metadata, and leaves the data as it is. The disk is then `Inconsistent`. */
   async createMetadata(files: CopyFiles): Promise<void> {
-    const disk = isolatedFiles(dirname(files.metadataFile), { signal: this.#signal });
+    const disk = this.#diskOf(files.metadataFile);
     await disk.appendFile(files.metadataFile, '', { mode: 0o600 });
     await this.#reserveMetadata(files);
     await withLoopDevice(files.metadataFile, this.#signal, (device) => this.#drbdmeta(device, 'create-md'));
@@ -90,6 +108,13 @@ export class DrbdDevice {
 
   /** For a device that is `StandAlone`. It does not wait for the peer. */
   async connect({ addresses, port, secret, discardsOwnData }: Connection): Promise<void> {
+    const minor = await this.#minor();
+    if (readStatus(minor)?.state.connection !== 'StandAlone') return;
+    // Before the guard, which would cut off a program that has the port.
+    await requireFreePort(addresses.own, port);
+    await guardPort(this.#resource, { ...addresses, port });
+    registerWithHelper(this.#resource, minor);
+
     const ends = [endpoint(addresses.own, port), endpoint(addresses.peer, port)];
     const discard = discardsOwnData ? argv`--discard-my-data` : [];
     try {
@@ -143,6 +168,9 @@ export class DrbdDevice {
     if ((await listCopies(this.#signal)).has(this.#copyId)) {
       await this.disconnect();
       if ((await this.status())?.state.isSuspended) await this.failWrites();
+      // Before the device goes, because only the device leads a later attempt here.
+      await releasePort(this.#resource);
+      unregisterFromHelper(this.#resource);
       await this.#drbdsetup(argv`down ${this.#resource}`);
     }
     if (files !== undefined) await this.#onLoopDevices(files, argv`--detach`);
@@ -203,8 +231,12 @@ export class DrbdDevice {
     return this.#minor();
   }
 
+  #diskOf(file: string): IsolatedFiles {
+    return isolatedFiles(dirname(file), { signal: this.#signal, timeoutMs: diskTimeoutMs });
+  }
+
   async #reserveMetadata({ dataFile, metadataFile }: CopyFiles): Promise<void> {
-    const disk = isolatedFiles(dirname(metadataFile), { signal: this.#signal });
+    const disk = this.#diskOf(metadataFile);
     const bytes = metadataBytesFor((await disk.stat(dataFile)).size);
     if ((await disk.stat(metadataFile)).size >= bytes) return;
     await runTethered('fallocate', argv`--length ${bytes} ${metadataFile}`, this.#signal);

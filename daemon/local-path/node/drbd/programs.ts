@@ -5,6 +5,9 @@ import { argv } from '../../../lib/argv.ts';
 import { programDirectories } from '../../../lib/program-path.ts';
 import { runProgram } from '../../../lib/run-program.ts';
 
+/** The directory of drbd-utils for what lasts until a reboot, as the devices do. */
+export const runDirectory = '/run/drbd';
+
 /** The plain `drbdsetup` is for DRBD 9. Distributions keep the one for the kernel's 8.4 outside of the PATH. */
 export const drbdPrograms = ['drbdsetup-84', 'drbdmeta'] as const;
 type DrbdProgram = (typeof drbdPrograms)[number];
