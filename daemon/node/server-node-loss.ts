@@ -14,7 +14,7 @@ import { clientTlsOf } from './server-api.ts';
 /** Includes the SYN that the kernel repeats after 3 s. */
 const probeTimeoutMs = 3800;
 
-function kubeletAddressOf(node: Node): TcpAddress | undefined {
+export function kubeletAddressOf(node: Node): TcpAddress | undefined {
   const [host] = internalIpsOf(node);
   const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
   return host !== undefined && port > 0 && port < 65_536 ? { host, port } : undefined;

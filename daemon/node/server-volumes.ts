@@ -14,6 +14,7 @@ import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
+import { startVolumeReplication } from './server-replication.ts';
 
 export async function startVolumeOperations(
   {
@@ -51,10 +52,13 @@ export async function startVolumeOperations(
       return undefined; // The kubelet is down, which the request to it reports.
     }
   };
+  const kubelets = { client, agent, dialerFor: api.kubeletDialer, ownJobs };
+  const replication = startVolumeReplication({ store, informers }, kubelets, context);
+  onStop(() => replication.stop());
   const controller = new VolumeOperationController({
     client,
     informers,
-    kubelets: { client, agent, dialerFor: api.kubeletDialer, ownJobs },
+    kubelets,
     dataSteps: { ...moveSteps, ...convertSteps, ...cloneSteps, ...importSteps, ...secondCopySteps, ...backups },
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,

@@ -7,6 +7,7 @@ import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../apimachinery/types/resource-v1.ts';
 import type { Informer } from '../client/informer.ts';
 import { freeSpaceAnnotation } from '../local-path/rules/free-space.ts';
+import { drbdAnnotation } from '../local-path/rules/replication/report.ts';
 import type { ClusterEventKind } from './cluster-event.ts';
 import type { NominatedPods } from './nominated-pods.ts';
 import { podInfoOf } from './pod-info.ts';
@@ -89,8 +90,9 @@ function nodeHandler({ cache, nominated, queue }: ClusterWatcherOptions) {
         retryNominated(node, 'NodeUpdate');
       } else if (!equalJson(node.metadata.annotations, old.metadata.annotations)) {
         queue.handle({ kind: 'PluginChange' });
-        if (node.metadata.annotations?.[freeSpaceAnnotation] !== old.metadata.annotations?.[freeSpaceAnnotation])
-          queue.handle({ kind: 'VolumeChange' });
+        const hasChanged = (key: string): boolean =>
+          node.metadata.annotations?.[key] !== old.metadata.annotations?.[key];
+        if (hasChanged(freeSpaceAnnotation) || hasChanged(drbdAnnotation)) queue.handle({ kind: 'VolumeChange' });
       }
       if (isRolledBack(old) && !isRolledBack(node)) queue.handle({ kind: 'VolumeChange' });
     },

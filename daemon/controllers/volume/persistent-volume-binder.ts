@@ -32,6 +32,7 @@ import { tellClassPaths } from '../../local-path/leader/provisioner/classes.ts';
 import { clonedClaimOf } from '../../local-path/leader/provisioner/data-source.ts';
 import { isRancherProvisioner } from '../../local-path/leader/provisioner/rancher.ts';
 import { LocalPathReclaimer } from '../../local-path/leader/provisioner/reclaimer.ts';
+import { replicatesVolumes, whyClusterCannotReplicate } from '../../local-path/rules/replication/placement.ts';
 import { generationOf, localPathOf } from '../../local-path/rules/volume.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
@@ -141,7 +142,8 @@ class PersistentVolumeBinder {
       (isDelayed ? undefined : bestVolume(claim, this.#volumes.lister.list()));
     if (volume !== undefined) return this.#bind(volume, claim);
     if (claim.status?.phase !== 'Pending') return setClaimPhase(this.#context, claim, 'Pending');
-    if (isDelayed && claim.metadata.annotations?.[selectedNode] === undefined) return this.#reportDelay(claim);
+    if (isDelayed && claim.metadata.annotations?.[selectedNode] === undefined)
+      return this.#reportDelay(claim, storageClass);
     const node = this.#nodes.lister.get(claim.metadata.annotations?.[selectedNode] ?? '');
     if (classOf(claim) !== '') return provision(this.#context, claim, storageClass, node);
     const storageClassName = defaultClassName(this.#classes.lister.list(), defaultStorageClassAnnotations);
@@ -152,7 +154,11 @@ class PersistentVolumeBinder {
     await this.#context.client.update(persistentvolumeclaims, { ...claim, spec: { ...claim.spec, storageClassName } });
   }
 
-  #reportDelay(claim: PersistentVolumeClaim): void {
+  #reportDelay(claim: PersistentVolumeClaim, storageClass: StorageClass): void {
+    const obstacle =
+      replicatesVolumes(storageClass) && whyClusterCannotReplicate(this.#nodes.lister.list(), storageClass);
+    if (obstacle) this.#claimEvent(claim, 'Warning', 'ProvisioningFailed', obstacle);
+
     const names = this.#pods.lister
       .byIndex('claim', keyOf(claim))
       .filter((pod) => !pod.spec.nodeName && !isPodTerminal(pod))

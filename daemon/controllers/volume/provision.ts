@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import {
   allowsNode,
@@ -13,6 +13,7 @@ import {
 } from '../../apimachinery/volume-match.ts';
 import { firstFillOf } from '../../local-path/leader/provisioner/data-source.ts';
 import {
+  asReplicated,
   localPathVolume,
   unsupportedByLocalPath,
   volumeTypeOf,
@@ -21,6 +22,14 @@ import {
 import { chooseDirectory, provisionerFor, standInAdvice } from '../../local-path/leader/provisioner/rancher.ts';
 import { freeBytesOf } from '../../local-path/rules/free-space.ts';
 import { withOperation } from '../../local-path/rules/operation-writes.ts';
+import {
+  classEnforcesSize,
+  replicatesVolumes,
+  whyClusterCannotReplicate,
+  whyReplicasAreRefused,
+} from '../../local-path/rules/replication/placement.ts';
+import { replicasParameter } from '../../local-path/rules/replication/record.ts';
+import { whyNodeHoldsNoCopy } from '../../local-path/rules/replication/report.ts';
 import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../local-path/rules/size.ts';
 import {
   directoryOf,
@@ -109,9 +118,15 @@ async function provisionLocalPath(
   const selected = claim.metadata.annotations?.[selectedNode];
   if (selected !== undefined && !allowsNode(storageClass, node))
     return reschedule(context, claim, `the selected node is not in the allowedTopologies of ${classOf(claim)}`);
-  const refusal = whySizeIsRefused(storageClass, node);
+  const refusal = whyReplicasAreRefused(storageClass) ?? whySizeIsRefused(storageClass, node);
   if (refusal !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
+  if (selected !== undefined && replicatesVolumes(storageClass)) {
+    const obstacle =
+      whyClusterCannotReplicate(context.informer(nodes).lister.list(), storageClass) ??
+      (node === undefined ? `node ${selected} does not exist` : whyNodeHoldsNoCopy(node));
+    if (obstacle !== undefined) return reschedule(context, claim, obstacle);
+  }
   const root = node && localPathRootOf(node);
   const type = node === undefined || root !== undefined ? wanted : 'hostPath';
   const chosen = await chooseDirectory(context, claim, storageClass);
@@ -127,7 +142,7 @@ async function provisionLocalPath(
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
   }
-  if (node !== undefined && storageClass.parameters?.[enforceSizeParameter] === 'true') {
+  if (node !== undefined && classEnforcesSize(storageClass)) {
     const directory = dirname(directoryOf(volume) ?? '');
     if ((freeBytesOf(node, directory) ?? Number.POSITIVE_INFINITY) < sizeOf(volume))
       return reschedule(context, claim, `node ${node.metadata.name} does not have enough free space in ${directory}`);
@@ -139,10 +154,11 @@ async function provisionLocalPath(
     reportedAnnotation(node, identitiesAnnotation) && {
       [makeRequestAnnotation]: String(firstGeneration),
     };
-  const size = storageClass.parameters?.[enforceSizeParameter] === 'true' && { [enforceSizeAnnotation]: 'true' };
+  const size = classEnforcesSize(storageClass) && { [enforceSizeAnnotation]: 'true' };
   const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };
   try {
-    const ordered = { ...volume, metadata };
+    const plain = { ...volume, metadata };
+    const ordered = replicatesVolumes(storageClass) ? asReplicated(plain) : plain;
     await context.client.create(persistentvolumes, operation ? withOperation(ordered, operation) : ordered);
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     context.event(persistentvolumeclaims, claim, 'Normal', 'ProvisioningSucceeded', message);
@@ -150,10 +166,10 @@ async function provisionLocalPath(
       const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
-    const known = [directoryParameterOf(storageClass), enforceSizeParameter];
+    const known = [directoryParameterOf(storageClass), enforceSizeParameter, replicasParameter];
     const ignored = Object.keys(storageClass.parameters ?? {}).filter((name) => !known.includes(name));
     if (ignored.length > 0) {
-      const text = `${localPathProvisioner} has only the parameters "${known.join('" and "')}": ${ignored.join(', ')} of the class had no effect`;
+      const text = `${localPathProvisioner} has only the parameters "${known.join('", "')}": ${ignored.join(', ')} of the class had no effect`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
   } catch (error) {

@@ -4,9 +4,21 @@ import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { nodeMatchesVolume } from '../rules/node-match.ts';
+import { isNodeUp } from '../rules/replication/placement.ts';
+import { copyOn, peerOf, type Replication, replicationOf } from '../rules/replication/record.ts';
+import { isLeftBehind } from '../rules/replication/transitions.ts';
 import { hasDeleteRequest, localPathOf } from '../rules/volume.ts';
 
+/** A copy on a node that is down does not count, because that node may never return. */
+function hasLastCurrentCopy(name: string, all: readonly Node[], record: Replication): boolean {
+  const [own, peer] = [copyOn(record, name), peerOf(record, name)];
+  if (isLeftBehind(own) || own?.state === 'Syncing') return false;
+  return peer?.state !== 'Current' || !isNodeUp(all.find((node) => keyOf(node) === peer.node));
+}
+
 function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume): boolean {
+  const record = replicationOf(volume);
+  if (record?.copies.length) return hasLastCurrentCopy(name, all, record);
   const local = localPathOf(volume);
   if (local !== undefined) return local.node === name;
   const { spec, status } = volume;
@@ -30,7 +42,7 @@ export async function volumesOn(client: ApiClient, node: string): Promise<NodeVo
     const claim = claims.get(volume.spec.claimRef?.uid);
     if (claim?.metadata.ownerReferences?.some(({ kind, controller }) => kind === 'Pod' && controller)) return [];
     const { namespace = '', name = '' } = claim?.metadata ?? {};
-    const canMove = claim !== undefined && localPathOf(volume) !== undefined;
+    const canMove = claim !== undefined && localPathOf(volume)?.node === node;
     return [{ volume: keyOf(volume), namespace, claim: name, canMove }];
   });
 }

@@ -15,6 +15,7 @@ import {
 } from '../../apimachinery/volume-match.ts';
 import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
 import { blockingOperationOf, describeOperation } from '../../local-path/rules/operation.ts';
+import { nextNodeOf } from '../../local-path/rules/replication/placement.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,
@@ -86,6 +87,12 @@ function claimsOf(cycle: Cycle): Claims | Rejection {
     const blocking = volume && blockingOperationOf(volume);
     if (blocking !== undefined)
       return rejection(`persistentvolumeclaim "${claim.metadata.name}" ${describeOperation(blocking)}`, true);
+    const nextNode = volume && nextNodeOf(volume);
+    if (nextNode !== undefined)
+      return rejection(
+        `persistentvolumeclaim "${claim.metadata.name}" is being switched to its copy on node ${nextNode}`,
+        true,
+      );
   }
   return { bound: claims.filter(isBound), delayed: unbound.map((claim) => choicesFor(cycle, claim)) };
 }

@@ -1,4 +1,5 @@
 // Whether a node has free space for a pod's new local-path volumes. docs/guide/storage.md has the rules.
+
 import { dirname, resolve } from 'node:path';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -6,7 +7,15 @@ import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
 import { type DiskFreeSpace, diskOf, disksOf, freeSpaceTolerance } from '../../local-path/rules/free-space.ts';
 import { imageBytesFor } from '../../local-path/rules/image-size.ts';
 import { runsVolumeJobs } from '../../local-path/rules/operation.ts';
-import { bytesOf, enforceSizeParameter, enforcesSize, sizeOf } from '../../local-path/rules/size.ts';
+import {
+  classEnforcesSize,
+  replicatesVolumes,
+  whyClusterCannotReplicate,
+  whyNodeTakesNoCopy,
+} from '../../local-path/rules/replication/placement.ts';
+import { replicationOf } from '../../local-path/rules/replication/record.ts';
+import { whyNodeHoldsNoCopy } from '../../local-path/rules/replication/report.ts';
+import { bytesOf, enforcesSize, sizeOf } from '../../local-path/rules/size.ts';
 import {
   classDirectoryOf,
   generationOf,
@@ -25,6 +34,8 @@ const measuringMs = 30_000;
 const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true);
 const failingDisk = rejection('node(s) had a full or failing disk for a new volume', true);
 const tooOld = rejection('node(s) run a release of Balsa that cannot enforce the size of a volume', true);
+const holdsNoCopy = rejection('node(s) lack DRBD, which a replicated volume needs', true);
+const noSecondNode = rejection('a replicated volume needs a second node with enough free storage', true);
 
 /** The disk space that one volume is going to take. */
 interface Demand {
@@ -56,7 +67,7 @@ function localClassOf({ listers }: Cycle, claim: PersistentVolumeClaim): Storage
 const demandOf = (claim: PersistentVolumeClaim, storageClass: StorageClass): Demand => ({
   directory: classDirectoryOf(storageClass),
   bytes: bytesOf(claim.spec.resources?.requests?.['storage']),
-  isFirm: storageClass.parameters?.[enforceSizeParameter] === 'true',
+  isFirm: classEnforcesSize(storageClass),
 });
 
 const chosenNodeOf = ({ cache }: Cycle, claim: PersistentVolumeClaim): string | undefined =>
@@ -73,6 +84,8 @@ function placedDemands(cycle: Cycle): Map<string, Demand[]> {
     const counts = isFirm || Date.parse(volume.metadata.creationTimestamp ?? '') >= since;
     const local = counts && volume.status?.phase !== 'Released' ? localPathOf(volume) : undefined;
     if (local !== undefined) add(local.node, { directory: dirname(local.path), bytes: sizeOf(volume), isFirm });
+    const copy = replicationOf(volume)?.copies.find(({ state }) => state === 'New');
+    if (copy !== undefined) add(copy.node, { directory: dirname(copy.path), bytes: sizeOf(volume), isFirm: true });
   }
   for (const claim of claims.lister.list()) {
     const node = claim.spec.volumeName ? undefined : chosenNodeOf(cycle, claim);
@@ -108,6 +121,8 @@ const isReachable = ({ taints }: NodeInfo): boolean =>
 export class NewLocalVolumes {
   readonly #cycle: Cycle;
   readonly #classes: ReadonlyMap<PersistentVolumeClaim, StorageClass>;
+  /** By the names of the replicated claims: the nodes that could take their copies, or why there are no two. */
+  readonly #copyHolders = new Map<string, readonly NodeInfo[] | Rejection>();
   #placed: ReadonlyMap<string, readonly Demand[]> | undefined;
 
   /** Undefined if none of the unbound `claims` gets a local-path volume. */
@@ -177,10 +192,36 @@ export class NewLocalVolumes {
       this.demandsOn(info, claims).some(({ disk }) => isFaulty(disk))
     )
       return failingDisk;
-    if (!claims.some((claim) => this.#classes.get(claim)?.parameters?.[enforceSizeParameter] === 'true'))
-      return undefined;
+    if (!claims.some((claim) => classEnforcesSize(this.#classes.get(claim)))) return undefined;
     if (info.node === undefined || !runsVolumeJobs(info.node)) return tooOld;
-    return this.demandsOn(info, claims).some(lacksFirmRoom) ? noRoom : undefined;
+    return this.demandsOn(info, claims).some(lacksFirmRoom) ? noRoom : this.#whyNotReplicatedFrom(info, claims);
+  }
+
+  #whyNotReplicatedFrom(info: NodeInfo, claims: readonly PersistentVolumeClaim[]): Rejection | undefined {
+    const replicated = claims.filter((claim) => replicatesVolumes(this.#classes.get(claim)));
+    if (replicated.length === 0) return undefined;
+
+    const key = replicated.map(({ metadata }) => metadata.name).join();
+    const holders = this.#copyHolders.get(key) ?? this.#findCopyHolders(replicated);
+    this.#copyHolders.set(key, holders);
+    if ('reasons' in holders) return holders;
+    if (info.node === undefined || whyNodeHoldsNoCopy(info.node) !== undefined) return holdsNoCopy;
+    return holders.some(({ name }) => name !== info.name) ? undefined : noSecondNode;
+  }
+
+  #findCopyHolders(claims: readonly PersistentVolumeClaim[]): readonly NodeInfo[] | Rejection {
+    const infos = this.#cycle.cache.nodes;
+    const nodes = infos.flatMap(({ node }) => node ?? []);
+    const classes = claims.map((claim) => this.#classes.get(claim));
+    const obstacle = classes.map((storageClass) => whyClusterCannotReplicate(nodes, storageClass)).find(Boolean);
+    if (obstacle !== undefined) return rejection(obstacle, true);
+
+    const isUnusable = (demand: DiskDemand): boolean => lacksFirmRoom(demand) || demand.disk.fault !== undefined;
+    return infos
+      .filter(
+        ({ node }) => node && classes.every((storageClass) => whyNodeTakesNoCopy(node, storageClass) === undefined),
+      )
+      .filter((info) => !this.demandsOn(info, claims).some(isUnusable));
   }
 
   rank(node: NodeInfo, claims: readonly PersistentVolumeClaim[]): number {

@@ -1,10 +1,13 @@
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
+import { asFileBacked } from '../../rules/conversion.ts';
 import { backupNamedBy, runsVolumeJobs } from '../../rules/operation.ts';
+import { seededAt, withReplication } from '../../rules/replication/record.ts';
 import { enforceSizeParameter } from '../../rules/size.ts';
-import { localPathObject, type VolumeType } from '../../rules/volume.ts';
+import { localPathObject, localPathOf, type VolumeType } from '../../rules/volume.ts';
 import { clonedClaimOf } from './data-source.ts';
 
 /** Returns the field of the claim's spec that local-path volumes do not support, if it has one. */
@@ -26,6 +29,13 @@ export function whySizeIsRefused({ parameters }: StorageClass, node: Node | unde
   return node === undefined || runsVolumeJobs(node)
     ? undefined
     : `the balsad of node ${node.metadata.name} is too old to enforce a size: upgrade it`;
+}
+
+/** Returns a new volume with the record of its first copy. The replication controller adds the second. */
+export function asReplicated(volume: PersistentVolume): PersistentVolume {
+  const { node, path } = localPathOf(volume)!;
+  const record = seededAt({ id: randomBytes(4).toString('hex'), node, path });
+  return withReplication(asFileBacked(volume, volume.spec.capacity?.['storage'] ?? '0'), record);
 }
 
 /** Returns the volume type from the annotations that Rancher's local-path provisioner reads; undefined if they name no type. */

@@ -5,6 +5,7 @@ import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1
 import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import type { Informer } from '../../../client/informer.ts';
 import { operationOf } from '../../rules/operation.ts';
+import { replicationOf } from '../../rules/replication/record.ts';
 import {
   deleteRequestAnnotation,
   deleteRequestFor,
@@ -15,6 +16,7 @@ import {
   usesDirectory,
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
+import { withAllCopiesToDelete, withRemainingCopiesKept } from '../replication/delete-copies.ts';
 import type { ProvisionerContext } from './provisioner-context.ts';
 
 /** How long the deletion of a volume waits for a Node that no longer exists. A deleted Node may register again. */
@@ -101,24 +103,43 @@ export class LocalPathReclaimer {
    */
   async reclaim(volume: PersistentVolume): Promise<void> {
     const local = localPathOf(volume);
-    if (local === undefined || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
-    if (volume.status?.reason === directoryRemoved) return this.#delete(volume);
+    if (local === undefined) return;
+    if (volume.spec.persistentVolumeReclaimPolicy !== 'Delete') {
+      const kept = withRemainingCopiesKept(volume);
+      return kept && this.#update(volume, kept.metadata);
+    }
+
+    const { copies = [], formerCopies = [] } = replicationOf(volume) ?? {};
+    const isRemoved = volume.status?.reason === directoryRemoved;
+    const remaining = [...(isRemoved ? [] : [local]), ...copies, ...formerCopies];
+    if (remaining.length === 0) return this.#delete(volume);
     this.#recheck(local.volume, recheckMs);
-    if (this.#isNodeGone(local.volume, local.node)) {
-      this.#warn(volume, `node ${local.node} is gone: the directory ${local.path} stays on its disk`);
+    if (
+      this.#areNodesGone(
+        local.volume,
+        remaining.map(({ node }) => node),
+      )
+    ) {
+      for (const { node, path } of remaining)
+        this.#warn(volume, `node ${node} is gone: the directory ${path} stays on its disk`);
       return this.#delete(volume);
     }
+
     // An operation in flight must be undone before the volume is deleted.
-    if (hasDeleteRequest(volume) || operationOf(volume) !== undefined) return;
+    if (operationOf(volume) !== undefined) return;
+    // On the volume's own node the copy goes first, because it is mounted below the volume's path.
+    const copiesOrdered = withAllCopiesToDelete(volume);
+    const isNodeAtWork = hasDeleteRequest(volume) || formerCopies.some(({ node }) => node === local.node);
+    if (copiesOrdered === undefined && isNodeAtWork) return;
     const { items } = await this.#context.client.list(persistentvolumes);
     const other = items.find((one) => one.metadata.name !== local.volume && usesDirectory(one, local.path));
     if (other !== undefined) return this.#warn(volume, `the volume ${other.metadata.name} uses ${local.path} too`);
     const annotations = { ...volume.metadata.annotations, [deleteRequestAnnotation]: deleteRequestFor(volume) };
-    await this.#update(volume, { ...volume.metadata, annotations });
+    await this.#update(volume, copiesOrdered?.metadata ?? { ...volume.metadata, annotations });
   }
 
-  #isNodeGone(volume: string, node: string): boolean {
-    if (this.#nodes.lister.get(node) !== undefined) {
+  #areNodesGone(volume: string, names: readonly string[]): boolean {
+    if (names.some((name) => this.#nodes.lister.get(name) !== undefined)) {
       this.#nodeMissingSince.delete(volume);
       return false;
     }

@@ -1,0 +1,148 @@
+import t, { type Test } from 'tap';
+import type { NodeFields } from '../../../apimachinery/testing/objects.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes, secrets } from '../../../apimachinery/types/resources.ts';
+import { volumesOn } from '../../control-api/stranded.ts';
+import {
+  type CopyState,
+  replicatedVolumesAnnotation,
+  replicationOf,
+  secretOf,
+  withReplication,
+} from '../../rules/replication/record.ts';
+import { drbdAnnotation, reportOf } from '../../rules/replication/report.ts';
+import { withoutDeletedCopy } from '../../rules/replication/transitions.ts';
+import { directoryRemoved, hasDeleteRequest } from '../../rules/volume.ts';
+import { freeSpace, ReplicatingCluster, verdict } from './testing/replicating-cluster.ts';
+
+/** Starts with a pod on `a`, whose two volumes have these copies. */
+async function start(
+  t: Test,
+  states: Record<string, CopyState>,
+  cluster = new ReplicatingCluster(),
+): Promise<ReplicatingCluster> {
+  for (const name of ['data', 'wal']) cluster.seedVolume(name, states);
+  cluster.seedPod(['data', 'wal']);
+  t.teardown(() => cluster.stop());
+  await cluster.start();
+  return cluster;
+}
+
+const secondNodes = (cluster: ReplicatingCluster) =>
+  Promise.all(['data', 'wal'].map(async (name) => (await cluster.record(name)).copies[1]?.node));
+const zone = { labels: { 'topology.kubernetes.io/zone': 'one' } };
+const withoutDrbd = { annotations: { [drbdAnnotation]: 'install the module' } };
+
+t.test("a pod's volumes share their second node, each with its own port and Secret", async (t) => {
+  const cluster = await start(t, { a: 'Seed' });
+  const [data, wal] = [await cluster.record(), await cluster.record('wal')];
+  t.same(await secondNodes(cluster), ['b', 'b']);
+  t.equal(data.copies[1]?.path, '/b/data_default_data');
+  t.not(data.port, wal.port);
+  const values = (await cluster.all(secrets)).map((secret) => secret.data?.['secret']);
+  t.equal(new Set(values).size, 2);
+  const lists = (await cluster.all(nodes)).map(({ metadata }) => metadata.annotations?.[replicatedVolumesAnnotation]);
+  t.same(lists, ['data,wal', 'data,wal', undefined]);
+
+  await cluster.client.delete(secrets, secretOf('data', data));
+  await cluster.report('b', { problem: 'no Secret' });
+  t.equal((await cluster.all(secrets)).length, 2, 'a deleted Secret is made again');
+});
+
+const drawbacks: Record<string, NodeFields> = {
+  'lacks DRBD': withoutDrbd,
+  'is cordoned': { unschedulable: true },
+  'repels the pod': { taints: [{ key: 'gpu', effect: 'NoSchedule' }] },
+  "is in the primary's zone": zone,
+};
+for (const [drawback, b] of Object.entries(drawbacks))
+  t.test(`a node that ${drawback} is passed over`, async (t) => {
+    const cluster = await start(t, { a: 'Seed' }, new ReplicatingCluster({ a: zone, b, c: {} }));
+    t.same(await secondNodes(cluster), ['c', 'c']);
+  });
+
+t.test('a copy waits for space, and counts the copies that are not made yet', async (t) => {
+  const cluster = await start(
+    t,
+    { a: 'Seed' },
+    new ReplicatingCluster({ a: {}, b: { annotations: freeSpace('b', 2) } }),
+  );
+  t.same(await secondNodes(cluster), ['b', undefined]);
+  t.match(cluster.events.join(), /NotProtected .*node b has too little free space in \/b/);
+  await cluster.patchNode('b', { metadata: { annotations: freeSpace('b', 5) } });
+  await cluster.advance(15);
+  t.same(await secondNodes(cluster), ['b', 'b']);
+});
+
+t.test('a copy that stays away is rebuilt, and kept', async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Outdated' });
+  await cluster.setConditions('b', verdict('MachineUnreachable'));
+  cluster.clock.advance(590_000);
+  await cluster.advance(1);
+  t.same(await secondNodes(cluster), ['b', 'b']);
+  await cluster.advance(10);
+  t.same(await secondNodes(cluster), ['c', 'c']);
+  t.match((await cluster.record()).formerCopies, [{ node: 'b', fate: 'Keep' }]);
+  t.match((await cluster.names(secrets)).map((name) => name.includes('bbbbbbbb')).join(), /^false,false$/);
+});
+
+t.test('a deleted Node is not waited for', async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Outdated' });
+  await cluster.client.delete(nodes, { name: 'b' });
+  await cluster.advance(1);
+  t.same(await secondNodes(cluster), ['c', 'c']);
+});
+
+t.test("a copy whose files are gone is rebuilt beside the pod's other volume", async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Current' });
+  await cluster.transition('a', 'outdatePeer');
+  await cluster.report('b', {});
+  await cluster.advance(30);
+  t.match((await cluster.record()).copies[1], { node: 'b', state: 'New' });
+});
+
+t.test('only the last current copy is stranded on its node', async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Current' });
+  const stranded = async (node: string) => (await volumesOn(cluster.client, node)).map(({ claim }) => claim);
+  await cluster.transition('a', 'outdatePeer');
+  t.same([await stranded('a'), await stranded('b')], [['data'], []]);
+  await cluster.setConditions('a', verdict('MachineUnreachable'));
+  t.same(await stranded('b'), ['wal']);
+});
+
+t.test('the copies of a deleted claim', async (t) => {
+  const cluster = await start(
+    t,
+    { a: 'Current', b: 'Current' },
+    new ReplicatingCluster(undefined, ['persistentvolume-binder-controller']),
+  );
+  const { client } = cluster;
+  const key = { name: 'data' };
+  const volume = () => client.get(persistentvolumes, key);
+  const fates = async () => (await cluster.record()).formerCopies?.map(({ node, fate }) => `${fate} ${node}`);
+  const setPolicy = (persistentVolumeReclaimPolicy: string) =>
+    cluster.change('data', (old) => ({ ...old, spec: { ...old.spec, persistentVolumeReclaimPolicy } }));
+  const first = (await cluster.record()).copies[0]!;
+  await cluster.report('a', { decisionsOnDisk: 0 });
+  await client.delete(persistentvolumeclaims, { namespace: 'default', ...key });
+  await cluster.advance(2);
+  t.same(await fates(), ['Delete a', 'Delete b']);
+  t.notOk(hasDeleteRequest(await volume()));
+  await setPolicy('Retain');
+  t.same(await fates(), ['Keep a', 'Keep b']);
+  await setPolicy('Delete');
+
+  await cluster.change('data', (old) => withReplication(old, withoutDeletedCopy(replicationOf(old)!, 'a', first.id)!));
+  t.ok(hasDeleteRequest(await volume()), 'the directory does not wait for the other node');
+  t.same(reportOf(await volume(), first), {});
+  await client.patch(
+    persistentvolumes,
+    key,
+    { status: { reason: directoryRemoved } },
+    { type: 'merge', subresource: 'status' },
+  );
+  await cluster.advance(2);
+  t.same(await fates(), ['Delete b'], 'the order stays for a node that is away');
+  await client.delete(nodes, { name: 'b' });
+  await cluster.advance(150);
+  t.same(await cluster.names(persistentvolumes), ['wal']);
+});

@@ -1,0 +1,23 @@
+// The orders that delete the copies of a released volume. Each function returns undefined if it changes nothing.
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { type FormerCopy, replicationOf, withReplication } from '../../rules/replication/record.ts';
+
+export function withAllCopiesToDelete(volume: PersistentVolume): PersistentVolume | undefined {
+  const record = replicationOf(volume);
+  if (record === undefined) return undefined;
+  const { copies, formerCopies = [], primary } = record;
+  if (copies.length === 0 && formerCopies.every(({ fate }) => fate === 'Delete')) return undefined;
+
+  const ordered = [...formerCopies, ...copies].map(
+    ({ id, node, path }): FormerCopy => ({ id, node, path, fate: 'Delete' }),
+  );
+  return withReplication(volume, { copies: [], primary, formerCopies: ordered });
+}
+
+/** A change of the reclaim policy saves the copies that are not deleted yet. */
+export function withRemainingCopiesKept(volume: PersistentVolume): PersistentVolume | undefined {
+  const record = replicationOf(volume);
+  if (record?.copies.length !== 0 || !record.formerCopies?.some(({ fate }) => fate === 'Delete')) return undefined;
+  const formerCopies = record.formerCopies.map((copy): FormerCopy => ({ ...copy, fate: 'Keep' }));
+  return withReplication(volume, { ...record, formerCopies });
+}

@@ -1,0 +1,52 @@
+import type { Node } from '../apimachinery/types/core-v1.ts';
+import { createEventRecorder } from '../client/event-recorder.ts';
+import { isExternal } from '../cluster/cluster-store.ts';
+import { withTimeout } from '../lib/bounded-wait.ts';
+import { systemClock } from '../lib/clock.ts';
+import type { Stoppable } from '../lib/components/component.ts';
+import type { Kubelets } from '../local-path/leader/operations/node-jobs.ts';
+import { replicateOnDemand } from '../local-path/leader/replication/on-demand.ts';
+import { requestText } from '../transport/http/client.ts';
+import { isAnswer, probeTcpPatiently } from '../transport/tcp-probe.ts';
+import type { NodeContext, NodeNeeds } from './node-env.ts';
+import { kubeletAddressOf } from './server-node-loss.ts';
+
+/** Includes a SYN that the kernel repeats. A primary that is alive also has this long to outdate its peer. */
+const probeTimeoutMs = 2000;
+
+/** The kernel answers a handshake even while balsad is stopped. A node behind NAT answers only through its tunnel. */
+async function doesMachineAnswer(node: Node, { agent, dialerFor }: Kubelets, signal: AbortSignal): Promise<boolean> {
+  const address = kubeletAddressOf(node);
+  if (address === undefined) return true;
+
+  const dialer = dialerFor(node.metadata.name ?? '', address);
+  const request = { ...address, dialer, agent, signal, path: '/healthz', timeoutMs: probeTimeoutMs, maxBytes: 4096 };
+  const [handshake, hasReplied] = await Promise.all([
+    probeTcpPatiently({ to: address.host, port: address.port }, signal),
+    requestText(request).then(
+      () => true,
+      () => false,
+    ),
+  ]);
+  return hasReplied || handshake === 'unsent' || isAnswer(handshake);
+}
+
+export function startVolumeReplication(
+  { store: { running }, informers }: NodeNeeds<'store' | 'informers'>,
+  kubelets: Kubelets,
+  { logger, signal }: NodeContext,
+): Stoppable {
+  const { client } = kubelets;
+  return replicateOnDemand({
+    client,
+    informers,
+    events: createEventRecorder(client, { component: 'balsa-replication', logger }),
+    probe: (node) => doesMachineAnswer(node, kubelets, withTimeout(signal, probeTimeoutMs)),
+    async survivesServerLoss() {
+      const voters = (await running.store.members()).filter(({ isLearner }) => !isLearner);
+      return voters.length >= (isExternal(running) ? 2 : 3);
+    },
+    clock: systemClock,
+    logger,
+  });
+}
