@@ -5,13 +5,13 @@ import { type Clock, systemClock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Mutex } from '../lib/mutex.ts';
-import { commandLineOf, signalProcess } from '../lib/processes.ts';
+import { commandLineOf } from '../lib/processes.ts';
 import { isMissingProgram, ProgramError, runProgram } from '../lib/run-program.ts';
-import { processesOf, recordedPid, type Service, stopService } from '../lib/supervisor/service.ts';
+import { recordedPid, type Service, stopService } from '../lib/supervisor/service.ts';
 import { Supervisor } from '../lib/supervisor/supervisor.ts';
 import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
-import { guarded } from '../lib/uncaught-errors.ts';
 import { configFiles, type HaproxyConfig, type HaproxySettings, haproxyConfig, mapCommands } from './haproxy-config.ts';
+import { OutdatedProcesses } from './outdated-processes.ts';
 import { Rejections } from './rejections.ts';
 import { type Endpoint, InvalidValue, type Routing, type Upstream } from './routing.ts';
 import { assignSlots, isReassigned, type Slots, slotCount, withSpareSlots } from './slots.ts';
@@ -45,7 +45,6 @@ export class NotInstalled extends Error {}
 class Refused extends Error {}
 
 const maxAccessLogBytes = 100 << 20;
-const drainMs = 30 * 60_000;
 const askEveryMs = 2000;
 const variables = /^(OPENSSL_|SSL_CERT_)/;
 
@@ -57,6 +56,7 @@ export class Haproxy {
   readonly #socket: string;
   readonly #service: Service;
   readonly #supervisor: Supervisor;
+  readonly #outdated: OutdatedProcesses;
   readonly #changes = new Mutex();
   #serving:
     | { readonly config: HaproxyConfig; readonly environment: Environment; readonly slots: ReadonlyMap<string, Slots> }
@@ -78,6 +78,12 @@ export class Haproxy {
     this.#directory = ingressDirectory(options.dataDir);
     this.#socket = join(ingressDirectory(options.runDir), 'haproxy.sock');
     this.#service = haproxyService(options.dataDir, options.runDir);
+    this.#outdated = new OutdatedProcesses({
+      service: this.#service,
+      file: join(ingressDirectory(options.runDir), 'outdated.json'),
+      clock: options.clock ?? systemClock,
+      logger: options.logger,
+    });
     this.#supervisor = new Supervisor({
       ...this.#service,
       logFile: join(ingressDirectory(options.runDir), 'haproxy.log'),
@@ -287,24 +293,13 @@ export class Haproxy {
       throw error;
     }
     // The first launch only follows a restart or an upgrade of balsad, which must not end a WebSocket.
-    if (this.#hasLaunched) this.#endReplacedProcessesLater();
+    if (this.#hasLaunched) this.#outdated.endLater();
     this.#hasLaunched = true;
     removeConfigurations(this.#directory, directory);
     this.#options.logger.info(
       { pid: this.#supervisor.pid, backends: slots.size },
       'HAProxy serves a new configuration',
     );
-  }
-
-  /** They have outdated routes, and each costs memory until its last connection ends. */
-  #endReplacedProcessesLater(): void {
-    const { clock = systemClock, logger } = this.#options;
-    const replaced = (): number[] => processesOf(this.#service).filter((pid) => pid !== recordedPid(this.#service));
-    const outdated = new Set(replaced());
-    const end = (): void => {
-      for (const pid of replaced()) if (outdated.has(pid)) signalProcess(pid, 'SIGTERM');
-    };
-    if (outdated.size > 0) clock.after(drainMs, guarded(logger, end));
   }
 
   /** Returns the new process's answer to `show info`. */

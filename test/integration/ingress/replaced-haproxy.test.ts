@@ -64,5 +64,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(await ended.outcome, 'closed');
     current.response.end();
     t.equal(await current.outcome, 200, 'the serving process stays');
+
+    const outdated = await beginRequest();
+    await routeTo('third');
+    haproxy.release();
+    // The timers of the first clock are lost, like those of a balsad that has stopped.
+    const nextClock = new ManualClock();
+    nextClock.advance(clock.now() - nextClock.now() + 20 * 60_000);
+    haproxy = new Haproxy({ ...options, clock: nextClock, logger });
+    await routeTo('third');
+    nextClock.advance(10 * 60_000);
+    t.equal(await outdated.outcome, 'closed', 'a restart does not extend the 30 minutes');
   });
 }
