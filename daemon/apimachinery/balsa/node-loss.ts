@@ -18,6 +18,13 @@ export function nodeLossOf(node: Node): NodeLoss | undefined {
   return condition?.status === 'True' ? nodeLosses.find((loss) => loss === condition.reason) : undefined;
 }
 
+/** Kubernetes has no field for a shutdown: its kubelet, like Balsa's, puts this into the Ready condition's message. */
+export const shutdownMessage = 'node is shutting down';
+
+/** The node's other problems follow in that message, and may quote any text. */
+export const reportsShutdown = (node: Node): boolean =>
+  findCondition(node.status?.conditions, 'Ready')?.message?.replace(/^\[/, '').startsWith(shutdownMessage) ?? false;
+
 /** `<from>/` while the node is away, and `<from>/<until>` from its return until the replicas are spread again. */
 export const absenceAnnotation = 'balsa.io/absence';
 

@@ -1,3 +1,4 @@
+import { shutdownMessage } from '../../apimachinery/balsa/node-loss.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { runtimeProblem } from '../runtime-check.ts';
 import type { PressureCauses, Pressures } from './node-status.ts';
@@ -35,7 +36,7 @@ export class NodeHealth {
 
   /** Asks the runtime. Resolves to the message of a Ready condition that is False, or to undefined. */
   async check(): Promise<string | undefined> {
-    const problems: string[] = this.isShuttingDown ? ['node is shutting down'] : [];
+    const problems: string[] = this.isShuttingDown ? [shutdownMessage] : [];
     problems.push(...this.hostProblems);
     try {
       const conditions = await this.#runtime.status();
