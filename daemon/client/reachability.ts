@@ -56,7 +56,7 @@ export interface PathJudge extends Reachability {
   machineState(nodeName: string): PathState;
   /** If not, a firewall may drop the probes. */
   hasEverAnswered(nodeName: string): boolean;
-  /** The node has been followed for long and has never answered, as behind NAT. Its silence then proves nothing. */
+  /** The node did not answer while it was alive either, as behind NAT. Its silence then proves nothing. */
   isHidden(nodeName: string): boolean;
 }
 

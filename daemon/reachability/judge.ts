@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { nodeLossOf } from '../apimachinery/balsa/node-loss.ts';
+import { brokenPathsOf } from '../apimachinery/balsa/pod-network.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes } from '../apimachinery/types/resources.ts';
@@ -81,6 +82,9 @@ export class ReachabilityJudge implements PathJudge {
   }
 
   isHidden(nodeName: string): boolean {
+    // A witness may have begun to follow the node only now. The node's own checks show that it was cut off while it ran.
+    const node = this.#objects?.nodes.lister.get(nodeName);
+    if (node !== undefined && brokenPathsOf(node)?.status === 'True') return !this.hasEverAnswered(nodeName);
     return this.#schedule.peer(nodeName)?.isHidden ?? false;
   }
 
