@@ -33,8 +33,8 @@ export async function drainNode(
   const { left, warnings, replacesFirst } = await call<DrainNodeResponse>((done) =>
     client.drain({ node, seconds }, done),
   );
-  // compat(0.4.0): Such a server only evicts.
-  if (!replacesFirst) warn('no pod waited for its replacement, because the server is of 0.4.0 or earlier');
+  if (!replacesFirst)
+    warn('no pod waited for its replacement, because fast-failover is off or the server is of 0.4.0 or earlier');
   for (const warning of warnings) warn(warning);
   if (left.length > 0) throw new Error(`pods are left on ${node} after ${seconds} s: ${left.join(', ')}`);
   const volumes = await volumesOn(client, node).catch((error: ServiceError) => {

@@ -42,7 +42,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   ingressNodes: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },
   maxRoutesPerNamespace: { inNewCluster: 5000 },
-  fastFailover: { inNewCluster: true },
+  fastFailover: { onEveryNode: true, inNewCluster: true },
   k3sNames: { inNewCluster: true },
   loadBalancerPool: { onEveryNode: true },
   nodePortRange: { onEveryNode: true, ofFirstServer: true },

@@ -181,7 +181,7 @@ export async function startNodeKubelet(
     containerdRoot: needs.containerd && join(config.dataDir, 'containerd/root'),
     diskProblem: needs.disks.podProblem,
     serving: access.serving,
-    proxyClient: access.clients['kube-proxy'],
+    proxyClient: config.fastFailover ? access.clients['kube-proxy'] : undefined,
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
     imageRelay: connectImageRelay(access, config.role.includes('server') ? access.clients['kube-proxy'] : undefined),
     administratorRoutes: {
@@ -283,6 +283,7 @@ export function startServiceProxy(
     nodePortCidrs: config.nodeportAddresses.flatMap((cidr) => (cidr === 'primary' ? nodeIps.map(cidrOfAddress) : cidr)),
     reserved,
     reachability,
+    keepsConnections: !config.fastFailover,
     dialledServers: () => servers,
     health: { host: config.bindAddress, port: config.proxyHealthPort },
     logger,

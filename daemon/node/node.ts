@@ -76,7 +76,9 @@ const readyConditions = [
 ] as const;
 
 /** The lead goes first, so that the controllers which replace this node's pods are not interrupted. */
-async function handOver(manager: ComponentManager<NodeParts, NodeEnv>, { role }: Config): Promise<void> {
+async function handOver(manager: ComponentManager<NodeParts, NodeEnv>, { role, fastFailover }: Config): Promise<void> {
+  if (!fastFailover) return;
+
   const store = role.includes('server') ? manager.get('store').running : undefined;
   if (store !== undefined && !isExternal(store)) await store.handOver();
   if (role.includes('agent')) await manager.get('kubelet').handOver?.();

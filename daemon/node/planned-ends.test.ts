@@ -71,7 +71,7 @@ async function setUp(t: Test, fastFailover = true) {
     store: { status: async () => lead, members: async () => members },
     moveLeader: async (leader: bigint) => Object.assign(lead, { leader }),
   } as unknown as Drainer['store'];
-  const drainN1 = (seconds = 600) => drain({ client, store }, { node: 'n1', seconds });
+  const drainN1 = (seconds = 600) => drain({ client, store, fastFailover }, { node: 'n1', seconds });
   return { client, n1: await addNode('n1'), addNode, podsOf, placesOf, reaches, makeReady, deploy, lead, drainN1 };
 }
 
@@ -97,7 +97,8 @@ t.test('a drain replaces a safe pod first, and leaves nothing behind when it is 
   const held = `default/${before?.metadata.name}`;
   t.has(await drainN1(2), { left: [held], warnings: [`pod ${held} is held by a PodDisruptionBudget`] });
   t.same(await podsOf('web'), [before], 'a pod that its budget holds is not touched');
-  await client.delete(poddisruptionbudgets, budget);
+  const minimum = { spec: { maxUnavailable: null, minAvailable: 1 } };
+  await client.patch(poddisruptionbudgets, budget, minimum, { type: 'merge' });
 
   const drained = drainN1();
   await reaches('web', 'n1 ready,n2 unready');
@@ -145,6 +146,22 @@ t.test('without fast-failover, the same pods run again after a reboot', async (t
   await addNode('n2');
   await n1.handOver?.();
   t.same((await podsOf('web')).map(isBeingReplaced), [false]);
+});
+
+t.test('without fast-failover, a drain only evicts, and outlasts an uncordon', async (t) => {
+  const { client, addNode, deploy, lead, drainN1 } = await setUp(t, false);
+  await deploy('web');
+  await addNode('n2');
+  const spec = { minAvailable: 1, selector: {} };
+  await client.create(poddisruptionbudgets, { metadata: { namespace, name: 'web' }, spec });
+
+  const drained = drainN1();
+  await eventually('the cordon', async () => (await client.get(nodes, { name: 'n1' })).spec?.unschedulable);
+  const uncordon = { unschedulable: null, taints: [{ key: 'repair', effect: 'NoSchedule' }] };
+  await client.patch(nodes, { name: 'n1' }, { spec: uncordon }, { type: 'merge' });
+  await client.delete(poddisruptionbudgets, { namespace, name: 'web' });
+  t.same(await drained, { left: [], warnings: [], replacesFirst: false });
+  t.equal(lead.leader, 1n);
 });
 
 t.test('nodes that shut down together move nothing', async (t) => {

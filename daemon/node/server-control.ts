@@ -116,6 +116,7 @@ export function provideApi(
     store: store.running,
     forgetServer: (address) => api.forgetServer(address),
     ownName: config.nodeName,
+    fastFailover: config.fastFailover,
   };
   state.kubeletDialer = api.kubeletDialer;
   onStop(() => {

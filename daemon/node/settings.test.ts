@@ -304,6 +304,14 @@ t.test("an agent reports a flag while it differs from the cluster's value", asyn
   t.equal(agent.overrides(), undefined);
 });
 
+t.test('an agent has fast-failover only once its cluster does', async (t) => {
+  const { start, nodeWith } = createCluster(t);
+  const agent = nodeWith('n', '--role=agent');
+  t.equal(agent.wanted.fastFailover, false);
+  agent.follow((await start('a')).node.remembered.values);
+  t.equal(agent.wanted.fastFailover, true);
+});
+
 t.test('a new cluster serves the class traefik, and one with objects only when told', async (t) => {
   const fresh = createCluster(t);
   await fresh.start('a');

@@ -45,6 +45,8 @@ export interface ProxyOptions extends NodePortOptions {
   readonly reserved?: Reserved;
   /** Absent: every node counts as reachable. */
   readonly reachability?: Reachability | undefined;
+  /** Open connections to a lost node wait for its return, and are not reset. */
+  readonly keepsConnections?: boolean;
   /** The URLs at which this node reaches the servers. Its pods are sent to the same. */
   readonly dialledServers?: () => readonly string[];
   /** Says which LoadBalancer Services this node serves on its own addresses. */
@@ -174,8 +176,8 @@ class ServiceProxy implements Proxy {
     this.#informers = options.informers ?? createSharedInformers(client, logger);
     const shared = { informers: this.#informers, table: this.#table, requestSync: () => this.#request(), logger };
     this.#translateApiEndpoints = apiEndpointTranslator({ ...shared, dialledServers: options.dialledServers });
-    const { reachability, nodeName } = options;
-    this.#failover = reachability && new Failover({ ...shared, reachability, nodeName, netlink });
+    const { reachability, keepsConnections, nodeName } = options;
+    this.#failover = reachability && new Failover({ ...shared, reachability, keepsConnections, nodeName, netlink });
     this.#nodeBalancer = options.nodeBalancer?.(this.#informers, () => this.#request());
     this.#unsubscribe = this.#follow();
   }

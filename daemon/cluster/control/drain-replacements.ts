@@ -9,7 +9,7 @@ import {
 } from '../../apimachinery/balsa/pod-replacement.ts';
 import { whyReplacementsDoNotFit } from '../../apimachinery/balsa/replacement-fit.ts';
 import { findCondition, isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
-import { formatLabelSelector } from '../../apimachinery/label-selector.ts';
+import { formatLabelSelector, labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf, isControlledBy } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -18,6 +18,7 @@ import {
   deployments,
   persistentvolumeclaims,
   persistentvolumes,
+  poddisruptionbudgets,
   pods,
   replicasets,
 } from '../../apimachinery/types/resources.ts';
@@ -50,7 +51,23 @@ async function lookupsFor(client: ApiClient, pod: Pod): Promise<ReplacementLooku
   };
 }
 
+/**
+ * Whether the pod's budget only asks for a minimum, which a replacement that starts first keeps.
+ * `maxUnavailable: 0` and `minAvailable: 100%` are how an owner forbids every move.
+ */
+async function replacementKeepsBudget(client: ApiClient, pod: Pod, lookups: ReplacementLookups): Promise<boolean> {
+  const { namespace = '', labels } = pod.metadata;
+  const { items } = await client.list(poddisruptionbudgets, { namespace });
+  const { spec, status } = items.find((one) => labelSelectorMatcher(one.spec?.selector).matches(labels)) ?? {};
+  if (spec?.minAvailable === undefined || spec.minAvailable === '100%' || !status?.currentHealthy) return false;
+
+  const { template } = lookups.replicaSet(namespace, controllerOf(pod)!.name)!.spec;
+  const countsReplacement = labelSelectorMatcher(spec.selector).matches(template?.metadata?.labels);
+  return countsReplacement && status.currentHealthy >= (status.desiredHealthy ?? 0);
+}
+
 export class DrainReplacements {
+  readonly warnings: string[] = [];
   readonly #client: ApiClient;
   readonly #seconds: number;
   readonly #startedAt = performance.now();
@@ -64,8 +81,9 @@ export class DrainReplacements {
     this.#seconds = seconds;
   }
 
-  get warnings(): string[] {
-    return [...this.#givenUp].map(([pod, why]) => `pod ${pod} did not wait for its replacement, which ${why}`);
+  noteEviction(pod: Pod): void {
+    const why = this.#givenUp.get(keyOf(pod));
+    if (why !== undefined) this.warnings.push(`pod ${keyOf(pod)} did not wait for its replacement, which ${why}`);
   }
 
   /** Requests a pod's replacement if that is safe. Returns false if the pod is to be evicted instead. */
@@ -75,7 +93,8 @@ export class DrainReplacements {
     const lookups = await lookupsFor(this.#client, pod);
     if (whyNotReplaceable(pod, lookups, 'NodeDrain') !== undefined) return false;
     // The ReplicaSet deletes the pod without asking its budget, so that is asked here.
-    if (!this.#requestedAt.has(key) && !(await mayEvict())) return true;
+    const isHeld = !this.#requestedAt.has(key) && !(await mayEvict());
+    if (isHeld && !(await replacementKeepsBudget(this.#client, pod, lookups))) return true;
 
     const requestedAt = this.#requestedAt.get(key);
     if (requestedAt === undefined) this.#requestedAt.set(key, performance.now());

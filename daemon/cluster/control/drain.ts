@@ -26,26 +26,38 @@ export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[
 export interface Drainer {
   readonly client: ApiClient;
   readonly store: Pick<ClusterStore, 'store' | 'moveLeader'>;
+  readonly fastFailover: boolean;
 }
 
 /**
- * Cordons a node, hands over its lead, and replaces or evicts its pods, as disruption budgets allow, until it has none or
- * the time is over. `left` names those that remain. It outlives its caller, who may depend on this node; an uncordon stops it.
+ * Cordons a node and moves its pods, as disruption budgets allow, until it has none or the time is over.
+ * `left` names those that remain. It outlives its caller, who may depend on this node.
  */
-export async function drain(
-  { client, store }: Drainer,
-  { node: name, seconds }: DrainNodeRequest,
-): Promise<DrainNodeResponse> {
+export function drain(drainer: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
+  return drainer.fastFailover ? drainByReplacement(drainer, request) : drainByEviction(drainer, request);
+}
+
+async function drainByEviction({ client }: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
+  await client.patch(nodes, { name: request.node }, { spec: { unschedulable: true } }, { type: 'merge' });
+  const evictAll = (found: readonly Pod[]) => Promise.all(found.map((pod) => evict(client, pod)));
+  const { left, causes } = await moveUntilEmpty(client, request, evictAll);
+  return { left, warnings: causes, replacesFirst: false };
+}
+
+/** Hands over the lead and the pool addresses first. An uncordon stops it, because replacements could then come back. */
+async function drainByReplacement(drainer: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
+  const { client } = drainer;
+  const { node: name, seconds } = request;
   const metadata = { labels: { [drainedLabel]: 'true' } };
   await client.patch(nodes, { name }, { metadata, spec: { unschedulable: true } }, { type: 'merge' });
-  const leadWarnings = await handOverLead({ client, store }, name);
+  const leadWarnings = await handOverLead(drainer, name);
   if (seconds > 0) await waitForAddresses(client);
 
   const replacements = new DrainReplacements(client, seconds);
   const movePod = async (pod: Pod): Promise<void> => {
-    if (pod.metadata.deletionTimestamp !== undefined) return;
     const mayEvict = (): Promise<boolean> => evict(client, pod, { dryRun: ['All'] });
-    if (!(await replacements.replace(pod, mayEvict))) await evict(client, pod);
+    if (await replacements.replace(pod, mayEvict)) return;
+    if (await evict(client, pod)) replacements.noteEviction(pod);
   };
   const movePods = async (found: readonly Pod[]): Promise<void> => {
     const node = await client.get(nodes, { name });
@@ -55,21 +67,27 @@ export async function drain(
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   };
   try {
-    const left = await pollUntil(() => podsToEvict(client, name), {
-      intervalMs: retryMs,
-      timeoutMs: seconds * 1000,
-      isDone: (found) => found.length === 0,
-      onPending: movePods,
-    });
-    const causes = await Promise.all(left.map(async (pod) => `pod ${keyOf(pod)} ${await whyLeft(client, pod)}`));
-    return {
-      left: left.map(keyOf),
-      warnings: [...leadWarnings, ...replacements.warnings, ...causes],
-      replacesFirst: true,
-    };
+    const { left, causes } = await moveUntilEmpty(client, request, movePods);
+    return { left, warnings: [...leadWarnings, ...replacements.warnings, ...causes], replacesFirst: true };
   } finally {
     await replacements.withdraw(await podsToEvict(client, name));
   }
+}
+
+/** Calls `move` repeatedly with the node's pods that are not stopping yet. */
+async function moveUntilEmpty(
+  client: ApiClient,
+  { node, seconds }: DrainNodeRequest,
+  move: (found: readonly Pod[]) => Promise<unknown>,
+): Promise<{ left: string[]; causes: string[] }> {
+  const left = await pollUntil(() => podsToEvict(client, node), {
+    intervalMs: retryMs,
+    timeoutMs: seconds * 1000,
+    isDone: (found) => found.length === 0,
+    onPending: (found) => move(found.filter(({ metadata }) => metadata.deletionTimestamp === undefined)),
+  });
+  const causes = await Promise.all(left.map(async (pod) => `pod ${keyOf(pod)} ${await whyLeft(client, pod)}`));
+  return { left: left.map(keyOf), causes };
 }
 
 async function whyLeft(client: ApiClient, pod: Pod): Promise<string> {

@@ -24,6 +24,7 @@ export interface NodeRemoval {
   readonly forgetServer: (address: string) => Promise<void>;
   /** The node that this server is. */
   readonly ownName: string;
+  readonly fastFailover: boolean;
 }
 
 /** How often a Node object is looked for that its kubelet may have made again before it was refused. */

@@ -7,7 +7,7 @@ export const controllerOptions = {
       scope: 'cluster',
       kind: 'boolean',
       fallback: false,
-      help: "replace a lost node's pods within seconds where that is safe, and spread replicas again after its return; a new cluster sets it to true",
+      help: "replace a lost node's pods within seconds where that is safe, reset connections to it, and move traffic away before a pod or a node stops; a new cluster sets it to true",
     },
     {
       name: 'nodeMonitorGracePeriod',

@@ -9,7 +9,7 @@ import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { isCritical } from '../pods/preemption.ts';
 import type { NodeHealth } from './node-health.ts';
-import { replacementMs, type ShutdownHandover } from './shutdown-handover.ts';
+import type { ShutdownHandover } from './shutdown-handover.ts';
 
 const verdict = {
   reason: 'Terminated',
@@ -53,9 +53,9 @@ export class GracefulShutdown {
 
   /** A node without logind still runs pods, so a failure is reported and retried. */
   async #run(): Promise<void> {
-    const { logind, context } = this.#options;
+    const { logind, context, handover } = this.#options;
     const { signal } = this.#stopping;
-    const delayMs = nodeStatusMs + replacementMs + context.settings.shutdown.gracePeriodMs + podStatusMs;
+    const delayMs = nodeStatusMs + handover.maxDelayMs + context.settings.shutdown.gracePeriodMs + podStatusMs;
     let failures = 0;
     const ready = (): void => {
       failures = 0;
@@ -91,14 +91,14 @@ export class GracefulShutdown {
   }
 
   async #stopPods(): Promise<void> {
-    const { context, workers, health, refreshNode } = this.#options;
+    const { context, workers, health, handover, refreshNode } = this.#options;
     const { gracePeriodMs, criticalPodsMs } = context.settings.shutdown;
     context.logger.info('the host is shutting down; stopping pods');
     context.events.node('Normal', 'NodeShutdown', 'Shutdown manager detected shutdown event');
     health.isShuttingDown = true;
     // First, so that the replacements of the pods are scheduled elsewhere.
     await this.#waitFor(refreshNode(), performance.now() + nodeStatusMs);
-    await this.#waitFor(this.#options.handover.replacePods(), performance.now() + replacementMs);
+    await this.#waitFor(handover.replacePods(), performance.now() + handover.maxDelayMs);
     const live = workers.all.filter(isLive);
     const critical = live.filter(({ state }) => isCritical(state.pod));
     await this.#stopGroup(

@@ -12,7 +12,7 @@ import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import type { NodeHealth } from './node-health.ts';
 
-export const replacementMs = 30_000;
+const replacementMs = 30_000;
 /** Enough for an election. Servers that are silent for longer are taken to be shutting down too. */
 const apiTimeoutMs = 5000;
 const addressHandOverMs = 2000;
@@ -38,6 +38,11 @@ export class ShutdownHandover {
 
   constructor(options: ShutdownHandoverOptions) {
     this.#options = options;
+  }
+
+  /** How long `replacePods` may delay a shutdown. */
+  get maxDelayMs(): number {
+    return this.#options.proxyClient === undefined ? 0 : replacementMs;
   }
 
   /** The pods that are not replaced only leave the endpoints. They end with the host, and run again after its boot. */

@@ -14,6 +14,7 @@ import { isTranslated, type SilenceOf, StuckConnections } from './stuck-connecti
 
 interface FailoverOptions {
   readonly reachability: Reachability;
+  readonly keepsConnections?: boolean | undefined;
   readonly informers: SharedInformers;
   readonly table: ServiceTable;
   readonly nodeName: string;
@@ -117,7 +118,7 @@ export class Failover {
     });
     const podPorts = this.#portsOfUnreachablePods();
 
-    return (connection) => {
+    const silenceOf: SilenceOf = (connection) => {
       const { source: address, sourcePort: port } = connection.reply;
       const host = verdicts.get(this.#endpoints.hostAt(address) ?? '');
       if (host === undefined) return podRanges.find(({ prefix }) => prefixContains(prefix, address))?.silence;
@@ -126,6 +127,8 @@ export class Failover {
       const isToEndpoint = isTranslated(connection) || podPorts.has(`${address} ${port}`);
       return host.part === 'machine' && isToEndpoint ? host.silence : undefined;
     };
+    // A suspicion only gives unanswered SYNs another endpoint.
+    return this.#options.keepsConnections ? (connection) => silenceOf(connection) && 'suspected' : silenceOf;
   }
 
   /** As `address port`. HAProxy connects to a pod in the host's network without a translation. */

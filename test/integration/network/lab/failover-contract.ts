@@ -45,7 +45,7 @@ class Cluster {
   readonly client = new FakeClient();
   readonly judge = new ManualReachability();
 
-  static async start(t: Test, backend: ProxyMode): Promise<Cluster> {
+  static async start(t: Test, backend: ProxyMode, { keepsConnections = false } = {}): Promise<Cluster> {
     const cluster = new Cluster();
     const { client, judge: reachability } = cluster;
     client.seed(nodes, { metadata: { name: 'here', annotations: { [routingAnnotation]: '{}' } }, spec: {} });
@@ -66,6 +66,7 @@ class Cluster {
       client,
       backend,
       reachability,
+      keepsConnections,
       health: null,
       metricsServer: null,
       logger,
@@ -209,6 +210,14 @@ export async function failoverContract(t: Test, lab: Lab, modes: readonly ProxyM
   for (const mode of modes)
     for (const [name, check] of Object.entries(cases))
       await t.test(`${mode}: ${name}`, async (t) => check(t, lab, await Cluster.start(t, mode)));
+  await t.test('without fast-failover, a connection outlasts the loss of its node', async (t) => {
+    const { judge } = await Cluster.start(t, modes[0]!, { keepsConnections: true });
+    const pod = lab.pods[0]!;
+    await pod.request(only, port, { keepAs: 'patient' });
+    judge.set({ far: { silence: 'lost', part: 'machine' } });
+    await servedBy(pod, replicated, 'pod1');
+    t.has(await pod.askAgain('patient'), { name: 'pod2' });
+  });
   await t.test("WireGuard's guard lets a reset reach the host", async (t) => {
     const { judge } = await Cluster.start(t, modes[0]!);
     await lab.node.request(Lab.podIp(2), port, { keepAs: 'guarded' });
