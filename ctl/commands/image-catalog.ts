@@ -2,7 +2,7 @@
 // The builds are read from the archive here, because an agent's answer to an import could name any build.
 import { PassThrough } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
-import { catalogKey, importCatalog } from '../../daemon/apimachinery/balsa/image-sharing.ts';
+import { catalogKey, importCatalog, partialImportKey } from '../../daemon/apimachinery/balsa/image-sharing.ts';
 import type { ConfigMap, Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { type ArchiveBuild, buildsInArchive } from '../../daemon/kubelet/images/archive-index.ts';
 import { readArchiveFiles } from '../../daemon/kubelet/images/import-archive.ts';
@@ -34,14 +34,29 @@ export function startArchiveScan(name: string): Upload<ArchiveBuild[]> {
 const merge = (client: ControlClient, entries: readonly (readonly [string, string | null])[]) =>
   patch(client, catalog, { type: PatchRequest_Type.MERGE, patch: { data: Object.fromEntries(entries) } });
 
-export async function recordBuilds(client: ControlClient, builds: readonly ArchiveBuild[]): Promise<void> {
-  // Nodes compare this time with those of their own imports, and this machine's clock may be wrong.
+async function nodesOtherThan(client: ControlClient, names: readonly string[]): Promise<string[]> {
+  const { items } = await rawJson<{ items: Node[] }>(client, '/api/v1/nodes');
+  return items.map(({ metadata }) => metadata.name ?? '').filter((name) => !names.includes(name));
+}
+
+/** `isPartial`: the user chose the nodes. `reached`: the nodes that took the archive. */
+export async function recordBuilds(
+  client: ControlClient,
+  builds: readonly ArchiveBuild[],
+  { isPartial, reached }: { readonly isPartial: boolean; readonly reached: readonly string[] },
+): Promise<void> {
+  const missedBy = isPartial ? undefined : await nodesOtherThan(client, reached);
+  // This time is compared with those of the missed nodes' own imports, and this machine's clock may be wrong.
   const importedAt = serverTime();
-  const entries = builds.map(
+  const keyOf = isPartial ? partialImportKey : catalogKey;
+  const added = builds.map(
     ({ name, architecture, ids }) =>
-      [catalogKey(name, architecture), JSON.stringify({ name, ids, importedAt })] as const,
+      [keyOf(name, architecture), JSON.stringify({ name, ids, importedAt, missedBy })] as const,
   );
-  const first = { apiVersion: 'v1', kind: 'ConfigMap', metadata: importCatalog, data: Object.fromEntries(entries) };
+  const outdated = builds.map(({ name, architecture }) => [partialImportKey(name, architecture), null] as const);
+  const entries = isPartial ? added : [...outdated, ...added];
+
+  const first = { apiVersion: 'v1', kind: 'ConfigMap', metadata: importCatalog, data: Object.fromEntries(added) };
   try {
     await merge(client, entries);
   } catch (error) {

@@ -82,7 +82,7 @@ async function importFile(
   startUpload: StartUpload,
   nodes: readonly string[],
   file: string,
-  name: string,
+  { name = '', node: chosen }: ImageFlags,
 ): Promise<ImageOnNode[]> {
   const size = file === '-' ? 0 : statSync(file).size;
   const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes });
@@ -111,8 +111,9 @@ async function importFile(
   for (const reader of readers) reader.end();
 
   const imported = await answers;
+  const scope = { isPartial: chosen !== undefined, reached: imported.map(({ node }) => node) };
   if (imported.length > 0)
-    await withServer(program, async (client) => recordBuilds(client, await scan.answer)).catch(
+    await withServer(program, async (client) => recordBuilds(client, await scan.answer, scope)).catch(
       warnOfCatalog('the import is not recorded, so nodes that missed it get it only if a server has it'),
     );
   return imported;
@@ -177,7 +178,7 @@ export function addImage(program: Command): void {
         const startUpload = await chooseUploadRoute(program.opts<ConnectionFlags>(), client);
         for (const file of files) {
           const before = await imagesBeforeImport(client, nodes);
-          for (const one of await importFile(program, startUpload, nodes, file, flags.name ?? '')) {
+          for (const one of await importFile(program, startUpload, nodes, file, flags)) {
             tell(flags, `${one.name} imported on ${one.node}`, one);
             warnOfLosses(await checkLosses(async () => replacedImage(await before.get(one.node)!, one)));
           }

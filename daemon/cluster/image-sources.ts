@@ -1,6 +1,12 @@
 // Decides which build an image name means, and finds the nodes that have that build.
 // Only the administrator's catalog and the servers say what a name means. Agents only supply content.
-import type { FoundImage, ImageOffer, ImageSource, ImportedBuild } from '../apimachinery/balsa/image-sharing.ts';
+import type {
+  FoundImage,
+  ImageOffer,
+  ImageSource,
+  ImportedBuild,
+  RecordedImport,
+} from '../apimachinery/balsa/image-sharing.ts';
 import { isSilent } from '../apimachinery/balsa/node-problems.ts';
 import { controlPlaneLabel } from '../apimachinery/node-roles.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
@@ -14,6 +20,12 @@ export interface ImageSearch {
   readonly grants: readonly string[];
   /** Resolves to undefined if the node lacks the image. */
   readonly offerOf: (node: string) => Promise<ImageOffer | undefined>;
+}
+
+/** The catalog's entries for one name and architecture. If both exist, `partial` is the later one. */
+export interface RecordedImports {
+  readonly toAll?: RecordedImport | undefined;
+  readonly partial?: RecordedImport | undefined;
 }
 
 interface Answer {
@@ -37,8 +49,12 @@ async function ask({ offerOf }: ImageSearch, asked: Node): Promise<Answer> {
   }
 }
 
-const askServers = (search: ImageSearch): Promise<Answer[]> =>
-  Promise.all(search.nodes.filter(isServer).map((node) => ask(search, node)));
+/** The oldest server comes first, because a new one may bring an outdated archive. */
+function askServers(search: ImageSearch): Promise<Answer[]> {
+  const joinedAt = ({ metadata }: Node): string => metadata.creationTimestamp ?? '';
+  const servers = search.nodes.filter(isServer).sort((a, b) => joinedAt(a).localeCompare(joinedAt(b)));
+  return Promise.all(servers.map((node) => ask(search, node)));
+}
 
 /** Agents that list the image in their status come first. Otherwise the order is random, so a retry meets others. */
 function askAgents(search: ImageSearch): Promise<Answer[]> {
@@ -73,26 +89,54 @@ function sourcesAmong(
 const unlessOneOf = (ids: readonly string[]) => (offer: ImageOffer) =>
   ids.includes(offer.id) ? undefined : 'has another build';
 
-/** Finds the latest import of a name. The result has no `ids` if there is none, or if `own` is up to date. */
+const isSameBuild = (a: ImportedBuild | undefined, b: ImportedBuild | undefined): boolean =>
+  a?.ids.some((id) => b?.ids.includes(id)) ?? false;
+
+/** Whether the import to all nodes did not reach a node, which has not been given another build since. */
+function hasMissedImport(node: string, own: ImportedBuild, { toAll, partial }: RecordedImports): boolean {
+  if (!toAll?.missedBy?.includes(node) || isSameBuild(own, partial)) return false;
+  // A time in the future is from a wrong clock, and does not show which import was later.
+  return own.importedAt < toAll.importedAt && toAll.importedAt <= Date.now();
+}
+
+/** Returns the builds that the servers have imported, unless the asking node's `copy` may still be one of them. */
+function buildsOfServers(servers: readonly Answer[], copy: ImportedBuild | undefined): ImportedBuild[] {
+  const builds = servers.flatMap(({ offer }) =>
+    offer?.importedAt === undefined ? [] : { ids: [offer.id], importedAt: offer.importedAt, isCopy: offer.isCopy },
+  );
+  const originals = builds.filter(({ isCopy }) => !isCopy);
+  if (copy === undefined) return originals.length > 0 ? originals : builds;
+
+  const haveAllAnswered = servers.every(({ failure }) => failure === undefined);
+  return haveAllAnswered && !originals.some((build) => isSameBuild(build, copy)) ? originals : [];
+}
+
+/**
+ * Finds the import that a node is to copy: the one to all nodes, else the last with `--node`, else a server's.
+ * Only the first replaces an image that the node has imported or pulled itself. Without `ids`, there is nothing to copy.
+ */
 export async function findImportedImage(
   search: ImageSearch,
-  recorded: ImportedBuild | undefined,
-  own: ImportedBuild | undefined,
+  recorded: RecordedImports,
+  { node, own }: { readonly node: string; readonly own?: ImportedBuild | undefined },
 ): Promise<FoundImage> {
+  const { toAll, partial } = recorded;
+  const hasOriginal = own !== undefined && !own.isCopy;
+  if (isSameBuild(own, toAll ?? partial) || (hasOriginal && !hasMissedImport(node, own, recorded))) return nothing;
+
   const servers = await askServers(search);
-  const builds: ImportedBuild[] = recorded === undefined ? [] : [recorded];
-  for (const { offer } of servers)
-    if (offer?.importedAt !== undefined) builds.push({ ids: [offer.id], importedAt: offer.importedAt });
-
+  const candidates = hasOriginal ? [toAll] : [toAll, partial, ...buildsOfServers(servers, own)];
   let answers: Answer[] | undefined;
-  for (const { ids, importedAt } of builds.sort((a, b) => b.importedAt - a.importedAt)) {
-    if (own !== undefined && (own.importedAt >= importedAt || own.ids.some((id) => ids.includes(id)))) break;
+  for (const build of candidates.filter((one) => one !== undefined)) {
+    if (isSameBuild(own, build)) break;
 
+    const { ids, importedAt } = build;
     answers ??= [...servers, ...(await askAgents(search))];
-    // The catalog outlives an image, as after a restore. A build that no node can have binds nobody.
-    const mayHaveIt = ({ offer, failure }: Answer): boolean =>
-      failure !== undefined || (offer?.importedAt !== undefined && ids.includes(offer.id));
-    if (answers.some(mayHaveIt)) return { ids, importedAt, ...sourcesAmong(answers, search, unlessOneOf(ids)) };
+    const isOffered = answers.some(({ offer }) => offer?.importedAt !== undefined && ids.includes(offer.id));
+    // The catalog outlives an image, as after a restore. Only its last import is worth the wait for a silent node.
+    const isAwaited = build === (partial ?? toAll) && answers.some(({ failure }) => failure !== undefined);
+    if (isOffered || isAwaited)
+      return { ids, importedAt, isPartial: build !== toAll, ...sourcesAmong(answers, search, unlessOneOf(ids)) };
   }
   return nothing;
 }

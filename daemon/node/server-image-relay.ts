@@ -14,6 +14,8 @@ import {
   type ImageQuery,
   imageRelayPath,
   importCatalog,
+  partialImportKey,
+  type RecordedImport,
 } from '../apimachinery/balsa/image-sharing.ts';
 import { isMirrorPod } from '../apimachinery/mirror-pod.ts';
 import { configmaps, nodes, pods, secrets } from '../apimachinery/types/resources.ts';
@@ -99,12 +101,14 @@ async function find(relay: Relay, node: string, query: ImageQuery, grants: strin
     offerOf: (other: string) => offerOf({ ...relay, signal: withTimeout(signal, offerTimeoutMs) }, other, image),
   };
   const catalog = (await client.get(configmaps, importCatalog).catch(ifNotFound))?.data ?? {};
-  const recorded = catalog[catalogKey(image, architecture)];
-  if (query.logins === undefined) return findImportedImage(search, recorded && JSON.parse(recorded), query.own);
+  const entry = (key: string): RecordedImport | undefined => (catalog[key] ? JSON.parse(catalog[key]) : undefined);
+  const toAll = entry(catalogKey(image, architecture));
+  const partial = entry(partialImportKey(image, architecture));
+  if (query.logins === undefined) return findImportedImage(search, { toAll, partial }, { node, own: query.own });
 
   const found = await findPulledImage(search);
   const prefix = catalogKey(image, '');
-  if (recorded !== undefined || !Object.keys(catalog).some((key) => key.startsWith(prefix))) return found;
+  if (toAll || partial || !Object.keys(catalog).some((key) => key.startsWith(prefix))) return found;
   return { ...found, problems: [`it was imported, but not for ${architecture}`, ...found.problems] };
 }
 

@@ -45,6 +45,7 @@ interface ImportRequest {
   readonly grants?: readonly string[] | undefined;
   /** Default: now. A copy from another node keeps the time of the original. */
   readonly importedAt?: number;
+  readonly isCopy?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -104,8 +105,8 @@ export class ImportedImages {
     if (this.idOf(name) !== id) return undefined;
     // CRI-O's ids lack the algorithm. Those of Docker may be digests of manifests, and so none of the recorded ids.
     const digest = id.replace(/^(sha256:)?/, 'sha256:');
-    const { ids = [digest], importedAt = 0 } = own(this.#read().builds, name) ?? {};
-    return { ids: ids.includes(digest) ? [digest] : ids, importedAt };
+    const { ids = [digest], importedAt = 0, isCopy } = own(this.#read().builds, name) ?? {};
+    return { ids: ids.includes(digest) ? [digest] : ids, importedAt, isCopy };
   }
 
   /** The ids that garbage collection must leave. Throws if that is not known. */
@@ -139,7 +140,7 @@ export class ImportedImages {
   /** Rejects with ImageRequestError for what is wrong with the archive. */
   async import(
     input: AsyncIterable<Buffer>,
-    { name, archive, grants, importedAt = Date.now(), signal }: ImportRequest,
+    { name, archive, grants, importedAt = Date.now(), isCopy, signal }: ImportRequest,
   ): Promise<ImageSummary[]> {
     const store = this.#store();
     if (name !== undefined) refuseShipped([checkedName(name)]);
@@ -173,7 +174,7 @@ export class ImportedImages {
         images: { ...record.images, ...Object.fromEntries(imported.map((image) => [image.name, image.id])) },
         builds: {
           ...record.builds,
-          ...Object.fromEntries(found.map((image) => [image.name, { ids: image.ids, importedAt }])),
+          ...Object.fromEntries(found.map((image) => [image.name, { ids: image.ids, importedAt, isCopy }])),
         },
         archives: { ...record.archives, ...(archive && { [archive.name]: { stamp: archive.stamp, names } }) },
       });

@@ -86,6 +86,10 @@ await t.test('a node that missed an import gets its latest build', async (t) => 
   t.equal(await outcome('again', second, image), 'two');
   t.equal(await outcome('never', server, image, { imagePullPolicy: 'Never' }), 'two');
 
+  await server.balsactlOutput('image', 'import', await archiveOf(image, 'all'));
+  await server.balsactlOutput('image', 'import', `--node=${server.name}`, await archiveOf(image, 'canary'));
+  t.equal(await outcome('kept', second, image), 'all', "--node leaves the other nodes' imports");
+
   await server.balsactlOutput('image', 'remove', image);
   t.equal(await server.kubectl(['-n=kube-system', 'get', 'cm/balsa-imported-images', '-o=jsonpath={.data.*}']), '');
 });
@@ -112,6 +116,11 @@ await t.test('while the registry is down', async (t) => {
   t.equal(await outcome('pull-pinned', first, pinned), 'public');
   t.equal(await outcome('pull-private', server, secret, withLogin), 'private');
 
+  const [patched, unpulled] = [`${registry}/patched:1`, `${registry}/unpulled:1`];
+  for (const image of [patched, unpulled])
+    await server.balsactlOutput('image', 'import', `--node=${server.name}`, await archiveOf(image, 'patched'));
+  t.equal(await outcome('unpatched', first, patched), 'public', 'the registry comes before an import with --node');
+
   const store = new ContainerdStore(join(containerdStateDir(server.dataDir, server.runDir), 'containerd.sock'), '');
   t.teardown(() => store.close());
   t.ok(await store.hasPulledSince(`${registry}/a`, began), 'a registry that delivers is not taken for a silent one');
@@ -123,6 +132,8 @@ await t.test('while the registry is down', async (t) => {
   t.equal(await outcome('tagged', second, tagged), 'public');
   const events = await server.kubectl(['get', 'events', '--field-selector=involvedObject.name=tagged']);
   t.notMatch(events, /Failed/, 'the copy does not wait until the pull has timed out');
+
+  t.equal(await outcome('unpulled', second, unpulled), 'patched');
 
   t.match(await outcome('no-login', second, secret), /a login that this pod lacks/);
   t.equal(await outcome('login', second, secret, withLogin), 'private');

@@ -39,7 +39,7 @@ async function copyFrom(node: ImageReceiver, source: ImageSource, { pod, query, 
 
   const { importedAt } = found;
   const shown = source.grants.map((grant) => (grant.startsWith('node:') ? anyone : grant));
-  const origin = importedAt === undefined ? { grants: [...shown, podGrant(pod)] } : { importedAt };
+  const origin = importedAt === undefined ? { grants: [...shown, podGrant(pod)] } : { importedAt, isCopy: true };
   await reserve.whileSpaceLasts((until) =>
     node.importedImages.import(verifiedArchive(query.image, image, fetchUntil(until)), { ...origin, signal: until }),
   );

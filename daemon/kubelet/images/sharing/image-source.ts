@@ -21,7 +21,8 @@ export async function offerImage(node: NodeImages, image: string): Promise<Image
 
   const target = await node.containerdStore?.imageTarget(image);
   const build = node.importedImages.buildOf(image, present.id);
-  if (build !== undefined) return { id: build.ids[0]!, target, importedAt: build.importedAt, grants: [anyone] };
+  if (build !== undefined)
+    return { id: build.ids[0]!, target, importedAt: build.importedAt, isCopy: build.isCopy, grants: [anyone] };
 
   const grants = (await node.pullRecords.grantsOf(present.id)) ?? [anyone];
   // Every pod here may use what the node's own login has pulled. Another node needs the same login.

@@ -79,7 +79,10 @@ export class SharingImageManager implements ImageManager {
 
     const need = { ...options, pod, container, image, signal: options.signal ?? new AbortController().signal };
     const imported = await this.#findMissedImport(need);
-    if (imported?.ids !== undefined) return this.#ensureImported(need, imported);
+    if (imported?.ids !== undefined) {
+      const asksRegistry = imported.isPartial && (await this.#node.runtime.imageStatus(image)) === undefined;
+      return asksRegistry ? this.#pullOrCopyImport(need, imported) : this.#ensureImported(need, imported);
+    }
     // `Always` asks for the registry's word on the tag and on the pod's login.
     if (policyOf(container, image) !== 'IfNotPresent') return this.#manager.ensure(pod, container, options);
     return this.#pullOrCopy(need);
@@ -94,7 +97,8 @@ export class SharingImageManager implements ImageManager {
       const own = present && importedImages.buildOf(image, present.id);
       const origin = own ? 'imported' : 'pulled';
       const deadline = withTimeout(signal, searchTimeoutMs[present ? origin : 'absent']);
-      const found = await relay.find({ ...queryOf(need), own }, deadline);
+      const pulled = present && { ids: [], importedAt: 0 };
+      const found = await relay.find({ ...queryOf(need), own: own ?? pulled }, deadline);
       if (present && !own && !found.ids) this.#notImportedUntil.set(image, performance.now() + notImportedForMs, 8);
       return found;
     } catch (err) {
@@ -118,6 +122,16 @@ export class SharingImageManager implements ImageManager {
     this.#node.events.container(pod, container, 'Warning', 'Failed', `${finding}. Next: ${remedy}`);
     const error = new ImageError('ErrImagePull', finding, 2 * copyBackOffMs.initial);
     throw diagnosed(error, { reason: 'ImageNotOnNode', field: 'image', finding, remedy });
+  }
+
+  /** An import to other nodes must not take the place of the registry's image, so it is copied only if none comes. */
+  async #pullOrCopyImport(need: Need, found: FoundImage): Promise<EnsuredImage> {
+    const givenUp = new AbortController();
+    const signal = AbortSignal.any([need.signal, givenUp.signal]);
+    const pull = this.#manager.ensure(need.pod, need.container, { ...need, signal });
+    if ((await this.#isRegistryDown(need, pull)) && found.sources.length > 0) givenUp.abort();
+    // The pull has reported its failure as an event.
+    return pull.catch(() => this.#ensureImported(need, found));
   }
 
   /** The registry comes first. If it stays silent, a copy runs beside the pull, and the first to succeed ends the other. */
