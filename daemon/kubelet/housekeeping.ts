@@ -114,9 +114,10 @@ export class Housekeeping {
       dataDir,
       isSimulated,
       signal,
-      onNode(node) {
+      async onNode(node) {
         // The first claim of a new class waits for this.
         if (classPathsOf(node).some((path) => diskOf(node, path) === undefined)) refreshNode();
+        await context.localPaths.replication?.followVolumesOf(node);
       },
       userOf: (directory) => podsUsingDirectory(workers, directory)[0]?.metadata.name,
     });

@@ -152,7 +152,10 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   return {
     port,
     pods,
-    handOver: () => parts.get('shutdown-handover').run(),
+    async handOver() {
+      await parts.get('shutdown-handover').run();
+      await parts.get('pods').context.localPaths.replication?.leaveForShutdown();
+    },
     volumeJobs: parts.get('volume-jobs'),
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     troubledParts: () => [

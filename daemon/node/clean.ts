@@ -171,8 +171,11 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   await confirmVolumes(volumes, isConfirmed);
   // First: without its daemon, Multus would not take the pods' host ports away.
   await withdrawFromCniAddOns(config);
-  await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
-  await removePods(config, logger);
+  const { stopCopiesAfter } = await import('../local-path/node/replication/stop-copies.ts');
+  await stopCopiesAfter(root, logger, async () => {
+    await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
+    await removePods(config, logger);
+  });
   await unmountImages(root);
   await removeDataPlane(config, logger);
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });

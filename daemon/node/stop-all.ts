@@ -53,12 +53,15 @@ async function stopWorkloads(config: Config, logger: Logger): Promise<void> {
   const release = claimRunDir(config.runDir);
   try {
     logger.info('stopping pods');
-    await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
-    const failures =
-      (await withRuntime(config, logger, async (runtime, endpoint) => {
+    const { stopCopiesAfter } = await import('../local-path/node/replication/stop-copies.ts');
+    const failures = await stopCopiesAfter(root, logger, async () => {
+      await (await interruptedBackupsOf(root))?.undoWithoutRuntime(root, logger);
+      const unstopped = await withRuntime(config, logger, async (runtime, endpoint) => {
         await stopVolumeUsers(endpoint, config, logger);
         return stopAllPods(runtime, config.nodeName, logger);
-      })) ?? [];
+      });
+      return unstopped ?? [];
+    });
     for (const name of ['kubelet/pods', 'kubelet/plugins'])
       await unmountBelow(join(root, name), (point) => point === join(root, name));
     await unmountImages(root);

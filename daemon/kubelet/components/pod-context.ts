@@ -8,6 +8,7 @@ import { systemClock } from '../../lib/clock.ts';
 import { LocalPathGuard } from '../../local-path/node/disk/guard.ts';
 import { LocalPathUsage } from '../../local-path/node/disk/usage.ts';
 import { PodFreezes } from '../../local-path/node/reading/pod-freezes.ts';
+import { ReplicationOnDemand } from '../../local-path/node/replication/on-demand.ts';
 import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { publicSocketName } from '../containerd-paths.ts';
@@ -232,7 +233,11 @@ export function createPodParts(
   // The directory must exist early, because its file system is measured before the first pod.
   mkdirSync(paths.root, { recursive: true });
   const tokens = new TokenManager(podObjects);
-  const objects = new WatchedObjects({ client, logger, onChange: (reference) => workers.renewUsersOf(reference) });
+  const onChange = (reference: string): void => {
+    workers.renewUsersOf(reference);
+    replication?.onChange(reference);
+  };
+  const objects = new WatchedObjects({ client, logger, onChange });
   onStop(() => objects.stop());
   const [watched, sources] = [objects.reader(client), createObjectSources(podObjects, objects, tokens)];
   const informers = createSharedInformers(client, logger, { signal });
@@ -252,7 +257,12 @@ export function createPodParts(
   const imageSources = { sources: sources.config, events, onImport: wakeAll };
   const { imageVolumes, ...imageParts } = createImageParts(needs.runtime, imageSources, component);
   const ownNode: OwnNode = { name: nodeName, read: (fresh) => context.nodeObject(fresh) };
-  const localPaths = new LocalPathGuard({ ...options, watched, reportFreeSpace: () => node().reportFreeSpace() });
+  const storageOptions = { ...options, watched, reportFreeSpace: () => node().reportFreeSpace() };
+  const replication = options.simulation
+    ? undefined
+    : new ReplicationOnDemand(() => ({ ...storageOptions, guard: localPaths, workers, freezes }));
+  onStop(() => replication?.stop());
+  const localPaths: LocalPathGuard = new LocalPathGuard({ ...storageOptions, replication });
   const preparedClaims = new PreparedClaims(join(paths.root, 'prepared-claims.json'), logger);
   const context: KubeletContext = {
     ...independentFields(needs.runtime, component),

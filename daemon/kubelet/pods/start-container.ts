@@ -192,6 +192,8 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   await waitFor(events, pod, 'a point-in-time copy of its volume to be taken', (endWait) =>
     context.freezes.start(request.volumes, () => {
       endWait();
+      // A pod that has lost its replicated volume meanwhile would find an empty directory.
+      request.signal.throwIfAborted();
       return runContainer(context, request, config, id);
     }),
   );

@@ -54,6 +54,8 @@ interface PodWorker {
     readonly volumes?: ReadonlyMap<string, MountedVolume> | undefined;
     readonly ending: { readonly signal: AbortSignal };
   };
+  /** Ends the pod, whose phase becomes Failed. */
+  condemn(verdict: { reason: string; message: string; isDisruption?: boolean }, maxGraceSeconds: number): void;
 }
 
 export interface PodWorkers {

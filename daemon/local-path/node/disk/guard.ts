@@ -7,6 +7,7 @@ import { NotRespondingError } from '../../../lib/isolated-files/isolated-files.t
 import type { Logger } from '../../../lib/logger.ts';
 import { KeyedMutex } from '../../../lib/mutex.ts';
 import { blockingOperationOf, describeOperation } from '../../rules/operation.ts';
+import { isReplicated } from '../../rules/replication/record.ts';
 import { enforcesSize } from '../../rules/size.ts';
 import {
   directoryOf,
@@ -23,13 +24,15 @@ import {
   parseDirectoryName,
   volumeMissing,
 } from '../../rules/volume.ts';
+import type { ReplicationOnDemand } from '../replication/on-demand.ts';
+import type { ReplicatedVolumes } from '../replication/replicated-volumes.ts';
 import { makeDirectory } from './backing.ts';
 import { isRecorded, recordDirectory, recordedDirectories, volumeDirectories } from './directories.ts';
 import { recordDisk, whyDiskIsAbsent } from './disks.ts';
 import { fenceOf, removeFence } from './fence.ts';
 import { keepSize } from './growth.ts';
 import { inspectVolume, type VolumeOnDisk, whyMissing, writeIdentity } from './identity.ts';
-import { mountImageOf } from './image.ts';
+import { leadsToReplica, mountImageOf } from './image.ts';
 import { type FoundVolume, findVolume } from './moved.ts';
 
 /** The API answers a node with Forbidden both for a missing volume and for another node's. */
@@ -49,6 +52,8 @@ export interface GuardOptions {
   readonly offline?: object | undefined;
   /** Reports the node's free space now. The scheduler counts an enforced volume itself only until that is reported as made. */
   readonly reportFreeSpace?: () => Promise<void>;
+  /** Absent on a simulated node. */
+  readonly replication?: ReplicationOnDemand | undefined;
 }
 
 interface Outcome {
@@ -91,6 +96,10 @@ async function openReused(volume: PersistentVolume, signal?: AbortSignal): Promi
   if (problem !== undefined) throw new Error(`${path} ${problem}`);
 }
 
+function refuseIfConverted(before: PersistentVolume, now: PersistentVolume): void {
+  if (isReplicated(now) && !isReplicated(before)) throw new Error('the volume has just become a replicated one');
+}
+
 /** The patch that brings the PersistentVolume in line with what the node has found; undefined if it is. */
 function patchFor(volume: PersistentVolume, local: LocalPath, { generation, problem, movedTo, awaitsDisk }: Outcome) {
   const annotations = {
@@ -114,6 +123,9 @@ export class LocalPathGuard {
   /** The volumes that were last found missing. Some have no record, because they may never have been made. */
   readonly #missing = new Set<string>();
 
+  /** The paths that were searched for copies of replicated volumes. Later copies are known to their loops. */
+  #searched = new Set<string>();
+
   constructor(options: GuardOptions) {
     this.#options = options;
   }
@@ -134,6 +146,7 @@ export class LocalPathGuard {
       throw new Error(
         `the volume ${describeOperation(blocking)}${blocking.waitingFor ? `: ${blocking.waitingFor}` : ''}`,
       );
+    if (isReplicated(volume)) return this.#admitReplicated(volume, local, pod, signal);
     // The second directory of a split volume has no identity, and is never made again.
     if (local.node !== nodeName) {
       const verify = async (): Promise<void> => {
@@ -155,6 +168,32 @@ export class LocalPathGuard {
     };
   }
 
+  async #admitReplicated(known: PersistentVolume, local: LocalPath, pod: Pod, signal?: AbortSignal) {
+    const volume = await this.exclusive(local.volume, () => this.#passFence(known, local));
+    const checkStart = await (await this.replicatedVolumes()).admit(volume, pod, signal);
+    return async (): Promise<void> => {
+      if ((await fenceOf(this.#options.dataDir, local.volume)) !== undefined) throw new Error(fencedMessage);
+      await checkStart();
+    };
+  }
+
+  async replicatedVolumes(): Promise<ReplicatedVolumes> {
+    if (this.#options.replication === undefined) throw new Error('a simulated node has no replicated volumes');
+    return this.#options.replication.load();
+  }
+
+  get replication(): ReplicationOnDemand | undefined {
+    return this.#options.replication;
+  }
+
+  /** Makes or checks the ordinary image that is to become a replicated volume's first copy. */
+  async prepareSeed(volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+    const local = localPathOf(volume);
+    if (local?.node !== this.#options.nodeName) throw new Error('the volume is on another node');
+    const { problem, movedTo } = await this.#check(volume, local, undefined, signal);
+    if (problem !== undefined) throw new Error(missingMessage(local, problem, movedTo));
+  }
+
   /** Runs a task that changes a volume's directory or its fence, with no check of that volume beside it. */
   exclusive<T>(volume: string, task: () => Promise<T>): Promise<T> {
     return this.#locks.run(volume, task);
@@ -165,17 +204,29 @@ export class LocalPathGuard {
     const { dataDir, nodeName, logger, watched } = this.#options;
     const paths = [...(await recordedDirectories(dataDir)), ...(await volumeDirectories(dataDir))];
     const names = new Set([...this.#missing, ...paths.flatMap((path) => parseDirectoryName(path)?.volume ?? [])]);
+    this.#searched = new Set(paths.filter((path) => this.#searched.has(path)));
     for (const name of names) {
       if (signal?.aborted) return;
       const volume = await this.#read(name, watched);
       const local = volume && localPathOf(volume);
-      if (volume === undefined || local?.node !== nodeName || hasDeleteRequest(volume)) this.#missing.delete(name);
-      else if (blockingOperationOf(volume) === undefined)
+      if (volume === undefined || local?.node !== nodeName || hasDeleteRequest(volume) || isReplicated(volume)) {
+        this.#missing.delete(name);
+        await this.#followCopies(name, paths, signal).catch((err: unknown) =>
+          logger.debug({ err, volume: name }, 'cannot look for copies of a volume'),
+        );
+      } else if (blockingOperationOf(volume) === undefined)
         await this.#checkWithSize(volume, local, signal).catch((err: unknown) => {
           const isExpected = err instanceof NotRespondingError || signal?.aborted;
           logger[isExpected ? 'debug' : 'warn']({ err, volume: name }, 'cannot check a volume');
         });
     }
+  }
+
+  async #followCopies(name: string, paths: readonly string[], signal?: AbortSignal): Promise<void> {
+    const path = paths.find((one) => parseDirectoryName(one)?.volume === name);
+    if (path === undefined || this.#searched.has(path)) return;
+    if (await leadsToReplica(path, signal)) await (await this.replicatedVolumes()).followCopiesAt(name, path);
+    this.#searched.add(path);
   }
 
   async #checkWithSize(volume: PersistentVolume, local: LocalPath, signal?: AbortSignal): Promise<void> {
@@ -206,6 +257,7 @@ export class LocalPathGuard {
     const { client, dataDir, logger, offline } = this.#options;
     return this.#locks.run(local.volume, async () => {
       const known = await this.#passFence(given, local);
+      refuseIfConverted(given, known);
       const isUsed = await isRecorded(dataDir, local.volume);
       const found = await findVolume(dataDir, local, generationOf(known), signal);
       const seen = outcomeOf(known, found);
@@ -218,6 +270,7 @@ export class LocalPathGuard {
       });
       if (volume === undefined || hasDeleteRequest(volume) || blockingOperationOf(volume))
         return this.#note(local, seen);
+      refuseIfConverted(given, volume);
       const outcome = await this.#settle(volume, local, found, isNew(volume, found, isUsed, pod));
       await this.#report(volume, local, outcome);
       if (outcome.problem === undefined || outcome.generation > 0)

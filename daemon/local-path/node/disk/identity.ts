@@ -113,12 +113,18 @@ export function whyMissing(found: VolumeOnDisk, generation: number): string | un
 }
 
 /** Declares the directory at the volume's path to be the volume. Both then survive a power cut. */
-export async function writeIdentity({ path }: LocalPath, generation: number): Promise<void> {
+export const writeIdentity = ({ path }: LocalPath, generation: number): Promise<void> => write(path, generation);
+
+/** For a copy of a replicated volume, which need not be mounted. Its ID already tells it from any other directory. */
+export const writeCopyIdentity = ({ path }: LocalPath, generation: number): Promise<void> =>
+  write(path, generation, { directory: '', identities: '', isOwnDisk: true });
+
+async function write(path: string, generation: number, given?: Fingerprint): Promise<void> {
   const files = isolatedFiles(path);
   const identities = identitiesDirectory(path);
   await files.mkdir(identities, { recursive: true, mode: 0o700 });
   await files.sync(dirname(path));
-  const fingerprint = fingerprintOf(await files.stat(path), await files.stat(identities));
+  const fingerprint = given ?? fingerprintOf(await files.stat(path), await files.stat(identities));
   const identity: Identity = { format: 1, generation, ...fingerprint };
   // The directory's own name may already be as long as a name can be.
   const draft = join(identities, `.${basename(path).split('_')[0]}`);

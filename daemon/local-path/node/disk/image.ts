@@ -20,6 +20,8 @@ export interface VolumeImage {
   /** Holds the file and the mount point. */
   readonly directory: string;
   readonly file: string;
+  /** The file's name in a copy of a replicated volume. It differs, so that no release mounts one copy without DRBD. */
+  readonly replica: string;
   readonly mountPoint: string;
   /** The volume's directory. Its pod sees nothing else of the image. */
   readonly files: string;
@@ -30,7 +32,8 @@ const locks = new KeyedMutex();
 
 export function imageIn(directory: string): VolumeImage {
   const mountPoint = join(directory, 'mount');
-  return { directory, file: join(directory, 'image'), mountPoint, files: join(mountPoint, 'files') };
+  const [file, replica] = [join(directory, 'image'), join(directory, 'replica')];
+  return { directory, file, replica, mountPoint, files: join(mountPoint, 'files') };
 }
 
 /** The image that a volume's path leads to, whether or not it exists. A pod cannot change that link. */
@@ -50,12 +53,24 @@ const filesOf = ({ directory }: VolumeImage, signal?: AbortSignal) => isolatedFi
 const exists = async (image: VolumeImage, path: string, signal?: AbortSignal): Promise<boolean> =>
   (await filesOf(image, signal).stat(path).catch(ifMissing(undefined))) !== undefined;
 
+export const isReplica = (image: VolumeImage, signal?: AbortSignal): Promise<boolean> =>
+  exists(image, image.replica, signal);
+
+/** Whether a volume's path is the link to a copy of a replicated volume. */
+export async function leadsToReplica(path: string, signal?: AbortSignal): Promise<boolean> {
+  const image = await imageOf(path, signal);
+  return image !== undefined && isReplica(image, signal);
+}
+
+/** A copy of a replicated volume is only checked: its loop mounts it, when the arbiter has made it the primary. */
 async function mountUnlocked(image: VolumeImage, signal?: AbortSignal): Promise<string | undefined> {
   const { directory, file, mountPoint } = image;
   const files = filesOf(image, signal);
-  if (!(await exists(image, file, signal))) return `has lost its image ${file}`;
+  const isOrdinary = await exists(image, file, signal);
+  if (!isOrdinary && !(await isReplica(image, signal))) return `has lost its image ${file}`;
   const found = await files.stat(mountPoint).catch(ifMissing(undefined)).catch(ifShutDown);
   if (found !== undefined && found.dev !== (await files.stat(directory)).dev) return undefined;
+  if (!isOrdinary) return `is a copy of a replicated volume, and is not mounted. Its data is in ${image.replica}`;
   if (found === undefined) {
     // A file system that has shut down replays its log at the first mount after its pods have gone.
     await unmountImage(mountPoint);
@@ -139,6 +154,7 @@ export function makeImage(path: string, image: VolumeImage, bytes: number, optio
   const { replacesDamaged, signal } = options;
   const files = filesOf(image, signal);
   return locks.run(basename(image.directory), async () => {
+    if (await isReplica(image, signal)) throw new Error(`${path} is a copy of a replicated volume`);
     if (await exists(image, image.file, signal)) {
       const problem = await mountUnlocked(image, signal);
       if (problem !== undefined && !replacesDamaged) throw new Error(`${path} ${problem}`);
@@ -167,6 +183,7 @@ export const applyImageSize = (image: VolumeImage, bytes: number, signal?: Abort
   locks.run(basename(image.directory), async () => {
     const problem = await mountUnlocked(image, signal);
     if (problem !== undefined) throw new Error(`the volume ${problem}`);
+    if (await isReplica(image, signal)) return growImage({ ...image, file: image.replica }, bytes, signal);
     await keepReserved(image, signal);
     await growImage(image, bytes, signal);
   });
@@ -174,6 +191,8 @@ export const applyImageSize = (image: VolumeImage, bytes: number, signal?: Abort
 /** Removes an image file, but leaves the link, which the caller removes last. Rejects while anything is mounted in the volume. */
 export const removeImage = (image: VolumeImage, signal?: AbortSignal): Promise<void> =>
   locks.run(basename(image.directory), async () => {
+    // Only an order in the volume's record, or the volume's deletion, removes a copy of a replicated volume.
+    if (await isReplica(image, signal)) return;
     await refuseMountsBelow(image.files, filesOf(image, signal)).catch(ifShutDown);
     await unmountImage(image.mountPoint);
     await runProgram('rm', argv`-rf -- ${image.directory}`, { signal });

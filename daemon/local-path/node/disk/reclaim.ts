@@ -7,6 +7,7 @@ import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { leftoversAnnotation, operationOf } from '../../rules/operation.ts';
+import { replicationOf } from '../../rules/replication/record.ts';
 import {
   directoryOf,
   directoryRemoved,
@@ -28,6 +29,7 @@ import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './d
 import { removeFence } from './fence.ts';
 import { isAbsent, isNew } from './guard.ts';
 import { generationOnDisk, removeIdentity, whyMissing, writeIdentity } from './identity.ts';
+import { leadsToReplica } from './image.ts';
 import { leftoverDirectories } from './leftovers.ts';
 import { findVolume } from './moved.ts';
 
@@ -46,7 +48,7 @@ export interface LocalPathOptions {
   /** A simulated node makes no directories, so what is at a volume's path is not its to remove. */
   readonly isSimulated?: boolean;
   /** Called with the Node whenever it has been read. */
-  readonly onNode?: (node: Node) => void;
+  readonly onNode?: (node: Node) => Promise<void> | void;
   /** The name of a pod of this node that has the directory, or a part of it, as a volume. */
   readonly userOf: (directory: string) => string | undefined;
 }
@@ -77,7 +79,7 @@ export class LocalPathVolumes {
   async #nodeAnnotation(key: string): Promise<string | undefined> {
     const { nodeName, onNode } = this.#options;
     const node = await this.#watched.get(nodes, { name: nodeName });
-    onNode?.(node);
+    await onNode?.(node);
     return node.metadata.annotations?.[key];
   }
 
@@ -124,6 +126,10 @@ export class LocalPathVolumes {
     if (pod !== undefined) throw new Error(`not removing ${path}: the pod ${pod} uses it`);
     if (this.#options.isSimulated) return removed;
     const files = isolatedFiles(path, { signal });
+    if (replicationOf(volume) !== undefined || (await leadsToReplica(path, signal))) {
+      const { deleteCopiesBeside } = await import('../replication/stop-copies.ts');
+      await deleteCopiesBeside(path, logger, signal);
+    }
     await refuseMountsBelow(path, files);
     // This call fails on a hung share, before a process is started that would hang too.
     await files.statfs(path).catch(ifMissing(undefined));
@@ -149,6 +155,10 @@ export class LocalPathVolumes {
       const operation = operationOf(volume);
       const places = operation?.type === 'Move' ? [operation.source, operation.target] : [];
       if (places.some((place) => place.node === nodeName && place.path === path)) return false;
+      const { copies = [], formerCopies = [] } = replicationOf(volume) ?? {};
+      const isCopy = [...copies, ...formerCopies].some((copy) => copy.node === nodeName && copy.path === path);
+      // A copy's own report tells of a disk that hangs or fails.
+      if (isCopy && (await leadsToReplica(path).catch(() => true))) return false;
       if (directoryOf(volume) === path) return (localPathOf(volume)?.node ?? nodeName) !== nodeName;
     } catch (error) {
       if (!isAbsent(error)) throw error;

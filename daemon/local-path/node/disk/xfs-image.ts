@@ -7,6 +7,7 @@ import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import { isMountPoint, unmountBelow } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import { ProgramError, runProgram } from '../../../lib/run-program.ts';
 import { imageBytesFor, logFor, regularLogBytes, totalFor } from '../../rules/image-size.ts';
 import { mebibytes, runXfsProgram, xfsValue } from './xfs-programs.ts';
@@ -14,6 +15,7 @@ import { mebibytes, runXfsProgram, xfsValue } from './xfs-programs.ts';
 const MiB = 2 ** 20;
 const blockBytes = 4096;
 const syncTimeoutMs = 600_000;
+const peerGrowthTimeoutMs = 20_000;
 const btrfsType = 0x9123683e;
 
 export interface MountedImage {
@@ -22,7 +24,7 @@ export interface MountedImage {
 }
 
 /** Allocates the file's first `bytes`. After a failure the file is as long as it was. */
-async function reserve(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
+export async function reserve(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
   const files = isolatedFiles(dirname(file), { signal });
   const { size, blocks } = await files.stat(file);
   const neededBytes = bytes - blocks * 512;
@@ -43,12 +45,17 @@ async function reserve(file: string, bytes: number, signal?: AbortSignal): Promi
   }
 }
 
-/** Makes a new file with an empty file system for `bytes` of files. */
-export async function formatImage(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
+export async function createImageFile(file: string, signal?: AbortSignal): Promise<void> {
   const files = isolatedFiles(dirname(file), { signal });
   await files.appendFile(file, '', { mode: 0o600, flag: 'ax' });
   // With copy-on-write, each write would need new disk space.
   if ((await files.statfs(file)).type >>> 0 === btrfsType) await runProgram('chattr', argv`+C ${file}`, { signal });
+}
+
+/** Makes a new file with an empty file system for `bytes` of files. */
+export async function formatImage(file: string, bytes: number, signal?: AbortSignal): Promise<void> {
+  const files = isolatedFiles(dirname(file), { signal });
+  await createImageFile(file, signal);
   await reserve(file, imageBytesFor(bytes), signal);
   // -K: a discard would release the reserved space. Sectors of 4 KiB suit every disk that the image may be copied to.
   // cowextsize: during a backup, XFS would otherwise set 128 KiB aside for each page that a database overwrites.
@@ -60,8 +67,8 @@ export async function formatImage(file: string, bytes: number, signal?: AbortSig
   await files.sync(file);
 }
 
-/** The directory in /sys of the loop device that is mounted there. */
-async function loopDeviceOf(mountPoint: string, signal?: AbortSignal): Promise<string> {
+/** The directory in /sys of the device that is mounted there. */
+async function deviceOf(mountPoint: string, signal?: AbortSignal): Promise<string> {
   const files = isolatedFiles(mountPoint, { signal });
   const { dev } = await files.stat(mountPoint);
   return files.realpath(`/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`);
@@ -70,7 +77,7 @@ async function loopDeviceOf(mountPoint: string, signal?: AbortSignal): Promise<s
 /** Keeps `fstrim` from making holes in the file, and fills those that a copy has left. */
 export async function keepReserved({ file, mountPoint }: MountedImage, signal?: AbortSignal): Promise<void> {
   // Recent kernels keep this limit for the device's later users, and refuse to undo it.
-  const discardLimit = `${await loopDeviceOf(mountPoint, signal)}/queue/discard_max_bytes`;
+  const discardLimit = `${await deviceOf(mountPoint, signal)}/queue/discard_max_bytes`;
   if (Number(await readFile(discardLimit, 'utf8')) !== 0) await writeFile(discardLimit, '0');
   await reserve(file, (await isolatedFiles(dirname(file), { signal }).stat(file)).size, signal);
 }
@@ -96,7 +103,18 @@ export function ifShutDown(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'EIO') throw error;
 }
 
-/** Grows the file, the loop device and the file system. Each step can be repeated, and nothing ever shrinks. */
+/** A replicated volume's loop grows its DRBD device, once the files of both copies have grown. */
+async function growDevice(device: string, bytes: number, signal?: AbortSignal): Promise<void> {
+  if (basename(device).startsWith('loop')) {
+    await runProgram('losetup', argv`--set-capacity ${`/dev/${basename(device)}`}`, { signal });
+    return;
+  }
+  const hasGrown = async (): Promise<boolean> => Number(await readFile(`${device}/size`, 'utf8')) * 512 >= bytes;
+  if (!(await pollUntil(hasGrown, { intervalMs: 200, timeoutMs: peerGrowthTimeoutMs, signal })))
+    throw new Error('the other copy has not grown yet, or is being synced or compared: see balsactl volume list');
+}
+
+/** Grows the file, its device and the file system. Each step can be repeated, and nothing ever shrinks. */
 export async function growImage(
   { file, mountPoint }: MountedImage,
   bytes: number,
@@ -112,8 +130,7 @@ export async function growImage(
   const logBytes = (await xfsValue('statfs', 'geom.datablocks', options)) * blockBytes - total;
   const imageBytes = totalFor(bytes) + logBytes;
   await reserve(file, imageBytes, signal);
-  const device = `/dev/${basename(await loopDeviceOf(mountPoint, signal))}`;
-  await runProgram('losetup', argv`--set-capacity ${device}`, { signal });
+  await growDevice(await deviceOf(mountPoint, signal), imageBytes, signal);
   await runXfsProgram('xfs_growfs', argv`-D ${imageBytes / blockBytes} ${mountPoint}`, { signal });
   // A label writes the superblock in place. Kernels before 6.12 may fail to replay a log that has the growth.
   await runXfsProgram('xfs_io', argv`-c ${'label -s balsa'} .`, options);

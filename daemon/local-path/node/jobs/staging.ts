@@ -19,6 +19,7 @@ import {
   whyMissing,
   writeIdentity,
 } from '../disk/identity.ts';
+import { leadsToReplica } from '../disk/image.ts';
 import { stagingDirectoriesIn } from '../disk/leftovers.ts';
 import type { JobContext } from './job.ts';
 
@@ -68,7 +69,7 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
   const { directory, incoming, filled } = stagingOf(operation);
   const unmounted = await whyNotMounted(dataDir, operation.target);
   if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
-  if (!replacesFiles(operation) && (await exists(context, path)))
+  if (!replacesFiles(operation) && (await exists(context, path)) && !(await leadsToReplica(path, signal)))
     throw new Error(
       operation.type === 'Import'
         ? `${path} exists already: move it away, unless it is the old cluster's`
@@ -116,8 +117,11 @@ export function install(context: JobContext): Promise<void> {
     if (!(await exists(context, filled))) throw new Error(`the new files are not in ${incoming}: is the disk mounted?`);
     if (await exists(context, incoming)) {
       if (await exists(context, target.path)) {
-        if (!replacesFiles(operation) || (await fenceOf(dataDir, target.volume)) !== id)
-          throw new Error(`${target.path} is kept: it may be in use`);
+        // Only the link of a replicated volume's copy is replaced. The record decides what becomes of its files.
+        const mayReplace = replacesFiles(operation)
+          ? (await fenceOf(dataDir, target.volume)) === id
+          : await leadsToReplica(target.path, signal);
+        if (!mayReplace) throw new Error(`${target.path} is kept: it may be in use`);
         await renameDirectory(target.path, replaced, signal);
       }
       await renameIfThere(context, identityFile(target.path), replacedIdentity);
@@ -185,7 +189,7 @@ export async function undo(context: JobContext): Promise<void> {
     }
     if (await exists(context, replaced)) await renameDirectory(replaced, target.path, signal);
     await renameIfThere(context, replacedIdentity, identityFile(target.path));
-    if (!isInPlace(operation)) await removeRecord(dataDir, target.volume);
+    if (!isInPlace(operation) && !(await exists(context, target.path))) await removeRecord(dataDir, target.volume);
   });
   if (await exists(context, replaced)) throw new Error(`the volume's old files are in ${replaced}`);
   await removeStaging(context);

@@ -2,12 +2,12 @@
 
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
-import { isBelow, mountOf } from '../../../host/mount-table.ts';
+import { isBelow, type MountPoint, mountOf } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import { identitiesDirectory } from '../disk/identity.ts';
-import { imageIn } from '../disk/image.ts';
+import { imageIn, imagesName, isReplica } from '../disk/image.ts';
 import { snapshotsName } from './paths.ts';
 import { type MountSource, mountsDirectory, runBriefly, wrapperFor } from './private-mount.ts';
 
@@ -40,16 +40,19 @@ const subvolumeInode = 256;
 /** The most files that can be cloned during a freeze. With more, the pods are not frozen for an attempt. */
 export const maxClonedFiles = 20_000;
 
-/** The file behind a loop device; empty for any other device. */
-const backingFileOf = async (device: string): Promise<string> =>
-  (await readFile(`/sys/dev/block/${device}/loop/backing_file`, 'utf8').catch(ifMissing(''))).replace(/\n$/, '');
+const drbdMajor = 147;
+
+/** The file behind a loop device or a replicated volume; empty for any other device. */
+async function backingFileOf({ device, path }: MountPoint): Promise<string> {
+  if (device.startsWith(`${drbdMajor}:`) && path.includes(`/${imagesName}/`)) return imageIn(dirname(path)).replica;
+  return (await readFile(`/sys/dev/block/${device}/loop/backing_file`, 'utf8').catch(ifMissing(''))).replace(/\n$/, '');
+}
 
 export async function placeOf(path: string, name: string, signal: AbortSignal): Promise<SnapshotSource> {
   const files = isolatedFiles(path, { signal });
   const [directory, parent] = [await files.realpath(path), await files.realpath(dirname(path))];
   const mount = await mountOf(directory);
-  const file =
-    mount?.type === 'xfs' && mount.id !== (await mountOf(parent))?.id ? await backingFileOf(mount.device) : '';
+  const file = mount?.type === 'xfs' && mount.id !== (await mountOf(parent))?.id ? await backingFileOf(mount) : '';
   const isImage = mount !== undefined && isBelow(file, parent);
   const image = isImage ? { file, directory: join(mount.root, relative(mount.path, directory)) } : undefined;
   return { directory, image, scratch: join(isImage ? parent : dirname(directory), snapshotsName, name), signal };
@@ -167,7 +170,9 @@ async function removeScratchInImage(scratch: string, signal?: AbortSignal): Prom
   if (inImage === undefined) return;
 
   const image = imageIn(join(inImage, '../../..'));
-  if ((await files.stat(image.file).catch(ifMissing(undefined))) === undefined) return;
+  // If a replicated volume has failed over, its next primary removes the directory.
+  const kept = (await isReplica(image, signal)) ? image.files : image.file;
+  if ((await files.stat(kept).catch(ifMissing(undefined))) === undefined) return;
   await files.stat(image.files);
   await removeDirectory(inImage, signal);
 }

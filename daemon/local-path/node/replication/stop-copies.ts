@@ -1,0 +1,67 @@
+// Takes DRBD's devices down outside of a volume's loop: for `--stop-all`, `--clean`, a shutdown, and a volume's deletion.
+
+import type { Logger } from '../../../lib/logger.ts';
+import { every } from '../../../lib/periodic.ts';
+import { signalProcess, waitForExit } from '../../../lib/processes.ts';
+import { recordedDirectories } from '../disk/directories.ts';
+import { isModuleLoaded } from '../drbd/status.ts';
+import { copiesBeside } from './copy-files.ts';
+import { LocalCopy } from './local-copy.ts';
+
+const exitTimeoutMs = 10_000;
+const suspensionCheckMs = 1000;
+
+/**
+ * Runs `stopPods` while balsad is stopped, and then removes the node's devices. Nothing would resume a volume that has
+ * lost its peer, so its users are killed instead of being waited for.
+ */
+export async function stopCopiesAfter<T>(
+  dataDir: string,
+  logger: Logger,
+  stopPods: (copies: readonly LocalCopy[]) => Promise<T>,
+): Promise<T> {
+  if (!isModuleLoaded()) return stopPods([]);
+
+  const copies: LocalCopy[] = [];
+  for (const path of await recordedDirectories(dataDir)) {
+    const found = await copiesBeside(path).catch((err: unknown) => logger.warn({ err, path }, 'cannot read a volume'));
+    copies.push(...(found ?? []).map((files) => new LocalCopy(files, logger)));
+  }
+
+  const cutOffIfSuspended = async (copy: LocalCopy): Promise<void> => {
+    if ((await copy.device.status())?.state.isSuspended) await copy.cutOff();
+  };
+  const watch = every(suspensionCheckMs, { logger }, async () => {
+    for (const copy of copies)
+      await cutOffIfSuspended(copy).catch((err: unknown) => logger.warn({ err }, 'cannot end a suspended volume'));
+  });
+  let result: T;
+  try {
+    result = await stopPods(copies);
+    for (const copy of copies) if ((await copy.device.status()) !== undefined) await copy.unmount();
+  } finally {
+    await watch.stop();
+  }
+  for (const copy of copies) await copy.remove();
+  return result;
+}
+
+/** Ends the volumes' processes as the host's shutdown would a moment later. Their pods run again after the boot. */
+export function stopCopiesAtShutdown(dataDir: string, logger: Logger): Promise<unknown> {
+  const endProcesses = async (copy: LocalCopy): Promise<void> => {
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      const pids = await copy.processes();
+      for (const pid of pids) signalProcess(pid, signal);
+      await waitForExit(pids, exitTimeoutMs);
+    }
+  };
+  return stopCopiesAfter(dataDir, logger, (copies) => Promise.all(copies.map(endProcesses)));
+}
+
+/** Deletes all copies that this node has of a volume. The caller has read the volume's own order to delete it. */
+export async function deleteCopiesBeside(path: string, logger: Logger, signal?: AbortSignal): Promise<void> {
+  for (const files of await copiesBeside(path, signal)) {
+    await new LocalCopy(files, logger, signal).takeDown();
+    await files.remove();
+  }
+}

@@ -1,0 +1,56 @@
+// The weekly comparison of a volume's two copies, which its primary starts.
+import { formatTime } from '../../../apimachinery/time.ts';
+import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
+import type { Findings } from './node-context.ts';
+
+const intervalMs = 7 * 24 * 3_600_000;
+
+const isInSync = ({ own, peer, status }: Findings): boolean =>
+  own.state === 'Current' &&
+  peer?.state === 'Current' &&
+  status?.state.role === 'Primary' &&
+  status.state.connection === 'Connected' &&
+  status.state.peerDisk === 'UpToDate';
+
+/** One for each node. A comparison reads both disks whole, so the node's volumes take turns. */
+export class Verifications {
+  /** The IDs of the copies that are being compared. */
+  readonly #running = new Set<string>();
+  readonly #results = new Map<string, NonNullable<CopyReport['verified']>>();
+
+  isDue(findings: Findings, now: number = Date.now()): boolean {
+    const { volume, record, own } = findings;
+    if (this.#running.size > 0 || !isInSync(findings)) return false;
+
+    const reported = record.copies.map((copy) => reportOf(volume, copy).verified?.at);
+    const times = [volume.metadata.creationTimestamp, this.#results.get(own.id)?.at, ...reported];
+    // A time far in the future is from a wrong clock, and must not put the comparison off.
+    return !times.some((time) => Math.abs(now - Date.parse(time ?? '')) < intervalMs);
+  }
+
+  async start({ own, copy }: Findings): Promise<void> {
+    this.#running.add(own.id);
+    await copy.device.verify().catch((error: unknown) => {
+      this.#running.delete(own.id);
+      throw error;
+    });
+  }
+
+  /** A comparison that has lost its connection has no result. One that an earlier balsad has started counts. */
+  observe(findings: Findings): void {
+    const { own, status } = findings;
+    if (status === undefined || !isInSync(findings)) this.#running.delete(own.id);
+    else if (status.verifiedPercent !== undefined) this.#running.add(own.id);
+    else if (this.#running.delete(own.id))
+      this.#results.set(own.id, { at: formatTime(), differingBytes: status.outOfSyncBytes });
+  }
+
+  resultOf({ volume, own }: Findings): CopyReport['verified'] {
+    return this.#results.get(own.id) ?? reportOf(volume, own).verified;
+  }
+
+  forget(copyId: string): void {
+    this.#running.delete(copyId);
+    this.#results.delete(copyId);
+  }
+}
