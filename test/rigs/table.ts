@@ -263,6 +263,26 @@ const rows = {
     words: '<version>',
     options: {},
   },
+  replication: {
+    summary: 'faults of the machines of a replicated volume, under PostgreSQL',
+    subjects: ['storage'],
+    fullRun: [['--seeds=100'], ['--seeds=20', '--three-servers'], ['--without-arbiter']],
+    options: {
+      ...{ ...series, dist, only, hold, 'keep-going': keepGoing, out: out('replication') },
+      'three-servers': flag('the machines are servers too, instead of agents'),
+      machines: positive('that can hold a copy', 2),
+      'without-arbiter': flag('take the arbiter out of the build, and pass only if a trial then fails'),
+      timeout: positive('seconds for each recovery', 300),
+    },
+  },
+  'replication-bench': {
+    summary: "a replicated volume's failover, throughput and memory",
+    file: 'replication/benchmark/rig.ts',
+    subjects: ['storage'],
+    fullRun: [['--rounds=1']],
+    words: '[memory] [pgbench] [failover]',
+    options: { dist, out: out('replication-bench'), rounds: positive('of each measurement', 3) },
+  },
   volumes: {
     summary: 'faults in each step of a volume operation, under PostgreSQL',
     subjects: ['storage'],

@@ -59,7 +59,7 @@ export class UmlMachine extends Machine {
     // In a PID namespace, all of the kernel's processes end at once, and with this one. Its memory is a file in TMPDIR.
     const isolate = ['setpriv', '--pdeathsig=KILL', 'unshare', '--pid', '--mount-proc', '--kill-child', 'setsid'];
     // Descriptor 3 keeps a pipe open until the kernel has gone.
-    const boot = `mount -t tmpfs -o size=4G memory /dev/shm; TMPDIR=/dev/shm "$0" ${kernelOptions} "$@" 3>&2 >>console 2>&1`;
+    const boot = `mount -t tmpfs -o size=4G,huge=always memory /dev/shm; TMPDIR=/dev/shm "$0" ${kernelOptions} "$@" 3>&2 >>console 2>&1`;
     const command = [...isolate, 'sh', '-ec', boot, this.#kernel, ...cards, ...moreKernelOptions];
     const child = spawn(...this.namespace.enter(command), { cwd: this.#directory });
     child.stderr.pipe(process.stderr);
@@ -79,6 +79,14 @@ export class UmlMachine extends Machine {
   async cutPower(): Promise<void> {
     this.#running?.child.kill('SIGKILL');
     await this.#running?.ended;
+  }
+
+  /** Stops the kernel's process, or lets it go on, as a hypervisor pauses a virtual machine. */
+  setPaused(isPaused: boolean): void {
+    const childOf = (pid: number | undefined) =>
+      Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
+    const shell = childOf(this.#running?.child.pid);
+    process.kill(childOf(shell), isPaused ? 'SIGSTOP' : 'SIGCONT');
   }
 
   /** Returns the command that runs `words` as root there. A shell reads them first. */

@@ -9,8 +9,9 @@ import type { TestNode } from '../../harness/test-node.ts';
 import { compile } from './compile.ts';
 
 const inside = (wires: Switch): string => `--net=/run/netns/${wires.name}`;
-const portsOf = (nodes: readonly TestNode[]): string =>
-  `{ ${nodes.map(({ namespace }) => `port${namespace.address.split('.')[3]}`)} }`;
+type Host = Pick<TestNode, 'namespace'>;
+const portOf = ({ namespace }: Host): string => `port${namespace.address.split('.')[3]}`;
+const portsOf = (hosts: readonly Host[]): string => `{ ${hosts.map(portOf)} }`;
 
 function addTable(wires: Switch, table: string, hook: string, rules: readonly string[]): () => void {
   const nft = (command: string) => void execFileSync('nsenter', [inside(wires), 'nft', command]);
@@ -24,6 +25,20 @@ export function breakPodNetwork(wires: Switch, pair: readonly TestNode[]): () =>
   const podTraffic = ['ip saddr 10.244.0.0/16', 'ip daddr 10.244.0.0/16', 'udp dport 8472'];
   const rules = podTraffic.map((match) => `${between} ${match} drop`);
   return addTable(wires, 'bridge pods', 'forward', rules);
+}
+
+let partitions = 0;
+
+/** Drops IP packets in one direction. Several such faults can overlap. */
+export const dropPackets = (wires: Switch, from: readonly Host[], to: readonly Host[]): (() => void) =>
+  addTable(wires, `bridge partition${partitions++}`, 'forward', [
+    `iifname ${portsOf(from)} oifname ${portsOf(to)} ether type != arp drop`,
+  ]);
+
+/** Limits what a host receives. `rate` is in tc's units. */
+export function limitBandwidth(wires: Switch, host: Host, rate: string): () => void {
+  sh(`tc -n ${wires.name} qdisc add dev ${portOf(host)} root tbf rate ${rate} burst 128k latency 200ms`);
+  return () => void sh(`tc -n ${wires.name} qdisc delete dev ${portOf(host)} root`);
 }
 
 export const losePackets = (wires: Switch, percent: number): (() => void) =>

@@ -1,0 +1,28 @@
+// Measures a replicated volume, and prints the figures beside their goals. Measure on an idle machine. The two nodes are
+// user-mode Linux with one CPU each, where starting a pod takes several times as long as on hardware.
+//
+// failover: a client outside sends PostgreSQL ten transfers a second. The figure is the time from a power cut to the
+// commit of the first transfer that was sent after it.
+// pgbench: three databases on one node take turns. Plain DRBD is set up by drbdadm with its defaults and protocol C, on
+// the same kind of loop device and XFS.
+// memory: idle volumes of 10 MiB without pods. "processes" is all anonymous memory, and "kernel" what is neither free,
+// reclaimable nor a process's.
+import { withCleanUp } from '../../../bench/common/clean-up.ts';
+import { choose, finish, optionsOf } from '../../program.ts';
+import { enterSiteHost, Site } from '../site.ts';
+import { measureFailover } from './failover.ts';
+import { measureMemory } from './memory.ts';
+import { measurePgbench } from './pgbench.ts';
+
+const { dist, out, rounds, words } = optionsOf('replication-bench');
+const parts = { memory: measureMemory, pgbench: measurePgbench, failover: measureFailover };
+const chosen = choose(words, Object.keys(parts) as (keyof typeof parts)[]);
+await enterSiteHost(import.meta.url);
+
+await withCleanUp(async (scope) => {
+  const site = new Site(scope, { dist, logs: out, machines: 2, hasThreeServers: false, timeoutMs: 600_000 });
+  await site.start();
+  await site.addClass('replicated');
+  for (const part of chosen) await parts[part](site, rounds, scope);
+});
+finish(true);

@@ -1,0 +1,123 @@
+import { appendFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
+import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { nodeOptions } from '../../../scripts/node-options.mjs';
+import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
+import type { Scope } from '../../bench/common/clean-up.ts';
+import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { joinFlags } from '../../harness/cluster.ts';
+import { sh } from '../../harness/commands.ts';
+import { umlImage } from '../../harness/machines/uml-image.ts';
+import { umlKernel } from '../../harness/machines/uml-kernel.ts';
+import type { Switch } from '../../harness/namespace.ts';
+import { programsIn, type TestNode } from '../../harness/test-node.ts';
+import { localPathClass } from '../../harness/volumes.ts';
+import { enterNamespaces, ownProcesses } from '../namespaces.ts';
+import { extraPackages, StorageMachine } from './machine.ts';
+
+export interface SiteOptions {
+  readonly dist: string;
+  /** Gets a log for each node. A machine's has its kernel's messages too. */
+  readonly logs: string;
+  readonly machines: number;
+  /** Whether the first two machines are servers. */
+  readonly hasThreeServers: boolean;
+  readonly timeoutMs: number;
+}
+
+const classParameters = { sized: { enforceSize: 'true' }, replicated: { replicas: '2' } };
+export type ClassName = keyof typeof classParameters;
+
+/** Fetches what a site needs, and starts the program `file` again in namespaces of its own, on the shipped stack. */
+export async function enterSiteHost(file: string): Promise<void> {
+  if (process.env['BALSA_NATIVE_DIR'] === undefined) Object.assign(process.env, await shippedStack());
+  umlKernel();
+  umlImage();
+  extraPackages();
+  enterNamespaces(file, '--net', ...ownProcesses);
+  // Keep-alives end a client's connection to a machine that has restarted, and outlast a pause.
+  sh(`mount --make-rshared /; ip link set lo up; cd /proc/sys/net/ipv4
+    echo 2 > tcp_keepalive_time; echo 3 > tcp_keepalive_intvl; echo 127 > tcp_keepalive_probes`);
+}
+
+/** A server on the host's kernel, which runs no pods, and the machines m1, m2 and so on. This process is on their switch. */
+export class Site {
+  readonly options: SiteOptions;
+  /** A directory that the machines see too. */
+  readonly share: string;
+  readonly wires: Switch;
+  readonly server: TestNode;
+  readonly machines: readonly StorageMachine[];
+  readonly retry: ReturnType<typeof eventuallyWithin>;
+  client!: HttpsClient;
+
+  constructor(scope: Scope, options: SiteOptions) {
+    this.options = options;
+    this.retry = eventuallyWithin(options.timeoutMs, 250);
+    this.share = scratchDirectory(scope);
+    this.install(options.dist);
+
+    const testbed = new Testbed(scope, programsIn(join(this.share, 'dist'), 'node'));
+    this.wires = testbed.wires;
+    this.server = testbed.host('server');
+    symlinkSync(join(options.logs, 'server.log'), this.server.log);
+    this.machines = Array.from({ length: options.machines }, (_, index) => {
+      const machine = new StorageMachine(`m${index + 1}`, { ...options, wires: this.wires, share: this.share });
+      scope.teardown(() => machine.destroy());
+      return machine;
+    });
+    scope.teardown(() => this.client?.close());
+  }
+
+  /** Each balsad runs this build from its next start on. */
+  install(dist: string): void {
+    sh(`rsync --archive --exclude=types --exclude='*.map' ${dist}/ ${this.share}/dist`);
+    sh(`echo '{ "type": "module" }' > ${this.share}/package.json`);
+    // Node.js writes its compile cache at an orderly exit, which the machines' balsad never has.
+    sh(`NODE_COMPILE_CACHE=compile-cache node ${nodeOptions.join(' ')} dist/balsad.js --version`, this.share);
+  }
+
+  async start(): Promise<void> {
+    const { server, machines, options } = this;
+    server.configure('--disable=ingress,gateway,dns,metrics,helm,load-balancer', '--node-taint=no-pods:NoSchedule');
+    await server.start(options.timeoutMs);
+    const tls = readKubeconfig(server.kubeconfig);
+    this.client = createHttpsClient({ servers: [`https://${server.namespace.address}:6443`], tls });
+
+    const joining = machines.map(async (machine, index) => {
+      const isServer = options.hasThreeServers && index < 2;
+      const flags = isServer
+        ? [...(await joinFlags(server, 'server')), '--role=server,agent']
+        : await joinFlags(server);
+      machine.configure(flags);
+      await machine.powerOn();
+      await this.retry(`${machine.name} is Ready`, () => this.isReady(machine));
+      await machine.sh('sync');
+    });
+    await Promise.all(joining);
+  }
+
+  async addClass(name: ClassName): Promise<void> {
+    await this.server.apply(localPathClass(name, classParameters[name], { allowVolumeExpansion: true }));
+  }
+
+  async isReady({ name }: StorageMachine): Promise<boolean> {
+    const { status } = await this.client.get(nodes, { name });
+    const holds = (type: string) => status?.conditions?.find((one) => one.type === type)?.status === 'True';
+    return holds('Ready') && !holds('HeartbeatLost');
+  }
+
+  /** Adds a line to the timeline beside the nodes' logs. */
+  note(line: string): void {
+    appendFileSync(join(this.options.logs, 'faults.log'), `${new Date().toISOString()} ${line}\n`);
+  }
+
+  machineNamed(name: string | undefined): StorageMachine {
+    const machine = this.machines.find((one) => one.name === name);
+    if (machine === undefined) throw new Error(`there is no machine ${name}`);
+    return machine;
+  }
+}
