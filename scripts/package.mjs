@@ -140,7 +140,7 @@ function writeControl(stage, version, architecture) {
     Depends: [...(values['with-node'] ? [] : ['nodejs (>= 20)']), libraries(binaries), ...depends].join(', '),
     Recommends: 'rclone, restic, rsync, xfsprogs',
     // Not Depends: what it recommends makes apt install a kernel on hosts that have none of Debian's.
-    Suggests: 'wireguard-tools',
+    Suggests: 'drbd-utils, wireguard-tools',
     Section: 'admin',
     Priority: 'optional',
     Description:

@@ -1,12 +1,12 @@
 import t from 'tap';
 import { bundled } from './bundled.ts';
-import { packages } from './contents.ts';
+import { barePackages, packages } from './contents.ts';
 import { differences, testedPackages, withPins } from './debian-versions.ts';
 
 const tested = testedPackages();
 
 t.test('every package and chart has a checksum', async (t) => {
-  for (const name of packages) t.match(tested[name]?.sha256, /^[0-9a-f]{64}$/, name);
+  for (const name of [...packages, ...barePackages]) t.match(tested[name]?.sha256, /^[0-9a-f]{64}$/, name);
   for (const [name, { source, sha256, endOfLife }] of Object.entries(bundled.programs)) {
     if (source !== 'image') t.match(sha256, /^[0-9a-f]{64}$/, name);
     if (endOfLife !== null) t.match(endOfLife, /^\d{4}-\d\d-\d\d$/, `the end of life of ${name}`);

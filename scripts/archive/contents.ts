@@ -61,11 +61,15 @@ export const packages: readonly string[] = [
   'libc6-dev',
 ];
 
+/** These come without their dependencies, which only the packages' services need. */
+export const barePackages: readonly string[] = ['drbd-utils'];
+
 /** Programs by their directory in the archive. `deploy/archive/environment` puts `bin` before the host's, `fallback` after. */
 export const programs: Readonly<Record<string, readonly string[]>> = {
   bin: [
     ...['containerd', 'containerd-shim-runc-v2', 'ctr', 'restic', 'rsync'].map((name) => `usr/bin/${name}`),
-    ...['runc', 'haproxy'].map((name) => `usr/sbin/${name}`),
+    ...['runc', 'haproxy', 'drbdmeta'].map((name) => `usr/sbin/${name}`),
+    'usr/lib/drbd/drbdsetup-84',
   ],
   fallback: ['usr/sbin/nft', 'usr/bin/ip', 'usr/sbin/conntrack', 'usr/bin/wg', 'usr/bin/kubectl'],
   libexec: ['usr/bin/crun', 'usr/sbin/xtables-nft-multi'],

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { unpackPackages } from '../lib/debian.ts';
 import { sha256OfFile } from '../lib/sha256.ts';
 import { type Bundled, bundled, bundledFile, type Pin } from './bundled.ts';
-import { packages, suite } from './contents.ts';
+import { barePackages, packages, suite } from './contents.ts';
 import { DebianFiles } from './debian-files.ts';
 
 /** By the name of the package. */
@@ -18,11 +18,13 @@ export function testedPackages({ programs, debianDependencies }: Bundled = bundl
 export function shippedPackages(architecture?: string, cacheKey?: number): DebianFiles {
   const tested = Object.entries(testedPackages());
   const fromSid = tested.filter(([, pin]) => pin.fromSid).map(([name]) => name);
-  const common = { architecture, cacheKey: cacheKey ?? tested.map(([, { sha256 }]) => sha256).sort() };
+  const keyOf = (pins: typeof tested) => cacheKey ?? pins.map(([, { sha256 }]) => sha256).sort();
+  const common = { architecture, cacheKey: keyOf(tested.filter(([name]) => !barePackages.includes(name))) };
 
   const root = unpackPackages({ ...common, suite, packages, withDependencies: true });
-  if (fromSid.length === 0) return new DebianFiles(root);
-  return new DebianFiles(root, unpackPackages({ ...common, suite: 'sid', packages: fromSid }));
+  const bare = unpackPackages({ architecture, cacheKey: keyOf(tested), suite, packages: barePackages });
+  if (fromSid.length === 0) return new DebianFiles(root, bare);
+  return new DebianFiles(root, bare, unpackPackages({ ...common, suite: 'sid', packages: fromSid }));
 }
 
 export function pinsOf(debian: DebianFiles): Pins {

@@ -86,6 +86,7 @@ await t.test("each program starts with the archive's loader and libraries", { ti
     ['bin/ctr', ['--version'], /^ctr /],
     ['bin/runc', ['--version'], /^runc version/],
     ['bin/haproxy', ['-v'], /^HAProxy version/],
+    ['bin/drbdsetup-84', ['help', 'connect'], /--shared-secret/],
     ['fallback/ip', ['-V'], /iproute2/],
     ...readdirSync(join(current, 'cni')).map((name) => [`cni/${name}`, [], /CNI protocol versions/] as const),
   ] as const;
