@@ -110,6 +110,8 @@ export interface Kubelet {
   troubledParts(): ComponentStatus[];
   /** Moves the node's traffic to other nodes, before the host shuts down. Absent while the runtime is awaited. */
   readonly handOver?: () => Promise<void>;
+  /** Ends the users of replicated volumes and removes their devices, before the host shuts down. */
+  readonly leaveReplicatedVolumes?: () => Promise<void>;
   /** Stops looking after pods; they run on. */
   stop(): Promise<void>;
 }
@@ -152,10 +154,8 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   return {
     port,
     pods,
-    async handOver() {
-      await parts.get('shutdown-handover').run();
-      await parts.get('pods').context.localPaths.replication?.leaveForShutdown();
-    },
+    handOver: () => parts.get('shutdown-handover').run(),
+    leaveReplicatedVolumes: async () => parts.get('pods').context.localPaths.replication?.leaveForShutdown(),
     volumeJobs: parts.get('volume-jobs'),
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     troubledParts: () => [

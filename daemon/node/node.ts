@@ -77,11 +77,13 @@ const readyConditions = [
 
 /** The lead goes first, so that the controllers which replace this node's pods are not interrupted. */
 async function handOver(manager: ComponentManager<NodeParts, NodeEnv>, { role, fastFailover }: Config): Promise<void> {
-  if (!fastFailover) return;
-
-  const store = role.includes('server') ? manager.get('store').running : undefined;
-  if (store !== undefined && !isExternal(store)) await store.handOver();
-  if (role.includes('agent')) await manager.get('kubelet').handOver?.();
+  const kubelet = () => (role.includes('agent') ? manager.get('kubelet') : undefined);
+  if (fastFailover) {
+    const store = role.includes('server') ? manager.get('store').running : undefined;
+    if (store !== undefined && !isExternal(store)) await store.handOver();
+    await kubelet()?.handOver?.();
+  }
+  await kubelet()?.leaveReplicatedVolumes?.();
 }
 
 /** Starts the components of this node, and resolves when it is Ready. On `stopping`, stops what has started and rejects. */

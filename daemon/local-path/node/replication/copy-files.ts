@@ -85,6 +85,10 @@ export class CopyFiles {
     await this.#files.sync(this.directory);
   }
 
+  sync(): Promise<void> {
+    return this.#files.sync(this.dataFile);
+  }
+
   exists(path: string = this.directory): Promise<boolean> {
     return this.#files.lstat(path).then(() => true, ifMissing(false));
   }

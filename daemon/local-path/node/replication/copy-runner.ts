@@ -23,7 +23,7 @@ import { CopyReporter, writeRecord } from './volume-writes.ts';
 /** The kernel may undo these steps at once, as for a failing disk or a peer that it refuses. So their success is paced too. */
 const mayNotLast = ['attach', 'connect', 'connectAsOutdated', 'mount', 'growDevice', 'growVolume', 'verify'];
 const never = Number.POSITIVE_INFINITY;
-const pollMs = { users: 500, growth: 1000, progress: 10_000 };
+const pollMs = { users: 500, growth: 1000, progress: 10_000, disk: 15_000 };
 
 const isServing = ({ record, own, status }: Findings): boolean =>
   record.primary === own.node &&
@@ -50,6 +50,7 @@ export class CopyRunner {
   #last: { readonly findings: Findings; readonly isPeerExpected: boolean } | undefined;
   /** The length of the data file as the kernel knows it. */
   #attachedBytes: number | undefined;
+  #diskCheckedAt = 0;
   #isLinkStale = false;
   #isDown = false;
 
@@ -89,6 +90,9 @@ export class CopyRunner {
     const observation = { decisionsOnDisk: disk?.decisions, device: status?.state, isInUse, isPeerExpected };
     const step = nextStep(record, nodeName, observation);
     if (step.action === 'write') {
+      // A flush does not wait for the secondary, so its disk may hold acknowledged writes only in its cache.
+      const takesOver = ['outdatePeer', 'confirmOwnCopy'].includes(step.transition) && status?.state.role !== 'Primary';
+      if (takesOver) await copy.files.sync();
       await writeRecord(client, volume, step.record, own, await this.#reportOn(findings));
       logger.info({ transition: step.transition, device: status?.state }, 'changed the record of a replicated volume');
       return 0;
@@ -149,7 +153,10 @@ export class CopyRunner {
     if (this.#last === undefined) return false;
     const { findings, isPeerExpected } = this.#last;
     const { disk, status } = findings;
-    if (disk === undefined) return (await this.copy.files.read()) !== undefined;
+    if (disk === undefined || performance.now() - this.#diskCheckedAt > pollMs.disk) {
+      this.#diskCheckedAt = performance.now();
+      if ((await this.copy.files.read())?.decisions !== disk?.decisions) return true;
+    }
     if (status === undefined) return false;
     if (JSON.stringify((await this.copy.device.status())?.state) !== JSON.stringify(status.state)) return true;
 

@@ -1,5 +1,4 @@
 // The weekly comparison of a volume's two copies, which its primary starts.
-import { formatTime } from '../../../apimachinery/time.ts';
 import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
 import type { Findings } from './node-context.ts';
 
@@ -17,15 +16,20 @@ export class Verifications {
   /** The IDs of the copies that are being compared. */
   readonly #running = new Set<string>();
   readonly #results = new Map<string, NonNullable<CopyReport['verified']>>();
+  readonly #now: () => number;
 
-  isDue(findings: Findings, now: number = Date.now()): boolean {
+  constructor(now: () => number = Date.now) {
+    this.#now = now;
+  }
+
+  isDue(findings: Findings): boolean {
     const { volume, record, own } = findings;
     if (this.#running.size > 0 || !isInSync(findings)) return false;
 
     const reported = record.copies.map((copy) => reportOf(volume, copy).verified?.at);
     const times = [volume.metadata.creationTimestamp, this.#results.get(own.id)?.at, ...reported];
     // A time far in the future is from a wrong clock, and must not put the comparison off.
-    return !times.some((time) => Math.abs(now - Date.parse(time ?? '')) < intervalMs);
+    return !times.some((time) => Math.abs(this.#now() - Date.parse(time ?? '')) < intervalMs);
   }
 
   async start({ own, copy }: Findings): Promise<void> {
@@ -38,15 +42,19 @@ export class Verifications {
 
   /** A comparison that has lost its connection has no result. One that an earlier balsad has started counts. */
   observe(findings: Findings): void {
-    const { own, status } = findings;
+    const { own, peer, status } = findings;
+    if (peer?.state !== 'Current') this.#results.delete(own.id);
     if (status === undefined || !isInSync(findings)) this.#running.delete(own.id);
     else if (status.verifiedPercent !== undefined) this.#running.add(own.id);
     else if (this.#running.delete(own.id))
-      this.#results.set(own.id, { at: formatTime(), differingBytes: status.outOfSyncBytes });
+      this.#results.set(own.id, { at: new Date(this.#now()).toISOString(), differingBytes: status.outOfSyncBytes });
   }
 
-  resultOf({ volume, own }: Findings): CopyReport['verified'] {
-    return this.#results.get(own.id) ?? reportOf(volume, own).verified;
+  /** A result ends with its pair of copies. A difference also ends with a resync, and the copies are then compared again. */
+  resultOf({ volume, own, peer }: Findings): CopyReport['verified'] {
+    const result = this.#results.get(own.id) ?? reportOf(volume, own).verified;
+    const isResynced = result?.differingBytes !== 0 && [own.state, peer?.state].includes('Syncing');
+    return peer === undefined || peer.state === 'New' || isResynced ? undefined : result;
   }
 
   forget(copyId: string): void {

@@ -1,0 +1,161 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { pino } from 'pino';
+import t from 'tap';
+import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { FakeClient } from '../../../client/testing/fake-client.ts';
+import type { DeviceState } from '../../rules/replication/device-state.ts';
+import { type Copy, type Replication, replicationOf, withReplication } from '../../rules/replication/record.ts';
+import { reportOf } from '../../rules/replication/report.ts';
+import { localPathObject } from '../../rules/volume.ts';
+import { PodFreezes } from '../reading/pod-freezes.ts';
+import { CopyRunner } from './copy-runner.ts';
+import type { LocalCopy } from './local-copy.ts';
+import type { NodeContext } from './node-context.ts';
+import { Verifications } from './verification.ts';
+
+const path = '/disk/pvc-1_default_db';
+const copyOf = (node: string): Copy => ({ id: node.repeat(8), node, path, state: 'Current', decisions: 0 });
+const connected = { connection: 'Connected', peerRole: 'Secondary', peerDisk: 'UpToDate', isSuspended: false } as const;
+const cutOff = { connection: 'Connecting', peerRole: 'Unknown', peerDisk: 'Unknown', isSuspended: true } as const;
+
+/** Node a, whose kernel and disk only note what is done to them. */
+async function startNode(ageDays = 0) {
+  const calls: string[] = [];
+  const host = {
+    device: { role: 'Primary', disk: 'UpToDate', ...connected } as DeviceState,
+    verifiedPercent: undefined as number | undefined,
+    isMounted: true,
+    decisions: 0,
+  };
+  const set = (change: Partial<DeviceState>): void => {
+    host.device = { ...host.device, ...change };
+  };
+  const call =
+    (name: string, effect: () => unknown = () => {}) =>
+    async (): Promise<void> => {
+      calls.push(name);
+      await effect();
+    };
+  const copy = {
+    files: {
+      ...copyOf('a'),
+      read: async () => ({ decisions: host.decisions, imageBytes: 4096 }),
+      saveDecisions: async (decisions: number) => Object.assign(host, { decisions }),
+      linkState: async () => 'ThisCopy',
+      sync: call('sync'),
+    },
+    device: {
+      status: async () => ({ state: host.device, verifiedPercent: host.verifiedPercent, outOfSyncBytes: 8192 }),
+      sizeBytes: async () => 4096,
+      disconnect: call('disconnect', () => set({ connection: 'StandAlone' })),
+      resumeWrites: call('resumeWrites', () => set({ isSuspended: false })),
+      promote: call('promote', () => set({ role: 'Primary' })),
+      demote: call('demote', () => set({ role: 'Secondary' })),
+      verify: call('verify', () => Object.assign(host, { verifiedPercent: 0 })),
+    },
+    isMounted: async () => host.isMounted,
+    isShutDown: async () => false,
+    processes: async () => [],
+    mount: call('mount', () => new Promise(() => {})),
+    unmount: call('unmount', () => Object.assign(host, { isMounted: false })),
+    cutOff: call('cutOff'),
+    remove: call('remove'),
+  };
+
+  const client = new FakeClient();
+  const read = () => client.get(persistentvolumes, { name: 'pvc-1' });
+  const record = { copies: [copyOf('a'), copyOf('b')], primary: 'a', port: 17400 };
+  await client.create(
+    persistentvolumes,
+    withReplication(localPathObject({ volume: 'pvc-1', node: 'a', path }, {}), record),
+  );
+  const changeRecord = async (change: Partial<Replication>) =>
+    client.update(persistentvolumes, withReplication(await read(), { ...record, ...change }));
+
+  // Unlike the API, the fake's status subresource drops annotations.
+  const patch: FakeClient['patch'] = (resource, key, body) => {
+    calls.push(JSON.stringify(body).includes('balsa.io/replication') ? 'record' : 'report');
+    return client.patch(resource, key, body, { type: 'merge' });
+  };
+  const worker = { phase: 'syncing', condemn: call('condemn') };
+  const workers = { get: () => worker, wakeAll() {} };
+  const context = {
+    client: { patch },
+    nodeName: 'a',
+    logger: pino({ level: 'silent' }),
+    workers,
+    freezes: new PodFreezes(),
+  };
+  const verifications = new Verifications(() => Date.now() + ageDays * 86_400_000);
+  const runner = new CopyRunner(
+    context as unknown as NodeContext,
+    copy as unknown as LocalCopy,
+    verifications,
+    () => {},
+  );
+
+  /** Returns what was done, without the reports. */
+  async function advance(rounds = 8): Promise<string[]> {
+    calls.length = 0;
+    for (let round = 0; round < rounds; round++) {
+      const volume = await read();
+      await runner.advance(volume, replicationOf(volume)!, replicationOf(volume)!.copies[0]!);
+      await nextTurn();
+    }
+    return calls.filter((name) => name !== 'report');
+  }
+  return { host, set, calls, worker, gate: runner.gate, read, changeRecord, advance };
+}
+
+t.test('a connected primary is left alone, and reported once', async (t) => {
+  const { advance, calls } = await startNode();
+  await advance();
+  t.same(calls, ['report']);
+});
+
+t.test('a mount that waits for a suspended write does not hold up the step that resumes it', async (t) => {
+  const { host, set, advance } = await startNode();
+  host.isMounted = false;
+  t.same(await advance(), ['mount']);
+  set(cutOff);
+  t.same(await advance(), ['disconnect', 'record', 'resumeWrites']);
+});
+
+t.test('a standby flushes its disk before it becomes the only current copy', async (t) => {
+  const { host, set, advance, changeRecord } = await startNode();
+  host.isMounted = false;
+  set({ ...cutOff, role: 'Secondary', isSuspended: false });
+  await changeRecord({ primary: 'b', request: { type: 'Failover', to: 'a' } });
+  t.same(await advance(), ['disconnect', 'sync', 'record', 'promote', 'mount']);
+});
+
+t.test('no container starts on a suspended volume, and the loser ends its pods first', async (t) => {
+  const { set, gate, advance, changeRecord } = await startNode();
+  await gate.admitPod('pod');
+  await gate.checkStart('pod');
+  set(cutOff);
+  await t.rejects(gate.checkStart('pod'), /has lost its other copy/);
+
+  await changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state: 'Outdated' }, copyOf('b')] });
+  t.same(await advance(1), ['condemn', 'cutOff', 'remove']);
+  t.equal(await gate.admitPod('other'), false);
+});
+
+t.test('a switch waits for the pod', async (t) => {
+  const { gate, worker, advance, changeRecord } = await startNode();
+  await gate.admitPod('pod');
+  await changeRecord({ request: { type: 'Switch', to: 'b' } });
+  t.same(await advance(), []);
+  worker.phase = 'terminated';
+  t.same(await advance(), ['unmount', 'demote', 'record']);
+});
+
+for (const isInterrupted of [false, true])
+  t.test(`the weekly comparison ${isInterrupted ? 'has no result if it is cut off' : 'is reported'}`, async (t) => {
+    const { host, set, advance, read } = await startNode(8);
+    t.same(await advance(1), ['verify']);
+    host.verifiedPercent = undefined;
+    if (isInterrupted) set(cutOff);
+    t.notOk((await advance()).includes('verify'));
+    t.equal(reportOf(await read(), copyOf('a')).verified?.differingBytes, isInterrupted ? undefined : 8192);
+  });
