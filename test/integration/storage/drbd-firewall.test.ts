@@ -1,8 +1,10 @@
 // Who reaches the port of a replicated volume. test/stacks/drbd/ shows that the two kernels do.
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import t from 'tap';
 import { guardPort, releasePort } from '../../../daemon/local-path/node/drbd/firewall.ts';
+import { probeTcp } from '../../../daemon/transport/tcp-probe.ts';
 import { runCommand, sh } from '../../harness/commands.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 
@@ -14,7 +16,7 @@ const families = [
 
 /** A refusal is an answer too. */
 async function isAnswered(from: 'node' | 'peer' | 'pod', address: string, to = port): Promise<boolean> {
-  const enter = from === 'node' ? [] : [`--net=/run/netns/${from}`];
+  const enter = from === 'node' ? ['--setuid=65534'] : [`--net=/run/netns/${from}`];
   const { code } = await runCommand('nsenter', [
     ...enter,
     'timeout',
@@ -49,6 +51,15 @@ if (onOwnHost(t, import.meta.url, 120_000)) {
       t.same(await strangers(port + 1), [true, true, true, true], 'other ports stay open');
       t.same(await strangers(port), [false, false, false, false]);
 
+      const greeter = `net.createServer((socket) => socket.on('error', () => {}).end('hello')).listen(${port}, '${peer}', console.log)`;
+      const listener = spawn('nsenter', ['--net=/run/netns/peer', process.execPath, '-e', greeter]);
+      t.teardown(() => listener.kill());
+      await once(listener.stdout, 'data');
+      const greeting = async () =>
+        (await runCommand('timeout', ['4', 'bash', '-c', `cat </dev/tcp/${peer}/${port}`])).stdout;
+      t.equal(await probeTcp({ from: own, to: peer, port }, AbortSignal.timeout(10_000)), 'accepted');
+      t.equal(await greeting(), '', 'root can probe the peer, but not talk to it');
+
       const server = createServer((socket) => socket.destroy()).listen(port, own);
       await once(server, 'listening');
       t.notOk(await isAnswered('peer', own), 'a process cannot stand in for DRBD');
@@ -56,6 +67,7 @@ if (onOwnHost(t, import.meta.url, 120_000)) {
 
       await releasePort('balsa-00000001');
       t.same(await strangers(port), [true, true, true, true]);
+      t.equal(await greeting(), 'hello');
       t.notMatch(sh('nft list tables'), 'balsa-drbd');
     });
 }

@@ -10,7 +10,7 @@ import { type IsolatedFiles, isolatedFiles } from '../../../lib/isolated-files/i
 import type { Addresses } from './addresses.ts';
 import { guardPort, releasePort } from './firewall.ts';
 import { registerWithHelper, unregisterFromHelper } from './host-helper.ts';
-import { loopDevicesOf, withLoopDevice } from './loop-device.ts';
+import { growLoopDevices, releaseLoopDevices, withLoopDevice } from './loop-device.ts';
 import { loadModule } from './module.ts';
 import { diskOptions, netOptions } from './options.ts';
 import { drbdsetup, programPath, runTethered } from './programs.ts';
@@ -173,13 +173,14 @@ export class DrbdDevice {
       unregisterFromHelper(this.#resource);
       await this.#drbdsetup(argv`down ${this.#resource}`);
     }
-    if (files !== undefined) await this.#onLoopDevices(files, argv`--detach`);
+    if (files === undefined) return;
+    for (const file of [files.metadataFile, files.dataFile]) await releaseLoopDevices(file, this.#signal);
   }
 
   /** Each node calls this after its data file has grown. The primary refuses a peer that is smaller than the volume. */
   async growDisk(files: CopyFiles): Promise<void> {
     await this.#reserveMetadata(files);
-    await this.#onLoopDevices(files, argv`--set-capacity`);
+    for (const file of [files.metadataFile, files.dataFile]) await growLoopDevices(file, this.#signal);
   }
 
   /**
@@ -187,9 +188,11 @@ export class DrbdDevice {
    * comparison. The new space is zeros on both disks, so no resync follows. `sizeBytes` changes when the peer has answered.
    */
   async grow(): Promise<void> {
-    const isAlone = (await this.status())?.state.connection === 'StandAlone';
-    const alone = isAlone ? argv`--assume-peer-has-space` : [];
-    await this.#drbdsetup(argv`resize ${await this.#minor()} --assume-clean ${alone}`);
+    const state = (await this.status())?.state;
+    const isAlone = state?.connection === 'StandAlone' && !state.isSuspended;
+    if (!isAlone && state?.connection !== 'Connected') throw new Error('the volume grows once its copies are in sync');
+    const option = isAlone ? argv`--assume-peer-has-space` : argv`--assume-clean`;
+    await this.#drbdsetup(argv`resize ${await this.#minor()} ${option}`);
   }
 
   /** Starts to compare the connected copies. What differs is added to `outOfSyncBytes`. */
@@ -241,12 +244,6 @@ export class DrbdDevice {
     if ((await disk.stat(metadataFile)).size >= bytes) return;
     await runTethered('fallocate', argv`--length ${bytes} ${metadataFile}`, this.#signal);
     await disk.sync(metadataFile);
-  }
-
-  async #onLoopDevices({ dataFile, metadataFile }: CopyFiles, option: readonly string[]): Promise<void> {
-    for (const file of [metadataFile, dataFile])
-      for (const device of await loopDevicesOf(file, this.#signal))
-        await runTethered('losetup', argv`${option} ${device}`, this.#signal);
   }
 
   /** The dash stands for the minor, about which drbdmeta would ask the drbdsetup of DRBD 9. */

@@ -7,6 +7,7 @@ import { replaceFile } from '../../../lib/replace-file.ts';
 import { type IpFamily, ipFamilies } from '../../../netlink/ip-families.ts';
 import { loadNetlink, type NftablesOperation } from '../../../netlink/netlink.ts';
 import {
+  bitwise,
   compare,
   concatenatedType,
   dataTypes,
@@ -16,6 +17,7 @@ import {
   hostOrder,
   inSet,
   loadMeta,
+  loadPayload,
   loadPort,
   notInSet,
   portBytes,
@@ -37,6 +39,14 @@ type End = 'source' | 'destination';
 const isTcp = [loadMeta('l4proto', firstRegister), compare(firstRegister, 'equal', Buffer.from([6]))];
 /** The kernel's own sockets have no user, and do not match. */
 const isFromProcess = [loadMeta('skuid', firstRegister), compare(firstRegister, 'notEqual', hostOrder(-1))];
+const isFromOtherThanRoot = [loadMeta('skuid', firstRegister), compare(firstRegister, 'notEqual', hostOrder(0))];
+
+const tcpFlags = { offset: 13, syn: 0x02, reset: 0x04 };
+const isNeitherSynNorReset = [
+  loadPayload('transport', tcpFlags.offset, 1, firstRegister),
+  bitwise(firstRegister, Buffer.from([tcpFlags.syn | tcpFlags.reset]), Buffer.from([0])),
+  compare(firstRegister, 'equal', Buffer.from([0])),
+];
 
 function createTable(family: IpFamily, ports: readonly GuardedPort[]): NftablesOperation[] {
   const table = { family, table: firewallTable };
@@ -62,7 +72,9 @@ function createTable(family: IpFamily, ports: readonly GuardedPort[]): NftablesO
     { chain: 'input', packets: [...toOwnPort, ...match('source', 'destination', notInSet, 'peer')] },
     // The peer cannot tell this node's kernel from its masqueraded pods, or from its processes.
     { chain: 'postrouting', packets: [...toPeersPort, ...match('source', 'destination', notInSet, 'own')] },
-    { chain: 'postrouting', packets: [...toPeersPort, ...isFromProcess] },
+    { chain: 'postrouting', packets: [...toPeersPort, ...isFromOtherThanRoot] },
+    // balsad probes whether the peer listens, so root may begin a handshake.
+    { chain: 'postrouting', packets: [...toPeersPort, ...isFromProcess, ...isNeitherSynNorReset] },
     // DRBD listens only while it connects, so a process could take the port and wait for the peer.
     { chain: 'postrouting', packets: [...match('source', 'source', inSet, 'own'), ...isFromProcess] },
   ];
