@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { withServer } from '../client/call.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { claimUserLosses } from '../losses/pods.ts';
@@ -7,12 +7,43 @@ import { type OutputFlags, outputOption } from '../output/output.ts';
 import { accept } from '../volumes/accept.ts';
 import { cancel } from '../volumes/cancel.ts';
 import { type ConvertFlags, convert } from '../volumes/convert.ts';
+import { type CopyFlags, decideOnCopy } from '../volumes/copies.ts';
 import { withVolumes } from '../volumes/follow.ts';
 import { printVolumes } from '../volumes/list.ts';
 import { type MoveFlags, move } from '../volumes/move.ts';
 import { remove } from '../volumes/remove.ts';
 import { type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 import { addVolumeBackups } from './volume-backups.ts';
+
+function addCopyCommands(program: Command, volume: Command): void {
+  volume
+    .command('use-copy <claim>')
+    .description('go on with a copy of a replicated claim that may lack writes; the other copy is kept')
+    .requiredOption('--node <name>', 'the node that has the copy')
+    .option('--copy <id>', 'which copy, when the node has several')
+    .addOption(
+      new Option('--unlisted', "take the copy at the volume's path that a restored cluster does not know").conflicts(
+        'copy',
+      ),
+    )
+    .option('-y, --yes', 'do not ask')
+    .addOption(new NamespaceOption())
+    .addOption(outputOption())
+    .action((claim: string, flags: CopyFlags) =>
+      withVolumes(program, (client) => decideOnCopy(client, 'useCopy', claim, flags)),
+    );
+  volume
+    .command('discard-copy <claim>')
+    .description('permanently delete a kept copy that a replicated claim no longer uses')
+    .requiredOption('--node <name>', 'the node that has the copy')
+    .option('--copy <id>', 'which copy, when the node has several')
+    .option('-y, --yes', 'do not ask')
+    .addOption(new NamespaceOption())
+    .addOption(outputOption())
+    .action((claim: string, flags: CopyFlags) =>
+      withVolumes(program, (client) => decideOnCopy(client, 'discardCopy', claim, flags)),
+    );
+}
 
 /** `balsactl volume` and its commands. */
 export function addVolume(program: Command): void {
@@ -44,7 +75,13 @@ export function addVolume(program: Command): void {
   volume
     .command('convert <claim>')
     .description(
-      'make a claim file-backed, so that backups freeze its pods only briefly; its pods restart, and its size is enforced',
+      'make a claim file-backed, so that backups freeze its pods only briefly, or replicated; its pods restart, and its size is enforced',
+    )
+    .addOption(
+      new Option(
+        '--replicas <count>',
+        'keep copies on 2 nodes, or on 1 again; also for the other claims of its pods',
+      ).choices(['1', '2']),
     )
     .option('--size <quantity>', "the size to enforce (default: the claim's, or more if its files need it)")
     .option('--force', 'also delete pods that no controller would create again')
@@ -55,6 +92,7 @@ export function addVolume(program: Command): void {
       warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
       await withVolumes(program, (client) => convert(client, claim, flags));
     });
+  addCopyCommands(program, volume);
   volume
     .command('cancel <claim>')
     .description('stop and undo the backup, restore, move or conversion of a claim')

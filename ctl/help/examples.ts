@@ -115,7 +115,14 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
     ['Restore it together with the other claims of its pod', 'balsactl volume restore db --group'],
   ],
   'volume move': [["Move a claim's files to another node", 'balsactl volume move db --to node-2']],
-  'volume convert': [['Give the backups of a large database a short freeze', 'balsactl volume convert db --size 50Gi']],
+  'volume convert': [
+    ['Give the backups of a large database a short freeze', 'balsactl volume convert db --size 50Gi'],
+    ['Let a database survive the loss of its node', 'balsactl volume convert db --replicas 2'],
+  ],
+  'volume use-copy': [
+    ['Go on with an outdated copy, because the current one is lost', 'balsactl volume use-copy db --node node2'],
+  ],
+  'volume discard-copy': [['Free the space of the copy that was kept', 'balsactl volume discard-copy db --node node1']],
   'volume cancel': [['Stop a move that takes too long', 'balsactl volume cancel db']],
   'volume accept': [
     ['Give up the lost files of a volume, so that its pod starts', 'balsactl volume accept pvc-1a2b3c4d'],

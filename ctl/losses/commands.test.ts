@@ -44,6 +44,8 @@ const namesLosses: Readonly<Record<string, readonly [file: string, code: string]
   'volume restore': ['ctl/volumes/restore.ts', 'confirm('],
   'volume move': ['ctl/commands/volume.ts', 'claimUserLosses('],
   'volume convert': ['ctl/commands/volume.ts', 'claimUserLosses('],
+  'volume use-copy': ['ctl/volumes/copies.ts', 'warnOfLosses('],
+  'volume discard-copy': ['ctl/volumes/copies.ts', 'warnOfLosses('],
   'volume remove': ['ctl/volumes/remove.ts', 'warnOfLosses('],
   'migrate export': ['ctl/migrate/export/export.ts', 'warnOfLosses('],
   'migrate import': ['ctl/migrate/import/import.ts', 'that it created are removed'],

@@ -9,6 +9,6 @@ export async function confirm(question: string): Promise<void> {
   if (answer === undefined || !process.stdin.isTTY) process.stderr.write('\n');
   // An open pipe would keep the process alive.
   process.stdin.destroy();
-  if (answer === undefined) throw new Error('no answer, so nothing was changed: --yes restores without asking');
+  if (answer === undefined) throw new Error('no answer, so nothing was changed: --yes goes on without asking');
   if (!/^y(es)?$/i.test(answer.trim())) throw new Error('cancelled, nothing was changed');
 }

@@ -33,6 +33,16 @@ async function planOf(t: Test, situation) {
   const volume = { ...localPathObject({ volume: 'pvc-1', node, path }, spec), status: { phase: 'Bound' } };
   volume.metadata.uid = 'uid';
   Object.assign(volume.metadata.annotations, { 'balsa.io/directory-generation': '2', 'balsa.io/make-directory': '3' });
+  if (situation.standby !== undefined) {
+    const copies = [node, situation.standby].map((node, index) => ({
+      id: `0000000${index}`,
+      node,
+      path: node === nodeName ? here : path,
+      state: 'Current',
+      decisions: 0,
+    }));
+    volume.metadata.annotations['balsa.io/replication'] = JSON.stringify({ copies, primary: node });
+  }
   const backups = backup ? [{ id: 'abcdef', volume: 'pvc-1', node, isAfterSnapshot: true, ...backup }] : [];
   const config = { nodeName, dataDir, role: ['server', 'agent'] };
   const objects = { volumes: [volume], nodes, classes: [{ metadata: { name: 'disk' }, parameters: { path: parent } }] };
@@ -55,6 +65,14 @@ for (const [title, situation, expected] of [
   ['an older copy on this disk', { onDisk: 1 }, unordered('wait', /Move it away/)],
   ['a directory without an identity', { nodeName: 'server', onDisk: 0 }, unordered('wait', /Move it away/)],
   ['an empty directory in its place', { nodeName: 'server', onDisk: 2, isEmptied: true }, unordered('wait', /Move it/)],
+  ['a copy on an agent', { standby: 'agent' }, unordered('wait', /use-copy data -n shop --node agent/)],
+  ["the standby's disk", { standby: 'new', onDisk: 2, isImage: true }, unordered('keep', /--node new/)],
+  ['a copy under another name', { standby: 'gone', onDisk: 2, isImage: true }, unordered('wait', /--unlisted/)],
+  [
+    'both copies are lost',
+    { standby: 'agent', choice: 'all' },
+    { ...restores, changed: { metadata: { annotations: { 'balsa.io/replication': /Unconfirmed.*Unconfirmed/ } } } },
+  ],
   ['no backup', { backup: null }, unordered('wait', /no backup/)],
   ['moved to an agent since', { backup: { node: 'agent' } }, unordered('wait', /accept pvc-1 --node agent/)],
   ['moved from an agent before', { backup: { node: 'agent', isAfterSnapshot: false } }, restores],

@@ -10,6 +10,8 @@ import { generationOnDisk, inspectVolume, whyMissing } from '../../daemon/local-
 import { imageOf } from '../../daemon/local-path/node/disk/image.ts';
 import { operationAnnotation, type VolumeOperation } from '../../daemon/local-path/rules/operation.ts';
 import { type OperationSpec, operationFor, withOperation } from '../../daemon/local-path/rules/operation-writes.ts';
+import { withDistrustedRecord } from '../../daemon/local-path/rules/replication/operations.ts';
+import { type Copy, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import {
   acceptRequestFor,
   firstGeneration,
@@ -57,7 +59,7 @@ function ordered(volume: PersistentVolume, order: Omit<OperationSpec, 'orderedBy
   const spec = hasGrown ? { ...volume.spec, capacity: { storage: size } } : volume.spec;
   const idle = { ...volume, metadata: { ...volume.metadata, annotations }, spec };
   const operation = operationFor(idle, { ...order, isRecovery: true, orderedBy: 'balsactl snapshot restore' });
-  return { operation, changed: withOperation(idle, operation) };
+  return { operation, changed: withDistrustedRecord(withOperation(idle, operation)) };
 }
 
 function comesHere({ choice, config, servers, objects }: PlanOptions, node: string): boolean {
@@ -76,11 +78,37 @@ async function staleFilesNote(
   return `the files on this disk may be older than backup ${shortId(backup)}, as after a disk image was put back. To take it, restore the claim afterwards with ${flagsToRestore(backup)}`;
 }
 
+/** A copy of a replicated volume that may have survived is preferred to a backup. Undefined if there is none. */
+async function decideOnCopies(
+  options: PlanOptions,
+  volume: PersistentVolume,
+  copies: readonly Copy[],
+): Promise<Decision | undefined> {
+  const { namespace, name } = volume.spec.claimRef ?? {};
+  const noteFor = ({ node }: Copy): string =>
+    `it is replicated, and its pods wait until both copies have met. If only one is left: balsactl volume use-copy ${name} -n ${namespace} --node ${node}`;
+
+  const own = copies.find(({ node }) => node === options.config.nodeName);
+  if (own !== undefined && (await imageOf(own.path)) !== undefined) return { action: 'keep', note: noteFor(own) };
+
+  const survivors = copies.filter((copy) => copy !== own && !comesHere(options, copy.node));
+  const [survivor] = survivors;
+  return survivor && { action: survivors.length === 2 ? 'stay' : 'wait', note: noteFor(survivor) };
+}
+
 async function decide(
   options: PlanOptions,
   volume: PersistentVolume,
   backup: ChosenBackup | undefined,
 ): Promise<Decision> {
+  const copies = replicationOf(volume)?.copies ?? [];
+  const onCopies = await decideOnCopies(
+    options,
+    volume,
+    copies.filter(({ state }) => state !== 'New'),
+  );
+  if (onCopies !== undefined) return onCopies;
+
   const { config } = options;
   const local = localPathOf(volume)!;
   const { namespace, name } = volume.spec.claimRef ?? {};
@@ -112,18 +140,26 @@ async function decide(
       action: 'wait',
       note: `this server runs no pods: balsactl volume restore --from-node ${local.node} --to <node>`,
     };
+  if (isThere && copies.length > 0) {
+    const useCopy = `balsactl volume use-copy ${name} -n ${namespace} --node ${config.nodeName} --unlisted`;
+    return {
+      action: 'wait',
+      note: `it is replicated, and this disk has a copy under another node's name. To go on with it: ${useCopy}`,
+    };
+  }
   if (isCurrent) return { action: 'keep', note: stale, ...ordered(volume, { type: 'Adopt', target, generation }) };
   if (isThere) {
     const restore = `balsactl volume restore --from-node ${local.node} --to ${config.nodeName}`;
     return { action: 'wait', note: `${target.path} is older, or another directory. Move it away, then: ${restore}` };
   }
   if (backup === undefined) {
-    const giveUp = isOwn ? accept : `delete the claim ${namespace}/${name}, and create it again`;
+    const giveUp = isOwn && copies.length === 0 ? accept : `delete the claim ${namespace}/${name}, and create it again`;
     return { action: 'wait', note: `it has no backup, so its pods wait. To go on without its data: ${giveUp}` };
   }
   // The operation takes the backup's ID, so a repeated command reuses the disk space of the last attempt.
   const order = { type: 'Restore', id: backup.id.slice(0, 12), backup: backup.id, target, generation } as const;
-  return { action: 'restore', note: moved, ...ordered(volume, order, backup.size) };
+  const needsDrbd = copies.length > 0 ? 'it is replicated, so this machine needs the kernel module drbd' : undefined;
+  return { action: 'restore', note: moved ?? needsDrbd, ...ordered(volume, order, backup.size) };
 }
 
 /** Reads this machine's disk, and changes nothing. */

@@ -2,6 +2,7 @@ import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
 import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { isReplicated, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import {
   acceptRequestFor,
   isMissing,
@@ -30,6 +31,15 @@ async function warnOfRunningPods(client: ControlClient, { spec }: PersistentVolu
       );
 }
 
+/** Until its first copy is set up, a replicated volume is an ordinary one, which can be missing like any other. */
+function requireNoCopies(volume: PersistentVolume, node = '<node>'): void {
+  if (!isReplicated(volume) || replicationOf(volume)?.copies.some(({ state }) => state === 'Seed')) return;
+  const { namespace, name } = volume.spec.claimRef ?? {};
+  throw new Error(
+    `${volume.metadata.name} is replicated, so nothing was changed. To choose one of its copies: balsactl volume use-copy ${name} -n ${namespace} --node ${node}`,
+  );
+}
+
 /**
  * Asks the node to take what is at a missing volume's path, or else an empty directory, as the volume. `--node` takes
  * that node's copy instead.
@@ -44,6 +54,7 @@ export async function accept(
   const volume = volumes.find(({ metadata }) => metadata.name === name);
   const local = volume && localPathOf(volume);
   if (volume === undefined || local === undefined) return notFound(name);
+  requireNoCopies(volume, flags.node);
   if (flags.node !== undefined && flags.node !== local.node) {
     const copies = (await volumeRows(client, volumes)).filter(isSecondCopy);
     const copy = copies.find((row) => row.volume === name && row.node === flags.node);

@@ -1,4 +1,5 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { hasAnyCopyOn } from '../../daemon/local-path/rules/replication/node-rights.ts';
 import {
   directoryRemoved,
   isMissing,
@@ -66,9 +67,16 @@ export async function remove(
   const volumes = await listVolumes(client);
   const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name && one.status !== 'Leftover');
   const [row, second] = rows.filter(({ node }) => node === (flags.node ?? node));
+  const volume = volumes.find(({ metadata }) => metadata.name === name);
+  const { node = '' } = flags;
+  if (volume?.status?.phase === 'Bound' && hasAnyCopyOn(volume, node) && !(row && isSecondCopy(row))) {
+    const { namespace, name: claim } = volume.spec.claimRef ?? {};
+    throw new Error(
+      `${node} has a replicated copy of ${name}. To delete one that is only kept: balsactl volume discard-copy ${claim} -n ${namespace} --node ${node}`,
+    );
+  }
   if (row === undefined) return notFound(name);
   if (second !== undefined) throw new Error(`${row.node} and ${second.node} both have ${name}: choose one with --node`);
-  const volume = volumes.find(({ metadata }) => metadata.name === name);
   if (['Orphaned', 'Split', 'Incoming'].includes(row.status) && volume !== undefined)
     throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
   if (volume !== undefined && isSecondCopy(row)) {

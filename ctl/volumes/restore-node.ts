@@ -28,6 +28,7 @@ import { ageOf, backupsOf, newestOwn, printDoubt, shortIdOf } from './backups.ts
 import { follow } from './follow.ts';
 import { groupWarningFor, say } from './restore-advice.ts';
 import { writeOperation } from './second-copies.ts';
+import { otherCopyWarning, whyBackupIsNotUsed } from './surviving-copies.ts';
 import { listVolumes } from './volume-rows.ts';
 
 export interface RestoreNodeFlags extends OutputFlags {
@@ -44,6 +45,8 @@ interface LostVolume {
   readonly backup: VolumeBackup | undefined;
   /** Says that the backup is not the latest, or does not match the other claims of its pods. */
   readonly warning: string | undefined;
+  /** Why a replicated volume is left as it is. */
+  readonly obstacle: string | undefined;
 }
 
 /** Where a volume goes on a node whose default directory of volumes is `root`. */
@@ -93,6 +96,7 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
   if (volumes.length === 0)
     throw new Error(`node ${from} has no ${from === to ? 'Missing' : 'bound'} volume: see balsactl volume list`);
   const classes = await list<StorageClass>(control, { resource: 'storageclasses' });
+  const nodes = await list<Node>(control, { resource: 'nodes' });
   const all = await backupsOf(backups, '', '');
   // If only some volumes of a node are missing, its other volumes keep their present files.
   const kept = onNode.filter((volume) => !volumes.includes(volume)).map(({ metadata }) => metadata.name ?? '');
@@ -109,6 +113,7 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
       claim,
       backup,
       warning,
+      obstacle: whyBackupIsNotUsed(volume, from, node, nodes),
       target: placeOn(to, localPathRootOf(node) ?? '', volume, classes),
     };
   });
@@ -159,7 +164,13 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
   const lost = await lostVolumes(control, clients, fromNode, node);
   (flags.output ? process.stderr : process.stdout).write(formatLost(lost));
   for (const { namespace, claim, warning } of lost) if (warning) say(`warning: ${namespace}/${claim}: ${warning}`);
-  const restorable = lost.filter(({ backup }) => backup !== undefined);
+  for (const { namespace, claim, volume, obstacle } of lost) {
+    const warning = obstacle === undefined ? otherCopyWarning(volume, fromNode) : `it is left out: ${obstacle}`;
+    if (warning) say(`warning: ${namespace}/${claim}: ${warning}`);
+  }
+  const restorable = lost.filter(({ backup, obstacle }) => backup !== undefined && obstacle === undefined);
+  if (restorable.length === 0 && lost.some(({ obstacle }) => obstacle !== undefined))
+    throw new Error(`no volume of node ${fromNode} is left to restore: nothing was changed`);
   if (restorable.length === 0) throw new Error(`no volume of node ${fromNode} has a backup: nothing was changed`);
   requireFreeSpace(node, restorable);
   if (!flags.yes) {
@@ -171,6 +182,7 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
   const ordered = new Map<LostVolume, VolumeOperation>();
   for (const one of lost)
     try {
+      if (one.obstacle !== undefined) throw new Error(one.obstacle);
       if (one.backup === undefined) errors.set(one, `it has no backup, and stays on ${fromNode}`);
       else ordered.set(one, await order(control, one));
     } catch (error) {

@@ -6,6 +6,7 @@ import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1
 import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/host/mount-table.ts';
 import { runsVolumeJobs } from '../../../daemon/local-path/rules/operation.ts';
+import { replicatesVolumes } from '../../../daemon/local-path/rules/replication/placement.ts';
 import { directoryOf, localPathProvisioner, localPathRootOf } from '../../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
@@ -41,6 +42,15 @@ export interface VolumePlan {
 const classPathOf = (volume: PersistentVolume, classes: readonly StorageClass[]): string | undefined =>
   classes.find(({ metadata, provisioner }) => metadata.name === classOf(volume) && provisioner === localPathProvisioner)
     ?.parameters?.['path'];
+
+/** The old files may exceed their claim's size, which a replicated volume enforces. Only a conversion settles that. */
+function unreplicatedWarnings({ volume }: CopiedVolume, classes: readonly StorageClass[]): string[] {
+  const { namespace, name } = volume.spec.claimRef ?? {};
+  if (!name || !replicatesVolumes(classes.find(({ metadata }) => metadata.name === classOf(volume)))) return [];
+  return [
+    `the claim ${namespace}/${name} gets one copy, though its class asks for two. After the import: balsactl volume convert ${name} -n ${namespace} --replicas 2`,
+  ];
+}
 
 /** The copy never takes the place of the old directory, nor becomes its neighbour. */
 async function targetPathOf({ volume, from }: CopiedVolume, node: Node, root: string): Promise<string> {
@@ -121,5 +131,12 @@ export async function planVolumes(exported: Exported, target: ControlClient, fla
   for (const problem of await whyNoCopyCanStart(volumes, stored, newNodes, flags)) problems.add(problem);
   const claims = objectsOf(exported, persistentvolumeclaims).map((claim) => withNewNode(claim, mapping));
   const unknown = await unknownDirectoryWarnings(exported);
-  return { problems: [...problems], warnings: [...warnings, ...unknown], volumes, claims, nodes: mapping };
+  const unreplicated = copied.flatMap((one) => unreplicatedWarnings(one, classes));
+  return {
+    problems: [...problems],
+    warnings: [...warnings, ...unknown, ...unreplicated],
+    volumes,
+    claims,
+    nodes: mapping,
+  };
 }

@@ -2,13 +2,9 @@
 // missed writes, so no manifest or backup of the PersistentVolume may bring one back.
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import {
-  changedReplicationAnnotations,
-  forbiddenChangeBy,
-  isReplicationAnnotation,
-} from '../../local-path/rules/replication/node-rights.ts';
+import { changedReplicationAnnotations, forbiddenChangeBy } from '../../local-path/rules/replication/node-rights.ts';
+import { withDistrustedRecord } from '../../local-path/rules/replication/operations.ts';
 import { replicationAnnotation, replicationOf } from '../../local-path/rules/replication/record.ts';
-import { afterStoreRestore } from '../../local-path/rules/replication/transitions.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 
@@ -26,8 +22,7 @@ function distrustRecord(request: AdmissionRequest): void {
   const record = replicationOf(volume);
   if (record === undefined) throw refusal(request, `${replicationAnnotation} is damaged, or is that of another volume`);
 
-  for (const key of Object.keys(annotations).filter(isReplicationAnnotation)) delete annotations[key];
-  annotations[replicationAnnotation] = JSON.stringify(afterStoreRestore(record));
+  volume.metadata.annotations = withDistrustedRecord(volume).metadata.annotations;
   request.warn(`${replicationAnnotation} may be out of date, so no copy counts as current: see balsactl volume list`);
 }
 

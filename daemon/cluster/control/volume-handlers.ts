@@ -1,6 +1,7 @@
 import type { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { requestConversion } from '../../local-path/control-api/convert.ts';
+import { requestConversion, setReplicas } from '../../local-path/control-api/convert.ts';
+import { discardCopy, useCopy } from '../../local-path/control-api/copies.ts';
 import { requestMoves } from '../../local-path/control-api/move.ts';
 import { cancelOperation, getOperation } from '../../local-path/control-api/operations.ts';
 import { duplex, type Handlers, unary } from './call-adapters.ts';
@@ -14,5 +15,8 @@ export const volumeHandlers = (client: () => ApiClient, runJob: RunVolumeJob): H
     operations: await requestMoves(client(), identity, claims, node, { force, dryRun }),
   })),
   convert: unary(({ identity }, request) => requestConversion(client(), identity, request)),
+  setReplicas: unary(({ identity }, request) => setReplicas(client(), identity, request)),
+  useCopy: unary(({ identity }, request) => useCopy(client(), identity, request)),
+  discardCopy: unary(({ identity }, request) => discardCopy(client(), identity, request)),
   fill: duplex((_, call) => fill(client(), runJob, call), { onlyAdministrators: 'import volumes' }),
 });

@@ -1,23 +1,29 @@
 // Checks and requests the conversion of a claim, and of the claims that are backed up with it, into file-backed volumes.
+// A conversion can also make the claims of a pod replicated, or take that back.
 
 import {
   type ConvertRequest,
   type ConvertResponse,
   VolumeOperation as OperationReply,
+  type SetReplicasRequest,
 } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { podsUsing } from '../../apimachinery/claim-users.ts';
+import { claimsOf, podsUsing } from '../../apimachinery/claim-users.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { controlPlaneLabel } from '../../apimachinery/node-roles.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { claimsAtOneMoment } from '../rules/backup-consistency.ts';
 import { isConverted } from '../rules/conversion.ts';
 import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
 import { convertsVolumes, operationOf, outcomesOf } from '../rules/operation.ts';
-import { newOperationId, operationFor, requestOperation } from '../rules/operation-writes.ts';
+import { newOperationId, type OperationSpec, operationFor, requestOperation } from '../rules/operation-writes.ts';
+import { whyPrimaryIsNotCurrent } from '../rules/replication/operations.ts';
+import { whyClusterCannotReplicate } from '../rules/replication/placement.ts';
+import { isReplicated, replicationOf } from '../rules/replication/record.ts';
+import { whyNodeHoldsNoCopy } from '../rules/replication/report.ts';
 import { bytesOf, sizeOf } from '../rules/size.ts';
 import { isMissing, localPathOf } from '../rules/volume.ts';
 import { boundClaims } from './backups.ts';
@@ -52,7 +58,26 @@ async function frozenWith(client: ApiClient, named: LocalClaim, neighbours: read
   return claimsAtOneMoment(named.claim, candidates, neighbours).filter((claim) => claim !== named.claim);
 }
 
-function requireSize(named: LocalClaim, size: string): void {
+/** Returns the other claims of the claim's pods. A pod can follow a failover only if all its claims are replicated. */
+async function usedWith(client: ApiClient, named: LocalClaim, neighbours: readonly Pod[]) {
+  const { bound } = await boundClaims(client, nameOf(named).namespace);
+  const candidates = bound.filter(
+    ({ claim, volume }) => !goesWithPod(claim) && localPathOf(volume)?.node === named.local.node,
+  );
+  const byName = new Map(candidates.map(({ claim }) => [claim.metadata.name, claim]));
+
+  const names = new Set([nameOf(named).claim]);
+  for (const name of names) {
+    const ofItsPods = neighbours.map(claimsOf).filter((claims) => claims.includes(name));
+    for (const other of ofItsPods.flat()) if (byName.has(other)) names.add(other);
+  }
+  return [...names].slice(1).map((name) => byName.get(name)!);
+}
+
+const needsConversion = ({ volume }: LocalClaim, replicas: OperationSpec['replicas']): boolean =>
+  replicas === undefined ? !isConverted(volume) : isReplicated(volume) !== (replicas === 2);
+
+function requireSize(named: LocalClaim, size: string, replicas: OperationSpec['replicas']): void {
   const subject = `the claim ${keyOf(named.claim)}`;
   if (!(bytesOf(size) > 0)) throw refusal('--size takes a quantity, such as 20Gi');
   if (bytesOf(size) < sizeOf(named.volume)) throw refusal(`${subject} has ${capacityOf(named)}, and cannot shrink`);
@@ -60,17 +85,22 @@ function requireSize(named: LocalClaim, size: string): void {
   const inFlight = operationOf(named.volume);
   if (inFlight?.type === 'Convert' && bytesOf(inFlight.size) !== bytesOf(size))
     throw apiError('Conflict', `${subject} is being converted to another size: wait, or balsactl volume cancel`);
-  if (isConverted(named.volume) && bytesOf(size) > sizeOf(named.volume))
-    throw refusal(`${subject} is file-backed already: to grow it, raise its storage request`);
+  if (!needsConversion(named, replicas) && bytesOf(size) > sizeOf(named.volume))
+    throw refusal(
+      `${subject} ${replicas === undefined ? 'is file-backed already' : 'needs no conversion'}: to grow it, raise its storage request`,
+    );
 }
 
-function requireConvertible({ claim, volume }: LocalClaim, orderedBy: string): void {
+function requireConvertible({ claim, volume }: LocalClaim, order: OperationSpec): void {
   const subject = `the claim ${keyOf(claim)}`;
   if (claim.metadata.deletionTimestamp !== undefined) throw refusal(`${subject} is being deleted`);
   if (goesWithPod(claim)) throw refusal(`${subject} is ephemeral: it would be deleted with its pod`);
   if (isMissing(volume)) throw refusal(`${subject} cannot be converted: ${volume.status?.message}`);
+  const record = replicationOf(volume);
+  const problem = record && whyPrimaryIsNotCurrent(record);
+  if (problem !== undefined) throw refusal(`${subject} cannot be converted: ${problem}`);
   // Throws if the volume is busy with another operation.
-  operationFor(volume, { type: 'Convert', orderedBy });
+  operationFor(volume, order);
 }
 
 /** Returns the node, if it can convert a volume and take its pods back afterwards. */
@@ -86,6 +116,11 @@ async function requireCapableNode(client: ApiClient, name: string) {
   return node;
 }
 
+async function requireTwoNodes(client: ApiClient, node: Node): Promise<void> {
+  const problem = whyNodeHoldsNoCopy(node) ?? whyClusterCannotReplicate((await client.list(nodes)).items);
+  if (problem !== undefined) throw refusal(`the claim cannot be replicated: ${problem}`);
+}
+
 /** If an earlier call has reached only some of the volumes, the others get the same ID. */
 function operationIdFor(members: readonly LocalClaim[]): string {
   const [id = newOperationId()] = members.flatMap(({ volume }) => operationOf(volume)?.id ?? []);
@@ -99,32 +134,36 @@ export async function requestConversion(
   client: ApiClient,
   caller: Identity,
   request: ConvertRequest,
+  replicas?: OperationSpec['replicas'],
 ): Promise<ConvertResponse> {
   const { size, force, dryRun } = request;
   const namespace = request.namespace || 'default';
   const named = await allowedClaim(client, caller, namespace, request.claim);
-  if (size !== '') requireSize(named, size);
+  if (size !== '') requireSize(named, size, replicas);
 
   const all = (await client.list(pods)).items.filter(
     ({ status }) => !['Succeeded', 'Failed'].includes(status?.phase ?? ''),
   );
   const neighbours = all.filter(({ metadata }) => metadata.namespace === namespace);
   const together = [named];
-  for (const { metadata } of await frozenWith(client, named, neighbours))
+  const partnersOf = replicas === undefined ? frozenWith : usedWith;
+  for (const { metadata } of await partnersOf(client, named, neighbours))
     together.push(await allowedClaim(client, caller, namespace, metadata.name ?? ''));
 
   // The volumes are sorted, so that concurrent requests write to the same one first, and go on with its ID.
-  const members = together.filter(({ volume }) => !isConverted(volume));
+  const members = together.filter((member) => needsConversion(member, replicas));
   members.sort((a, b) => (a.local.volume < b.local.volume ? -1 : 1));
   if (members.length === 0) return { conversions: [], pods: [] };
 
-  for (const member of members) requireConvertible(member, caller.name);
+  const conversion = { type: 'Convert', orderedBy: caller.name, ...(replicas && { replicas }) } as const;
+  for (const member of members) requireConvertible(member, conversion);
   const node = await requireCapableNode(client, named.local.node);
+  if (replicas === 2) await requireTwoNodes(client, node);
   const stopping = new Set(members.flatMap((member) => podsUsing(neighbours, nameOf(member).claim)));
   await requirePodsFollow(client, { moving: stopping, all, node, force });
 
   const group = members.map(({ local }) => local.volume);
-  const order = { type: 'Convert', orderedBy: caller.name, force, ...(group.length > 1 && { group }) } as const;
+  const order = { ...conversion, force, ...(group.length > 1 && { group }) } as const;
   const conversions: ConvertResponse['conversions'] = [];
   let id = operationIdFor(members);
   for (const member of members) {
@@ -136,4 +175,11 @@ export async function requestConversion(
     id = operation.id;
   }
   return { conversions, pods: [...stopping].map(({ metadata }) => metadata.name ?? '') };
+}
+
+/** This is a method of its own, because an older server would ignore a new field of `ConvertRequest`. */
+export async function setReplicas(client: ApiClient, caller: Identity, { conversion, replicas }: SetReplicasRequest) {
+  if (conversion === undefined) throw refusal('name a claim');
+  if (replicas !== 1 && replicas !== 2) throw refusal('a volume has 1 or 2 replicas');
+  return requestConversion(client, caller, conversion, replicas);
 }

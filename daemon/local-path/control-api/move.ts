@@ -19,6 +19,9 @@ import { whyNodeTakesNoPart, whyNodeTakesNoVolume } from '../rules/move-target.t
 import { nodeMatchesVolume } from '../rules/node-match.ts';
 import { describeOperation, operationOf, outcomesOf, type VolumeOperation } from '../rules/operation.ts';
 import { newOperationId, requestOperation } from '../rules/operation-writes.ts';
+import { whyNoSwitchTo, whyPrimaryIsNotCurrent } from '../rules/replication/operations.ts';
+import { copyOn, replicationOf } from '../rules/replication/record.ts';
+import { whyNodeHoldsNoCopy } from '../rules/replication/report.ts';
 import { classDirectoryOf, isMissing, type LocalPath, localPathOf, localPathRootOf } from '../rules/volume.ts';
 import { type ClaimName, type LocalClaim, localClaim, requireAllowed } from './claims.ts';
 import { cannotRun, requirePodsFollow } from './move-pods.ts';
@@ -42,6 +45,7 @@ interface Request extends MoveOptions {
 interface Move extends LocalClaim {
   readonly name: ClaimName;
   readonly target: LocalPath;
+  readonly isSwitch?: true;
 }
 
 const refusal = (text: string): Error => apiError('BadRequest', text);
@@ -55,6 +59,15 @@ async function targetOf({ client, node }: Request, { volume, local }: LocalClaim
   const parent = classDirectoryOf(storageClass) ?? localPathRootOf(node);
   if (parent === undefined) throw refusal(`node ${node.metadata.name} has not said where its volumes go`);
   return { volume: local.volume, node: node.metadata.name ?? '', path: join(parent, basename(local.path)) };
+}
+
+function whyCopiesCannotMove({ volume }: LocalClaim, node: Node): string | undefined {
+  const record = replicationOf(volume);
+  if (!record?.copies.length) return undefined;
+  if (copyOn(record, keyOf(node)) !== undefined) return whyNoSwitchTo(record, keyOf(node));
+  if (copyOn(record, record.primary)?.state === 'Seed')
+    return 'its first copy is not set up yet: see balsactl volume list';
+  return whyPrimaryIsNotCurrent(record) ?? whyNodeHoldsNoCopy(node);
 }
 
 async function checkedMove(request: Request, found: LocalClaim): Promise<Move> {
@@ -74,8 +87,12 @@ async function checkedMove(request: Request, found: LocalClaim): Promise<Move> {
   if (isMissing(volume)) throw refusal(`${subject} cannot move: ${volume.status?.message}`);
   const source = await unlessNotFound(client.get(nodes, { name: local.node }));
   const sourceProblem = source === undefined ? `node ${local.node} is gone` : whyNodeTakesNoPart(source);
-  const problem = sourceProblem ?? whyNodeTakesNoVolume(node);
+  const problem = sourceProblem ?? whyNodeTakesNoVolume(node) ?? whyCopiesCannotMove(found, node);
   if (problem !== undefined) throw refusal(`${subject} cannot move: ${problem}`);
+
+  const standby = replicationOf(volume)?.copies.find((copy) => copy.node === node.metadata.name);
+  if (standby !== undefined)
+    return { ...found, name, target: { ...local, node: standby.node, path: standby.path }, isSwitch: true };
   return { ...found, name, target: await targetOf(request, found) };
 }
 
@@ -151,9 +168,9 @@ async function orderGroup(
   // stored there.
   let id = idInFlight(group) ?? newOperationId();
   for (const move of dryRun ? [] : moving) {
-    const { local, volume, target } = move;
-    const operation =
-      operationOf(volume) ?? (await requestOperation(client, local.volume, { ...order, id, type: 'Move', target }));
+    const { local, volume, target, isSwitch } = move;
+    const spec = { ...order, id, type: 'Move', target, ...(isSwitch && { isSwitch }) } as const;
+    const operation = operationOf(volume) ?? (await requestOperation(client, local.volume, spec));
     ordered.set(move, operation);
     id = operation.id;
   }

@@ -17,6 +17,7 @@ import {
   persistentvolumes,
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
+import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { pollUntil } from '../../lib/retry.ts';
@@ -28,7 +29,9 @@ import { freeBytesOf } from '../rules/free-space.ts';
 import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
 import { backupSource, operationOf, outcomesOf } from '../rules/operation.ts';
 import { type OperationSpec, operationFor, requestOperation } from '../rules/operation-writes.ts';
-import { enforceSizeParameter, sizeToRestore } from '../rules/size.ts';
+import { classEnforcesSize, replicatesVolumes } from '../rules/replication/placement.ts';
+import { whyNodeHoldsNoCopy } from '../rules/replication/report.ts';
+import { sizeToRestore } from '../rules/size.ts';
 import { classDirectoryOf, isLocalPathClass, type LocalPath, localPathRootOf } from '../rules/volume.ts';
 import { type BackupServer, backupReply, isForeign, type VisibleBackup } from './backups.ts';
 import { chooseBackup } from './choose-backup.ts';
@@ -105,10 +108,11 @@ export async function grant(server: BackupServer, caller: Identity, { namespace,
  * Chooses the node for a restored claim, since the scheduler chooses none until a pod uses the claim. Returns the node
  * on which the backup was made, or undefined if that node cannot take the volume.
  */
-async function nodeFor(client: ApiClient, backup: Backup, directory: string | undefined): Promise<string | undefined> {
+async function nodeFor(client: ApiClient, backup: Backup, storageClass: StorageClass): Promise<string | undefined> {
   const node = backup.node ? await unlessNotFound(client.get(nodes, { name: backup.node })) : undefined;
   if (node === undefined || whyNodeTakesNoVolume(node) !== undefined) return undefined;
-  const free = freeBytesOf(node, directory ?? localPathRootOf(node) ?? '') ?? Infinity;
+  if (replicatesVolumes(storageClass) && whyNodeHoldsNoCopy(node) !== undefined) return undefined;
+  const free = freeBytesOf(node, classDirectoryOf(storageClass) ?? localPathRootOf(node) ?? '') ?? Infinity;
   return Number(backup.usedBytes) > free ? undefined : backup.node;
 }
 
@@ -151,11 +155,11 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
       : `create it, or create a claim of another class with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
-  const node = await nodeFor(client, backup, classDirectoryOf(storageClass));
+  const node = await nodeFor(client, backup, storageClass);
   // Labels and annotations are restored only if the claim keeps its name. A claim with another name is not part of the
   // application, and a tool that prunes by label would delete it.
   const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
-  const isEnforced = storageClass.parameters?.[enforceSizeParameter] === 'true';
+  const isEnforced = classEnforcesSize(storageClass);
   const storage = (isEnforced && sizeToRestore(size, Number(backup.usedBytes))) || size;
   return {
     apiVersion: 'v1',

@@ -15,6 +15,7 @@ import {
   outcomesOf,
   type VolumeOperation,
 } from './operation.ts';
+import { isReplicated } from './replication/record.ts';
 import { ruleOf, stepsOf } from './step-table.ts';
 import { acceptRequestFor, type LocalPath, localPathOf } from './volume.ts';
 
@@ -36,6 +37,7 @@ export const withOperation = (volume: PersistentVolume, operation: VolumeOperati
 export const failed = (operation: VolumeOperation, error: string): VolumeOperation => ({
   ...operation,
   step: 'Undo',
+  failedStep: operation.failedStep ?? operation.step,
   error: error.slice(0, maxMessageLength),
   note: undefined,
   progress: undefined,
@@ -96,7 +98,7 @@ export async function failUnlessInstalled(client: ApiClient, name: string, id: s
 
 export type OperationSpec = Pick<
   VolumeOperation,
-  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery' | 'size'
+  'type' | 'orderedBy' | 'backup' | 'group' | 'stopsPods' | 'force' | 'isRecovery' | 'size' | 'replicas' | 'isSwitch'
 > & {
   readonly id?: string;
   /** The generation of the new files. Default: the volume's next generation. */
@@ -109,11 +111,12 @@ export type OperationSpec = Pick<
 
 const isSame = (
   operation: VolumeOperation,
-  { type, backup, group, source = operation.source, target = source }: OperationSpec,
+  { type, backup, group, replicas, source = operation.source, target = source }: OperationSpec,
 ): boolean =>
   operation.type === type &&
   operation.step !== 'Undo' &&
   operation.backup === backup &&
+  operation.replicas === replicas &&
   (type !== 'Restore' || group === undefined || operation.group?.join() === group.join()) &&
   operation.source.node === source.node &&
   operation.target.node === target.node;
@@ -127,6 +130,11 @@ export function operationFor(volume: PersistentVolume, order: OperationSpec): Vo
   const source = localPathOf(volume);
   if (source === undefined) throw apiError('BadRequest', `${name} is not a local-path volume`);
   if (volume.status?.phase !== 'Bound') throw apiError('BadRequest', `the volume ${name} is not bound to a claim`);
+  if (order.type === 'Adopt' && isReplicated(volume))
+    throw apiError(
+      'BadRequest',
+      `the volume ${name} is replicated, and that directory is none of its copies: convert its claim with --replicas 1 first`,
+    );
   const inFlight = operationOf(volume);
   if (inFlight !== undefined && isSame(inFlight, order)) return inFlight;
   if (inFlight !== undefined)

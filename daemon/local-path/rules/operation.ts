@@ -4,7 +4,9 @@ import { basename, dirname, isAbsolute, join } from 'node:path';
 import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { asFileBacked } from './conversion.ts';
+import { withRecordAfter } from './replication/operations.ts';
 import { pointedAtPrimary } from './replication/primary.ts';
+import { isReplicated } from './replication/record.ts';
 import { nextStepOf, type OperationStep, type OperationType, ruleOf, stepsOf, type VolumeCase } from './step-table.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from './volume.ts';
 
@@ -58,6 +60,10 @@ export interface VolumeOperation {
   readonly backup?: string;
   /** For a conversion, the volume's capacity afterwards. Unless the user has chosen it, `Fill` sets it. */
   readonly size?: string;
+  /** The number of copies afterwards, if the operation changes it. */
+  readonly replicas?: 1 | 2;
+  /** True for a move to the node of a replicated volume's other copy, which copies no files. */
+  readonly isSwitch?: boolean;
   /** For an import, the volume's directory in the old cluster. An import's `source` equals its `target`. */
   readonly oldDirectory?: OldDirectory;
   /** True if an administrator has given up on the import's data. The import then ends with an empty volume. */
@@ -86,6 +92,8 @@ export interface VolumeOperation {
   readonly note?: string | undefined;
   /** The cause of the step `Undo`. */
   readonly error?: string;
+  /** The step from which the operation went to `Undo`. */
+  readonly failedStep?: OperationStep;
   readonly isCancelled?: boolean;
 }
 
@@ -155,8 +163,11 @@ export const runsVolumeJobs = (node: Node): boolean => reportedAnnotation(node, 
 export const convertsVolumes = (node: Node): boolean => Number(reportedAnnotation(node, volumeJobsAnnotation)) >= 2;
 
 /** Returns the volume with the size and the backing that the operation's new files get. */
-export const volumeAfter = (volume: PersistentVolume, { size }: VolumeOperation): PersistentVolume =>
-  size === undefined ? volume : asFileBacked(volume, size);
+export function volumeAfter(volume: PersistentVolume, operation: VolumeOperation): PersistentVolume {
+  // A replicated volume needs an image, even if an old manifest has removed the annotations that ask for one.
+  const size = operation.size ?? (isReplicated(volume) ? volume.spec.capacity?.['storage'] : undefined);
+  return size === undefined ? volume : asFileBacked(volume, size);
+}
 
 /** Whether the operation gives a new volume its first files. */
 export const fillsNewVolume = ({ volumeUid }: VolumeOperation): boolean => volumeUid === undefined;
@@ -210,10 +221,13 @@ export function blockingOperationOf(volume: PersistentVolume): VolumeOperation |
  * commits the operation.
  */
 export function committed(volume: PersistentVolume, operation: VolumeOperation): PersistentVolume {
+  if (operation.isSwitch) return pointedAtPrimary(volume);
+
   const { target, generation } = operation;
   const { spec } = localPathObject(target, volume.spec, volume.spec.local === undefined ? 'hostPath' : 'local');
   const annotations = { ...volume.metadata.annotations, [generationAnnotation]: String(generation) };
-  return volumeAfter({ ...volume, metadata: { ...volume.metadata, annotations }, spec }, operation);
+  const pointed = { ...volume, metadata: { ...volume.metadata, annotations }, spec };
+  return withRecordAfter(volumeAfter(pointed, operation), operation);
 }
 
 /**

@@ -4,13 +4,15 @@
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { committed, fillsNewVolume, operationOf, withoutOperation } from './operation.ts';
 import { failed, withOperation } from './operation-writes.ts';
+import { withDistrustedRecord } from './replication/operations.ts';
 import { ruleOf } from './step-table.ts';
 
 /**
- * Returns the volume with its operation cancelled or removed, or the same object if it needs no change. The result is
- * deterministic, so all restored servers agree on it.
+ * Returns the volume with its operation cancelled or removed and with no replicated copy trusted, or the same object if
+ * it needs no change. The result is deterministic, so all restored servers agree on it.
  */
-export function withoutRememberedOperation(volume: PersistentVolume): PersistentVolume {
+export function withoutRememberedOperation(remembered: PersistentVolume): PersistentVolume {
+  const volume = withDistrustedRecord(remembered);
   const operation = operationOf(volume);
   if (operation === undefined || ruleOf(operation).survivesRestore) return volume;
   if (!fillsNewVolume(operation)) {

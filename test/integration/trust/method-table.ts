@@ -103,6 +103,9 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Volumes/CancelOperation', admits: writers, request: claim },
   { method: 'Volumes/Move', admits: writers, request: { claims: [claim], ...node } },
   { method: 'Volumes/Convert', admits: writers, request: claim },
+  { method: 'Volumes/SetReplicas', admits: writers, request: { conversion: claim, replicas: 2 } },
+  { method: 'Volumes/UseCopy', admits: writers, request: claim },
+  { method: 'Volumes/DiscardCopy', admits: writers, request: claim },
   { method: 'Volumes/Fill', admits: administrator, request: { volume: 'none', job: 'receive', input: '{}' } },
 
   { method: 'Backups/List', admits: writers, request: claim },

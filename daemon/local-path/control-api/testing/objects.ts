@@ -2,6 +2,7 @@ import { pod } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { volumeJobsAnnotation, volumeJobsVersion } from '../../rules/operation.ts';
+import { drbdAnnotation } from '../../rules/replication/report.ts';
 import { localPathObject, localPathRootAnnotation } from '../../rules/volume.ts';
 
 const namespace = 'default';
@@ -9,10 +10,10 @@ const hostname = 'kubernetes.io/hostname';
 
 /** Creates nodes, and bound claims and pods on the node `a`. */
 export function objectMakers(client: ApiClient) {
-  async function addNode(name: string, { spec = {}, ready = 'True', isOld = false } = {}) {
+  async function addNode(name: string, { spec = {}, ready = 'True', isOld = false, drbd = 'true' } = {}) {
     const annotations = {
       [localPathRootAnnotation]: `/${name}`,
-      ...(!isOld && { [volumeJobsAnnotation]: String(volumeJobsVersion) }),
+      ...(!isOld && { [volumeJobsAnnotation]: String(volumeJobsVersion), [drbdAnnotation]: drbd }),
     };
     const status = { conditions: [{ type: 'Ready', status: ready }], allocatable: { cpu: '2' } };
     await client.create(nodes, { metadata: { name, annotations, labels: { [hostname]: name } }, spec: {}, status });

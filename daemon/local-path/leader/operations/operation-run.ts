@@ -10,11 +10,13 @@ import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { caseOf, committed, operationOf, participles, type VolumeOperation } from '../../rules/operation.ts';
 import { changeVolume, failed, finished, maxMessageLength, withOperation } from '../../rules/operation-writes.ts';
+import { whySourceIsNotPrimary } from '../../rules/replication/operations.ts';
 import { nextStepOf, ruleOf } from '../../rules/step-table.ts';
 import { makeRequestAnnotation } from '../../rules/volume.ts';
 import { type Kubelets, runJob, StepFailed } from './node-jobs.ts';
 import type { StepContext, StepResult } from './step-context.ts';
 import { commonSteps, type DataSteps } from './steps.ts';
+import { switchSteps } from './switch-steps.ts';
 
 export interface RunOptions {
   readonly client: ApiClient;
@@ -64,9 +66,12 @@ class StepRun {
 
   async run(): Promise<void> {
     const { dataSteps, clock } = this.#options;
-    const { type, step } = this.#operation;
+    const { type, step, isSwitch } = this.#operation;
     if (isReleased(this.#volume) && ruleOf(this.#operation).needsClaim) return this.#fail('its claim was deleted');
-    const action = dataSteps[`${type}/${step}`] ?? commonSteps[step];
+    const failover = whySourceIsNotPrimary(this.#volume, this.#operation);
+    if (failover !== undefined) return this.#fail(failover);
+
+    const action = (isSwitch ? switchSteps[step] : undefined) ?? dataSteps[`${type}/${step}`] ?? commonSteps[step];
     for (let failures = 0; ; failures++) {
       let result: StepResult;
       try {
@@ -138,6 +143,9 @@ class StepRun {
     const next = nextStepOf(this.#operation);
     if (next === undefined) return this.#finish(message ?? this.#operation.note, warning);
     await this.#write((volume, now) => {
+      const failover = whySourceIsNotPrimary(volume, now);
+      if (failover !== undefined) return withOperation(volume, failed(now, failover));
+
       const note = message?.slice(0, maxMessageLength) ?? now.note;
       const advanced = withOperation(volume, { ...now, step: next, note, progress: undefined, waitingFor: undefined });
       if (!ruleOf(now).commits) return advanced;
@@ -168,10 +176,13 @@ class StepRun {
   }
 }
 
-/** Returns a key that changes when the running step is no longer wanted, as after a cancellation or the claim's deletion. */
+/** Returns a key that changes when the running step is no longer wanted, as after a cancellation, a failover or the claim's deletion. */
 export function stepKeyOf(volume: PersistentVolume): string | undefined {
   const operation = operationOf(volume);
-  return operation && `${operation.id}/${operation.step}/${isReleased(volume)}/${operation.isGivenUp}`;
+  if (operation === undefined) return undefined;
+
+  const { id, step, isGivenUp } = operation;
+  return [id, step, isReleased(volume), isGivenUp, whySourceIsNotPrimary(volume, operation)].join('/');
 }
 
 /** Does the next step of a volume's operation. Returns false if there is none. `onRead` gets the volume as the step sees it. */

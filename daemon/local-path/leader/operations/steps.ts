@@ -2,6 +2,9 @@ import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../../apimachinery/volume-match.ts';
 import { stagingDirectoryOf } from '../../rules/operation.ts';
+import { changeVolume } from '../../rules/operation-writes.ts';
+import { withReplacedCopiesDeleted } from '../../rules/replication/operations.ts';
+import { isReplicated } from '../../rules/replication/record.ts';
 import type { OperationStep, OperationType } from '../../rules/step-table.ts';
 import { failGroup, waitForCommits, waitForDecision, waitForGroup } from './group.ts';
 import { StepFailed } from './node-jobs.ts';
@@ -11,7 +14,7 @@ import { evictStragglers, stopPods } from './stop-pods.ts';
 /** Step implementations for one type of operation, keyed as in `Move/Fill`. They take precedence over `commonSteps`. */
 export type DataSteps = Readonly<Partial<Record<`${OperationType}/${OperationStep}`, StepAction>>>;
 
-async function pointClaimAtTarget({ client, volume, operation: { target } }: StepContext): Promise<void> {
+export async function pointClaimAtTarget({ client, volume, operation: { target } }: StepContext): Promise<void> {
   const { namespace = '', name, uid } = volume.spec.claimRef ?? {};
   if (name === undefined) return;
   const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
@@ -22,13 +25,15 @@ async function pointClaimAtTarget({ client, volume, operation: { target } }: Ste
 }
 
 export async function cleanUp(context: StepContext): Promise<undefined> {
-  const { type, source, target } = context.operation;
+  const { id, type, source, target } = context.operation;
   await waitForCommits(context);
   // This job fails unless the target has the new files, so the source is not deleted if the target has lost them.
   await context.runJob(target.node, 'finish');
+  await changeVolume(context.client, target.volume, (volume) => withReplacedCopiesDeleted(volume, id));
   await evictStragglers(context);
   await pointClaimAtTarget(context);
-  if (type === 'Move') await context.runJob(source.node, 'remove-source');
+  // The source of a replicated volume is one of the replaced copies.
+  if (type === 'Move' && !isReplicated(context.volume)) await context.runJob(source.node, 'remove-source');
 }
 
 /**

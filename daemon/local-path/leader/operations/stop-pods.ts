@@ -68,7 +68,7 @@ export async function stopPods(context: StepContext): Promise<undefined> {
     await nextChange();
     isGivenUp = await isSourceGivenUp(context);
   }
-  if (!isGivenUp) await runJob(source.node, 'fence');
+  if (!isGivenUp && !operation.isSwitch) await runJob(source.node, 'fence');
 }
 
 /**

@@ -25,7 +25,7 @@ export function mayReadSecret(volume: PersistentVolume, node: string, namespace:
   return secret.namespace === namespace && secret.name === name;
 }
 
-export const isReplicationAnnotation = (key: string): boolean =>
+const isReplicationAnnotation = (key: string): boolean =>
   key === replicationAnnotation || key.startsWith(copyReportPrefix);
 
 /** Returns the annotations of the record and the reports that an update adds, changes or removes. */

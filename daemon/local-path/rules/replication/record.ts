@@ -44,6 +44,8 @@ export interface Copy extends CopyLocation {
 export interface FormerCopy extends CopyLocation {
   /** `Delete` is the order to its node, which then removes the entry. */
   readonly fate: 'Keep' | 'Delete';
+  /** The ID of the operation that has replaced the copy, and orders its deletion once the new files are checked. */
+  readonly replacedBy?: string | undefined;
 }
 
 export interface Replication {

@@ -19,6 +19,8 @@ export const copyReportPrefix = 'balsa.io/copy-';
 export interface CopyReport {
   readonly device?: DeviceState | undefined;
   readonly decisionsOnDisk?: number | undefined;
+  /** For a copy without a device: whether its metadata says that it was only partly synced. */
+  readonly isInconsistent?: boolean | undefined;
   /** The length of the copy's image file. The primary grows the volume once both files have grown. */
   readonly imageBytes?: number | undefined;
   /** The progress of a resync, from 0 to 100. */
@@ -42,6 +44,7 @@ const fieldChecks: Readonly<Record<keyof CopyReport, (value: unknown) => boolean
     ['role', 'disk', 'connection', 'peerRole', 'peerDisk'].every((field) => isWord(device[field])) &&
     typeof device['isSuspended'] === 'boolean',
   decisionsOnDisk: (count) => Number.isSafeInteger(count) && isAmount(count),
+  isInconsistent: (value) => typeof value === 'boolean',
   imageBytes: isAmount,
   syncedPercent: (percent) => isAmount(percent) && (percent as number) <= 100,
   verified: (verified) => isObject(verified) && isTime(verified['at']) && isAmount(verified['differingBytes']),

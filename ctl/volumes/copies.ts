@@ -1,0 +1,56 @@
+// `balsactl volume use-copy` and `volume discard-copy`, for the copies of a replicated volume.
+import { status } from '@grpc/grpc-js';
+import { CopyRequest, type CopyResponse, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
+import { hasCode } from '../client/errors.ts';
+import { warnOfLosses } from '../losses/report.ts';
+import { confirm } from '../output/confirm.ts';
+import { type OutputFlags, tell } from '../output/output.ts';
+
+export interface CopyFlags extends OutputFlags {
+  readonly namespace?: string;
+  readonly node: string;
+  readonly copy?: string;
+  readonly unlisted?: boolean;
+  readonly yes?: boolean;
+}
+
+const wordings = {
+  useCopy: {
+    question: 'Use this copy?',
+    result: (node: string) => `goes on with its copy on ${node}, and gets a new second copy`,
+  },
+  discardCopy: {
+    question: 'Discard this copy?',
+    result: (node: string) => `no longer keeps its former copy on ${node}`,
+  },
+};
+
+export async function decideOnCopy(
+  client: VolumesClient,
+  method: keyof typeof wordings,
+  claim: string,
+  flags: CopyFlags,
+): Promise<void> {
+  const { namespace = 'default', node, unlisted = false } = flags;
+  const { question, result } = wordings[method];
+  const request = (fields: Partial<CopyRequest>) =>
+    call<CopyResponse>((done) =>
+      client[method](CopyRequest.create({ namespace, claim, node, unlisted, ...fields }), done),
+    );
+
+  const { copyId, losses } = await request({ copyId: flags.copy ?? '', dryRun: true }).catch((error: unknown) => {
+    if (!hasCode(error, status.UNIMPLEMENTED)) throw error;
+    throw new Error('the server asked is too old for replicated volumes: upgrade every server');
+  });
+  warnOfLosses(losses);
+  if (!flags.yes) await confirm(question);
+
+  const decided = await request({ copyId, acceptedLosses: losses });
+  tell(flags, `${namespace}/${claim} ${result(node)}: see balsactl volume list`, {
+    namespace,
+    claim,
+    node,
+    copy: decided.copyId,
+  });
+}
