@@ -25,6 +25,8 @@ for card in control eth0; do ip link set $card up; ip address flush dev $card; d
 export class UmlMachine extends Machine {
   /** Its port on the switch. Programs in this namespace reach the machine at `controlLink.machine`. */
   readonly namespace: Namespace;
+  /** Keeps the machine on one of the host's CPUs, so that a system call need not wake another. */
+  protected hostCpu: number | undefined;
   readonly #kernel = umlKernel();
   readonly #directory = mkdtempSync(join(tmpdir(), 'balsa-uml-'));
   readonly #image: Image;
@@ -60,7 +62,8 @@ export class UmlMachine extends Machine {
     const isolate = ['setpriv', '--pdeathsig=KILL', 'unshare', '--pid', '--mount-proc', '--kill-child', 'setsid'];
     // Descriptor 3 keeps a pipe open until the kernel has gone.
     const boot = `mount -t tmpfs -o size=4G,huge=always memory /dev/shm; TMPDIR=/dev/shm "$0" ${kernelOptions} "$@" 3>&2 >>console 2>&1`;
-    const command = [...isolate, 'sh', '-ec', boot, this.#kernel, ...cards, ...moreKernelOptions];
+    const pin = this.hostCpu === undefined ? [] : ['taskset', '--cpu-list', `${this.hostCpu}`];
+    const command = [...pin, ...isolate, 'sh', '-ec', boot, this.#kernel, ...cards, ...moreKernelOptions];
     const child = spawn(...this.namespace.enter(command), { cwd: this.#directory });
     child.stderr.pipe(process.stderr);
     this.#running = { child, ended: once(child, 'close') };

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
@@ -40,6 +41,7 @@ echo 'none /proc proc
 none /sys sysfs
 none /sys/fs/cgroup cgroup2
 none /run tmpfs
+none /run/lock tmpfs X-mount.mkdir
 none /dev/pts devpts X-mount.mkdir
 none ${share} hostfs X-mount.mkdir,${share}
 none ${logs} hostfs X-mount.mkdir,${logs}
@@ -75,6 +77,7 @@ export class StorageMachine extends UmlMachine {
 
   constructor(name: string, options: MachineOptions) {
     super(name, options.wires);
+    this.hostCpu = Number(this.namespace.address.split('.')[3]) % availableParallelism();
     this.#share = options.share;
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });

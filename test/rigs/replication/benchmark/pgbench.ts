@@ -12,7 +12,7 @@ const load = ['--client=4', '--time=4', '--no-vacuum', '--protocol=prepared', '-
 /** Sets a device up as its guide does, and offers it as a volume of the class `plain`. */
 async function addPlainDrbd(site: Site): Promise<void> {
   const hosts = site.machines.map(({ name, namespace }) => `on ${name} { address ${namespace.address}:7000; }`);
-  const setUp = `set -e; cd ${volumesDirectory}; mkdir -p /run/lock
+  const setUp = `set -e; cd ${volumesDirectory}
     fallocate --length ${imageBytesFor(bytes)} plain
     disk=$(losetup --find --show --direct-io=on --sector-size 4096 plain)
     echo "global { usage-count no; } resource plain {
