@@ -130,6 +130,7 @@ t.test('a StatefulSet and a Recreate Deployment follow a failover', async (t) =>
 
 t.test('a drain switches the volumes back', async (t) => {
   await client.patch(nodes, { name: 'a' }, { status: { conditions: [ready] } }, asStatus);
+  await transition('a', 'checkIn');
   for (const step of ['invitePeer', 'confirmPeer'] as const) await transition('b', step);
   await client.patch(nodes, { name: 'b' }, { spec: { unschedulable: true } }, { type: 'merge' });
   for (const { metadata } of await allPods())

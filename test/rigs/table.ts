@@ -64,6 +64,13 @@ const rows = {
     fullRun: [['--minutes=20']],
     options: { seed, minutes: minutes(5), dist, out: out('ageing'), activities },
   },
+  arbiter: {
+    summary: "every order of events for a replicated volume's arbiter, on a model of DRBD",
+    subjects: ['storage'],
+    fullRun: [[]],
+    isRootless: true,
+    options: { faults: count('how many faults in a row', 3), variant: simulation.variant },
+  },
   backups: {
     summary: 'backups of a busy PostgreSQL and SQLite',
     subjects: ['storage'],

@@ -136,7 +136,9 @@ for (const [reason, seed] of Object.entries(podsThatStay))
 
     await cluster.setConditions('a', [ready]);
     await cluster.transition('a', 'doubtOwnCopy');
-    for (const step of ['outdatePeer', 'invitePeer', 'confirmPeer'] as const) await cluster.transition('b', step);
+    await cluster.transition('b', 'outdatePeer');
+    await cluster.transition('a', 'checkIn');
+    for (const step of ['invitePeer', 'confirmPeer'] as const) await cluster.transition('b', step);
     t.same(await cluster.names(pods), ['default/db-0']);
     t.equal(await cluster.request(), 'Switch to a');
   });

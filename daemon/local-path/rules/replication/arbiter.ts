@@ -69,18 +69,20 @@ function asOnlyCurrentCopy(situation: Situation, device: DeviceState): Step {
   return (situation.isPeerExpected ? write(situation, 'invitePeer') : undefined) ?? wait;
 }
 
+const isPeerInSync = (device: DeviceState): boolean =>
+  device.connection === 'Connected' && device.peerDisk === 'UpToDate';
+
 function asSyncSource(situation: Situation, device: DeviceState): Step {
+  if (isPeerInSync(device)) return write(situation, 'confirmPeer') ?? wait;
   if (hasPeer(device)) {
     if (device.peerDisk === 'Diskless') return goOnAlone(situation, device);
     return device.role === 'Secondary' ? step('promote') : wait;
   }
-  const canWait = device.role === 'Primary' && !device.isSuspended && situation.isPeerExpected;
-  if (!canWait) return goOnAlone(situation, device);
+  if (device.role === 'Secondary' || device.isSuspended) return goOnAlone(situation, device);
+  // The hint may turn while a write is on its way. A late `outdatePeer` could then meet a device that is connected again.
+  if (!situation.isPeerExpected) return write(situation, 'giveUpOnPeer') ?? wait;
   return device.connection === 'StandAlone' ? step('connect') : wait;
 }
-
-const isPeerInSync = (device: DeviceState): boolean =>
-  device.connection === 'Connected' && device.peerDisk === 'UpToDate';
 
 function asOneOfTwoCurrentCopies(situation: Situation, device: DeviceState): Step {
   const { record, own, isInUse } = situation;
@@ -100,7 +102,8 @@ function asCurrentCopy(situation: Situation, device: DeviceState): Step {
 }
 
 function asUnconfirmedCopy(situation: Situation, device: DeviceState): Step {
-  if (situation.peer === undefined || situation.peer.state === 'Current') return wait;
+  const { peer } = situation;
+  if (peer === undefined || peer.state === 'Current' || peer.mustCheckIn) return wait;
   if (device.connection === 'StandAlone') return step('connect');
 
   // DRBD also calls a disk UpToDate when it meets a peer that has none.
@@ -139,9 +142,8 @@ export function nextStep(record: Replication, node: string, observation: Observa
   const created = write(situation, 'created');
   if (created !== undefined) return decisionsOnDisk === undefined ? step('create') : created;
   if (device?.role === 'Primary' && record.primary !== node) return step('abandon');
+  if (own.mustCheckIn && decisionsOnDisk === own.decisions) return write(situation, 'checkIn') ?? wait;
 
-  const confirmation = device !== undefined && isPeerInSync(device) ? write(situation, 'confirmPeer') : undefined;
-  if (confirmation !== undefined) return confirmation;
   if (device === undefined || device.disk === 'Diskless' || decisionsOnDisk === undefined)
     return withoutDisk(situation);
 

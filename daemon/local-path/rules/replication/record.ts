@@ -39,6 +39,8 @@ export interface Copy extends CopyLocation {
   readonly state: CopyState;
   /** How often its node has decided about the other copy. Its disk has the same count, which exposes a restore of either. */
   readonly decisions: number;
+  /** Set by a takeover and by a restore of the store. Until its node checks in, that node may be a primary by an older record. */
+  readonly mustCheckIn?: true;
 }
 
 export interface FormerCopy extends CopyLocation {

@@ -45,11 +45,21 @@ const nodeTransitions = {
     if (own.state !== 'Current' || peer === undefined || isLeftBehind(peer)) return undefined;
     const chosen = record.request?.type === 'Failover' ? record.request.to : record.primary;
     if (peer.state === 'Current' && chosen !== own.node) return undefined;
-    return { ...decided(record, own, peer, 'Outdated'), request: undefined };
+    const loser: Copy = record.primary === peer.node ? { ...peer, mustCheckIn: true } : peer;
+    return { ...decided(record, own, loser, 'Outdated'), request: undefined };
   },
 
-  invitePeer: (record, own, peer) =>
-    own.state === 'Current' && peer?.state === 'Outdated' ? decided(record, own, peer, 'Syncing') : undefined,
+  checkIn: (record, { mustCheckIn, ...own }) => mustCheckIn && withCopy(record, own),
+
+  invitePeer(record, own, peer) {
+    const isWelcome = peer?.state === 'Outdated' && !peer.mustCheckIn;
+    return own.state === 'Current' && isWelcome ? decided(record, own, peer, 'Syncing') : undefined;
+  },
+
+  giveUpOnPeer: (record, own, peer) =>
+    own.state === 'Current' && peer?.state === 'Syncing'
+      ? withCopy(record, { ...peer, state: 'Unconfirmed' })
+      : undefined,
 
   confirmPeer: (record, own, peer) =>
     own.state === 'Current' && peer?.state === 'Syncing' ? decided(record, own, peer, 'Current') : undefined,
@@ -57,7 +67,9 @@ const nodeTransitions = {
   /** No copy is current, but both have met, and DRBD has compared them. */
   confirmOwnCopy(record, own, peer) {
     const isOpen = own.state === 'Unconfirmed' && (peer?.state === 'Unconfirmed' || peer?.state === 'Syncing');
-    return isOpen && record.primary === own.node ? decided(record, own, peer, 'Syncing') : undefined;
+    return isOpen && !peer.mustCheckIn && record.primary === own.node
+      ? decided(record, own, peer, 'Syncing')
+      : undefined;
   },
 
   handOver(record, own, peer) {
@@ -108,10 +120,13 @@ export function withChosenCopy(record: Replication, chosen: CopyLocation, decisi
   return { copies: [{ id, node, path, state: 'Current', decisions }], primary: node, formerCopies };
 }
 
+/** If such a copy has ever met its peer, the count on the seed's disk shows it. */
+const isUnmade = ({ state }: Copy): boolean => state === 'Seed' || state === 'New';
+
 /** A snapshot's record says only what was current once, and its orders are remembered ones. */
 export const afterStoreRestore = (record: Replication): Replication => ({
   ...record,
-  copies: record.copies.map((copy) => ({ ...copy, state: 'Unconfirmed' })),
+  copies: record.copies.map((copy) => (isUnmade(copy) ? copy : { ...copy, state: 'Unconfirmed', mustCheckIn: true })),
   request: undefined,
   formerCopies: record.formerCopies?.map((copy) => ({ ...copy, fate: 'Keep' })),
 });

@@ -1,0 +1,15 @@
+// Runs the arbiter of replicated volumes against a model of DRBD, in every order of events. Each of these counts as one
+// of --faults: a power cut, a failed disk, a broken connection, a message that only one side gets, a daemon that pauses
+// within a step, a write that outlives its sender, any request of a leader, a snapshot, and its restore.
+import { nextStep } from '../../../daemon/local-path/rules/replication/arbiter.ts';
+import { choose, finish, log, optionsOf } from '../program.ts';
+import { explore } from './explore.ts';
+import { variants } from './variants.ts';
+
+const { faults, variant } = optionsOf('arbiter');
+const [name] = variant === undefined ? [] : choose([variant], Object.keys(variants) as (keyof typeof variants)[]);
+
+const { violation, isComplete } = explore(name === undefined ? nextStep : variants[name], faults, log);
+if (violation !== undefined) log([`VIOLATED: ${violation.invariant}`, ...violation.moves].join('\n  '));
+else if (isComplete) log('more faults reach no other state');
+finish(violation === undefined);
