@@ -1,4 +1,5 @@
 // The leader's part in a replicated volume, with the real API, scheduler and controllers. The test plays the nodes.
+
 import t from 'tap';
 import { controlPlaneLabel } from '../apimachinery/node-roles.ts';
 import { workload } from '../apimachinery/testing/objects.ts';
@@ -14,6 +15,7 @@ import {
   storageclasses,
 } from '../apimachinery/types/resources.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
+import { type Drainer, drain } from '../cluster/control/drain.ts';
 import { silentLogger as logger } from '../controllers/testing/test-cluster.ts';
 import { systemClock } from '../lib/clock.ts';
 import { eventually, eventuallySucceeds } from '../lib/testing/eventually.ts';
@@ -136,6 +138,10 @@ t.test('a drain switches the volumes back', async (t) => {
   for (const { metadata } of await allPods())
     await client.delete(pods, { namespace, name: metadata.name ?? '' }, { gracePeriodSeconds: 0 });
   await eventSays('Pod', 'is being switched to its copy on node a');
+  const drainFor = (seconds: number) => drain({ client, fastFailover: false } as Drainer, { node: 'b', seconds });
+  const draining = drainFor(60);
+  t.match((await drainFor(0)).warnings.join(), /claim default\/db has not switched/);
   await transition('b', 'handOver');
+  t.same((await draining).warnings, [], 'a drain waits for the switch');
   await t.resolves(podsAreOn('a'));
 });

@@ -11,6 +11,7 @@ import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { waitForSwitches } from '../../local-path/control-api/drain-switches.ts';
 import type { ClusterStore } from '../cluster-store.ts';
 import { DrainReplacements } from './drain-replacements.ts';
 
@@ -33,8 +34,15 @@ export interface Drainer {
  * Cordons a node and moves its pods, as disruption budgets allow, until it has none or the time is over.
  * `left` names those that remain. It outlives its caller, who may depend on this node.
  */
-export function drain(drainer: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
-  return drainer.fastFailover ? drainByReplacement(drainer, request) : drainByEviction(drainer, request);
+export async function drain(drainer: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
+  const endsAt = performance.now() + request.seconds * 1000;
+  const drained = await (drainer.fastFailover
+    ? drainByReplacement(drainer, request)
+    : drainByEviction(drainer, request));
+  if (drained.left.length > 0) return drained;
+
+  const unswitched = await waitForSwitches(drainer.client, request.node, Math.max(0, endsAt - performance.now()));
+  return { ...drained, warnings: [...drained.warnings, ...unswitched] };
 }
 
 async function drainByEviction({ client }: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {

@@ -1,6 +1,6 @@
 // Decides whether a replicated volume should change its primary. Safety never depends on this: the nodes decide by the record.
 
-import { nodeLossOf } from '../../../apimachinery/balsa/node-loss.ts';
+import { nodeLossOf, reportsShutdown } from '../../../apimachinery/balsa/node-loss.ts';
 import { findCondition } from '../../../apimachinery/conditions.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { tolerates } from '../../../apimachinery/taints.ts';
@@ -34,8 +34,6 @@ export interface RequestPlan {
 
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
-const reportsShutdown = (node: Node): boolean =>
-  findCondition(node.status?.conditions, 'Ready')?.message?.includes('node is shutting down') ?? false;
 const isTerminating = ({ metadata }: Pod): boolean => metadata.deletionTimestamp !== undefined;
 const destinationOf = ({ request, primary }: Replication): string => request?.to ?? primary;
 

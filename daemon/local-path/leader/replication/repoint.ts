@@ -1,18 +1,16 @@
 // Lets a PersistentVolume follow its record.
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import { isInPlace, operationOf, type VolumeOperation } from '../../rules/operation.ts';
+import { isInPlace, operationOf } from '../../rules/operation.ts';
 import { failed, finished } from '../../rules/operation-writes.ts';
 import { pointedAtPrimary } from '../../rules/replication/primary.ts';
 import type { Replication } from '../../rules/replication/record.ts';
 import { copyReportPrefix } from '../../rules/replication/report.ts';
 import { localPathOf, makeRequestAnnotation } from '../../rules/volume.ts';
 
-const isSwitch = (operation: VolumeOperation): boolean => 'isSwitch' in operation && operation.isSwitch === true;
-
 /** Only the operation's node can then finish it, or put the old files back. */
 export function mayHaveInstalledFiles(volume: PersistentVolume): boolean {
   const operation = operationOf(volume);
-  if (operation === undefined || isSwitch(operation)) return false;
+  if (operation === undefined || operation.isSwitch) return false;
   return ['Install', 'Commit'].includes(operation.step) || (operation.step === 'Undo' && isInPlace(operation));
 }
 
@@ -33,7 +31,7 @@ export function repointed(volume: PersistentVolume): PersistentVolume {
   const operation = operationOf(volume);
   if (operation === undefined) return moved;
   // A move to the other copy has asked for this change, and repoints the volume with its commit.
-  if (isSwitch(operation) && ['Install', 'Commit'].includes(operation.step)) return volume;
+  if (operation.isSwitch && ['Install', 'Commit'].includes(operation.step)) return volume;
   const cause = `the copy on node ${localPathOf(moved)?.node} has taken over`;
   if (operation.step === 'CleanUp') return finished(moved, operation, `files may be left behind: ${cause}`);
   return finished(moved, failed(operation, operation.error ?? cause));
