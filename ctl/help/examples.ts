@@ -120,9 +120,11 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
     ['Let a database survive the loss of its node', 'balsactl volume convert db --replicas 2'],
   ],
   'volume use-copy': [
-    ['Go on with an outdated copy, because the current one is lost', 'balsactl volume use-copy db --node node2'],
+    ['Go on with an outdated copy, because the current one is lost', 'balsactl volume use-copy db --node node-2'],
   ],
-  'volume discard-copy': [['Free the space of the copy that was kept', 'balsactl volume discard-copy db --node node1']],
+  'volume discard-copy': [
+    ['Free the space of the copy that was kept', 'balsactl volume discard-copy db --node node-2'],
+  ],
   'volume cancel': [['Stop a move that takes too long', 'balsactl volume cancel db']],
   'volume accept': [
     ['Give up the lost files of a volume, so that its pod starts', 'balsactl volume accept pvc-1a2b3c4d'],

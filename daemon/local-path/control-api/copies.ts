@@ -21,7 +21,6 @@ import {
   isReplicated,
   type Replication,
   replicationOf,
-  seededAt,
   withReplication,
 } from '../rules/replication/record.ts';
 import { reportOf, whyNodeHoldsNoCopy } from '../rules/replication/report.ts';
@@ -149,7 +148,8 @@ function decideToUseUnlisted(situation: Situation): Decision {
     throw refusal(`node ${request.node} reports no files of the volume: see balsactl volume list`);
 
   const copy = { id: randomBytes(4).toString('hex'), node: place.node, path: place.path };
-  const seeded = { ...withChosenCopy(record, copy, 0), ...seededAt(copy) };
+  const seed: Copy = { ...copy, state: 'Seed', decisions: 0, takesUnlisted: true };
+  const seeded = { ...withChosenCopy(record, copy, 0), copies: [seed] };
   const changed = withReplication(asFileBacked(volume, volume.spec.capacity?.['storage'] ?? '0'), seeded);
   return { copy, changed, losses: lossesOfUsing(situation, copy) };
 }

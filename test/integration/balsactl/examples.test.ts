@@ -19,7 +19,7 @@ t.setTimeout(900_000);
 
 /** The examples that are only parsed, by what they need. */
 const needs: Readonly<Record<string, RegExp>> = {
-  'a second node': /node-2|^volume cancel/,
+  'a second node': /node-2|^volume cancel|^volume convert .*--replicas/,
   'a person at a terminal or browser': / -it |^console$/,
   "this machine's service or home directory": /^(install|uninstall|upgrade|kubeconfig$)/,
   'a lost or orphaned volume, or a lost plugin': /^(volume (accept|remove)|plugin remove)/,

@@ -11,7 +11,9 @@ import { localPathOf, makeRequestAnnotation } from '../../rules/volume.ts';
 export function mayHaveInstalledFiles(volume: PersistentVolume): boolean {
   const operation = operationOf(volume);
   if (operation === undefined || operation.isSwitch) return false;
-  return ['Install', 'Commit'].includes(operation.step) || (operation.step === 'Undo' && isInPlace(operation));
+
+  const { step, failedStep = 'Install' } = operation;
+  return ['Install', 'Commit'].includes(step === 'Undo' && isInPlace(operation) ? failedStep : step);
 }
 
 function withoutAnnotations(volume: PersistentVolume, isDropped: (key: string) => boolean): PersistentVolume {

@@ -50,13 +50,14 @@ export function withDistrustedRecord(volume: PersistentVolume): PersistentVolume
   if (remembered === undefined) return volume;
 
   const record = afterStoreRestore(remembered);
-  // A user may have gone back to a replaced copy since the snapshot.
+  // These orders were given for the copies that the disks had then.
+  const copies = record.copies.map((copy) => ({ ...copy, takesUnlisted: undefined }));
   const formerCopies = record.formerCopies?.map((copy) => ({ ...copy, replacedBy: undefined }));
   const withoutReports = Object.entries(volume.metadata.annotations ?? {}).filter(
     ([key]) => !key.startsWith(copyReportPrefix),
   );
   const metadata = { ...volume.metadata, annotations: Object.fromEntries(withoutReports) };
-  return withReplication({ ...volume, metadata }, { ...record, formerCopies });
+  return withReplication({ ...volume, metadata }, { ...record, copies, formerCopies });
 }
 
 /** Says why the primary's files may lack acknowledged writes, so that they must not replace both copies. */

@@ -41,6 +41,8 @@ export interface Copy extends CopyLocation {
   readonly decisions: number;
   /** Set by a takeover and by a restore of the store. Until its node checks in, that node may be a primary by an older record. */
   readonly mustCheckIn?: true;
+  /** A user's order to a `Seed`: the copy at its path becomes this one, though the record has never named it. */
+  readonly takesUnlisted?: true | undefined;
 }
 
 export interface FormerCopy extends CopyLocation {

@@ -1,0 +1,113 @@
+// balsactl's commands for replicated volumes, against a real server. The test plays the two nodes, so it needs no DRBD.
+import t from 'tap';
+import { volumeJobsAnnotation } from '../../../daemon/local-path/rules/operation.ts';
+import {
+  type Replication,
+  replicationAnnotation,
+  replicationOf,
+  withReplication,
+} from '../../../daemon/local-path/rules/replication/record.ts';
+import { copyReportPrefix, drbdAnnotation } from '../../../daemon/local-path/rules/replication/report.ts';
+import { afterTransition, type NodeTransitionName } from '../../../daemon/local-path/rules/replication/transitions.ts';
+import { localPathObject, localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+
+requireRoot();
+t.setTimeout(300_000);
+
+const server = createTestNode(t);
+await server.start(undefined, ['--role=server', '--disable=ingress']);
+
+const copyOn = (node: string) => ({ id: node.repeat(8), node, path: `/${node}/pvc-1_default_db` });
+const record: Replication = {
+  copies: ['a', 'b'].map((node) => ({ ...copyOn(node), state: 'Current', decisions: 0 })),
+  primary: 'a',
+};
+const size = { storage: '1Gi' };
+const common = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
+await server.apply(
+  withReplication(localPathObject({ ...copyOn('a'), volume: 'pvc-1' }, { ...common, capacity: size }), record),
+  {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: 'db' },
+    spec: { ...common, volumeName: 'pvc-1', resources: { requests: size } },
+  },
+);
+
+// Unlike a kubelet, kubectl reads a status before it patches it.
+await server.kubectl(['create', 'clusterrole', 'status', '--verb=get', '--resource=nodes/status,pv/status']);
+await server.kubectl(['create', 'clusterrolebinding', 'status', '--clusterrole=status', '--group=system:nodes']);
+
+const read = async () => JSON.parse(await server.kubectl(['get', 'pv', 'pvc-1', '-o', 'json']));
+const patchAs = (node: string, object: string, patch: object) =>
+  server.kubectl([
+    `--as=system:node:${node}`,
+    '--as-group=system:nodes',
+    'patch',
+    object,
+    '--subresource=status',
+    '--type=merge',
+    `--patch=${JSON.stringify(patch)}`,
+  ]);
+const annotate = (node: string, key: string, value: object) =>
+  patchAs(node, 'pv/pvc-1', { metadata: { annotations: { [key]: JSON.stringify(value) } } });
+
+const makeTransition = (node: string, name: NodeTransitionName) =>
+  eventually(name, async () => {
+    const next = afterTransition(replicationOf(await read())!, node, name);
+    return next && annotate(node, replicationAnnotation, next);
+  });
+
+async function reportReady(): Promise<void> {
+  const conditions = [{ type: 'Ready', status: 'True', lastHeartbeatTime: new Date().toISOString() }];
+  for (const node of ['a', 'b']) await patchAs(node, `node/${node}`, { status: { conditions } });
+}
+
+const device = {
+  role: 'Secondary',
+  disk: 'UpToDate',
+  connection: 'StandAlone',
+  peerRole: 'Unknown',
+  peerDisk: 'Unknown',
+  isSuspended: false,
+};
+for (const name of ['a', 'b']) {
+  const annotations = { [volumeJobsAnnotation]: '2', [drbdAnnotation]: 'true' };
+  await server.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name, annotations } });
+}
+await eventually('the claim is bound', async () => (await read()).status.phase === 'Bound');
+t.beforeEach(reportReady);
+
+await t.test('a volume from a manifest is not copied or given up before its copies have met', async (t) => {
+  t.match(await server.balsactl('volume', 'convert', 'db', '--replicas=1'), { code: 1, stderr: /is Unconfirmed/ });
+  t.match(await server.balsactlOutput('volume', 'convert', 'db', '--replicas=2'), /is replicated already/);
+  t.match(await server.balsactl('volume', 'accept', 'pvc-1'), { code: 1, stderr: /volume use-copy db -n default/ });
+  t.match(await server.balsactl('volume', 'remove', 'pvc-1', '--node=b'), {
+    code: 1,
+    stderr: /volume discard-copy db/,
+  });
+});
+
+await t.test('a move to the standby ends when the primary has handed over', async (t) => {
+  for (const node of ['a', 'b']) await makeTransition(node, 'checkIn');
+  await makeTransition('a', 'confirmOwnCopy');
+  await makeTransition('a', 'confirmPeer');
+  const [output] = await Promise.all([
+    server.balsactlOutput('volume', 'move', 'db', '--to=b'),
+    makeTransition('a', 'handOver'),
+  ]);
+  t.match(output, /default\/db moved to b/);
+  t.equal(localPathOf(await read())?.node, 'b');
+});
+
+await t.test('a user settles a dispute, and discards the other copy', async (t) => {
+  await makeTransition('b', 'dispute');
+  await annotate('a', copyReportPrefix + copyOn('a').id, { device, decisionsOnDisk: 3 });
+  const used = await server.balsactl('volume', 'use-copy', 'db', '--node=a', '--yes');
+  t.match(used, { code: 0, stderr: /Warning: the volume loses every write/, stdout: /goes on with its copy on a/ });
+  await eventually('the volume follows', async () => localPathOf(await read())?.node === 'a');
+
+  await server.balsactlOutput('volume', 'discard-copy', 'db', '--node=b', '--yes');
+  t.match(replicationOf(await read())?.formerCopies, [{ node: 'b', fate: 'Delete' }]);
+});
