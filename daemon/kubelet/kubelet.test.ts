@@ -84,6 +84,7 @@ t.test('registers the node, with labels, conditions and a lease', async (t) => {
   t.teardown(() => node.stop());
   const { metadata, status } = await node.client.get(nodes, { name: 'n1' });
   t.match(metadata.labels, { 'kubernetes.io/os': 'linux', 'beta.kubernetes.io/os': 'linux' });
+  t.match(metadata.annotations?.['balsa.io/drbd'], /^true$|drbd module|programs are missing/);
   t.strictSame(
     status?.conditions?.map(({ type, status, reason }) => [type, status, reason]),
     [

@@ -88,6 +88,10 @@ export function createNodeParts(
       problem,
     };
   }, mayHang);
+  const drbd = async (): Promise<string> =>
+    isOnDisk
+      ? ((await whyHostHoldsNoCopy()) ?? 'true')
+      : 'it is simulated, and has no disk: use a class without replicas';
   const { statusIntervalMs } = context.settings;
   const registration = new NodeRegistration({
     client,
@@ -97,7 +101,7 @@ export function createNodeParts(
     labels: options.nodeLabels ?? {},
     localPathRoot: defaultVolumesDirectory(resolve(options.dataDir)),
     room: room && { annotationFor: orLastKnown(room.annotationFor.bind(room), mayHang) },
-    drbd: isOnDisk ? orLastKnown(async () => (await whyHostHoldsNoCopy()) ?? 'true', mayHang) : undefined,
+    drbd: options.offline === undefined ? orLastKnown(drbd, mayHang) : undefined,
     annotations: options.nodeAnnotations ?? {},
     settingOverrides: options.settingOverrides,
     componentReport: options.componentReport,
