@@ -1,25 +1,20 @@
 // Drives the DRBD device of one copy. It decides nothing: the arbiter says which step is safe.
 
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { createServer, isIPv6 } from 'node:net';
-import { dirname } from 'node:path';
 import { argv } from '../../../lib/argv.ts';
 import { errorMessage } from '../../../lib/errors.ts';
-import { type IsolatedFiles, isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { hasPeer } from '../../rules/replication/device-state.ts';
 import type { Addresses } from './addresses.ts';
 import { guardPort, releasePort } from './firewall.ts';
 import { registerWithHelper, unregisterFromHelper } from './host-helper.ts';
 import { growLoopDevices, releaseLoopDevices, withLoopDevice } from './loop-device.ts';
+import { type CopyFiles, diskOf, reserveMetadata, trimMetadata } from './metadata-file.ts';
 import { loadModule } from './module.ts';
 import { diskOptions, netOptions } from './options.ts';
 import { drbdsetup, programPath, runTethered } from './programs.ts';
 import { type DeviceStatus, listCopies, readStatus, resourceName } from './status.ts';
-
-export interface CopyFiles {
-  readonly dataFile: string;
-  readonly metadataFile: string;
-}
 
 export interface Connection {
   readonly addresses: Addresses;
@@ -30,14 +25,8 @@ export interface Connection {
   readonly discardsOwnData: boolean;
 }
 
-const MiB = 2 ** 20;
-/** A sync may have to wait behind the resyncs of other volumes. */
-const diskTimeoutMs = 120_000;
 /** Far above the minors of administrators and of LINSTOR. The kernel's end at 2^20. */
 const minors = { first: 500_000, count: 500_000 };
-
-/** A bit for each 4 KiB of data, and room for the superblock and the activity log. */
-export const metadataBytesFor = (dataBytes: number): number => (Math.ceil(dataBytes / 4096 / 8 / MiB) + 1) * MiB;
 
 const endpoint = (address: string, port: number): string =>
   isIPv6(address) ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
@@ -83,9 +72,9 @@ export class DrbdDevice {
 
   /** Replaces any earlier metadata, and leaves the data as it is. The disk is then `Inconsistent`. */
   async createMetadata(files: CopyFiles): Promise<void> {
-    const disk = this.#diskOf(files.metadataFile);
+    const disk = diskOf(files.metadataFile, this.#signal);
     await disk.appendFile(files.metadataFile, '', { mode: 0o600 });
-    await this.#reserveMetadata(files);
+    await reserveMetadata(files, this.#signal);
     await withLoopDevice(files.metadataFile, this.#signal, (device) => this.#drbdmeta(device, 'create-md'));
     await disk.sync(files.metadataFile);
   }
@@ -96,7 +85,7 @@ export class DrbdDevice {
     const minor = (await this.#findMinor()) ?? (await this.#createDevice());
     if (readStatus(minor)?.state.disk !== 'Diskless') return;
 
-    await this.#reserveMetadata(files);
+    await trimMetadata(files.metadataFile, this.#signal);
     await withLoopDevice(files.metadataFile, this.#signal, async (metadata) => {
       // After a primary's crash, this marks the blocks that it may have been writing.
       await this.#drbdmeta(metadata, 'apply-al');
@@ -104,6 +93,7 @@ export class DrbdDevice {
         this.#drbdsetup(argv`attach ${minor} ${data} ${metadata} flexible ${diskOptions}`),
       );
     });
+    if (await reserveMetadata(files, this.#signal)) await this.growDisk(files);
   }
 
   /** For a device that is `StandAlone`. It does not wait for the peer. */
@@ -179,8 +169,13 @@ export class DrbdDevice {
 
   /** Each node calls this after its data file has grown. The primary refuses a peer that is smaller than the volume. */
   async growDisk(files: CopyFiles): Promise<void> {
-    await this.#reserveMetadata(files);
+    await reserveMetadata(files, this.#signal);
     for (const file of [files.metadataFile, files.dataFile]) await growLoopDevices(file, this.#signal);
+
+    // Until a resize, the kernel would offer its peer only as much as the old bitmap covers.
+    const state = (await this.status())?.state;
+    if (state?.role === 'Secondary' && state.disk !== 'Diskless' && !hasPeer(state))
+      await this.#drbdsetup(argv`resize ${await this.#minor()}`);
   }
 
   /**
@@ -229,21 +224,11 @@ export class DrbdDevice {
   }
 
   async #createDevice(): Promise<number> {
+    // drbdsetup keeps its locks in /var/lock, which is usually a link. A container may lack both directories.
+    for (const directory of ['/run/lock', '/var/lock']) await mkdir(directory, { recursive: true });
     await this.#drbdsetup(argv`new-resource ${this.#resource}`);
     await this.#drbdsetup(argv`new-minor ${this.#resource} ${this.#freeMinor()} 0`);
     return this.#minor();
-  }
-
-  #diskOf(file: string): IsolatedFiles {
-    return isolatedFiles(dirname(file), { signal: this.#signal, timeoutMs: diskTimeoutMs });
-  }
-
-  async #reserveMetadata({ dataFile, metadataFile }: CopyFiles): Promise<void> {
-    const disk = this.#diskOf(metadataFile);
-    const bytes = metadataBytesFor((await disk.stat(dataFile)).size);
-    if ((await disk.stat(metadataFile)).size >= bytes) return;
-    await runTethered('fallocate', argv`--length ${bytes} ${metadataFile}`, this.#signal);
-    await disk.sync(metadataFile);
   }
 
   /** The dash stands for the minor, about which drbdmeta would ask the drbdsetup of DRBD 9. */
