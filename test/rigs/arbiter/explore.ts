@@ -15,6 +15,10 @@ const isHealthy = (world: World): boolean =>
   world.record.copies.every(({ state }) => state === 'Current') &&
   sides.some((side) => disksWrittenBy(world, side).length === 2);
 
+/** DRBD then refuses to connect, so the volume waits for its user, as it may after a restore. */
+const isSplitWithoutCurrentCopy = ({ record, disks }: World): boolean =>
+  record.copies.every(({ state }) => state === 'Unconfirmed') && disks.every(({ hasNewUuid }) => hasNewUuid);
+
 interface Visit {
   readonly parent: Visit | undefined;
   readonly move: string;
@@ -61,8 +65,7 @@ class Search {
       const invariant = Object.keys(invariants).find((name) => !invariants[name]!(world));
       if (invariant !== undefined) return { invariant, moves: movesTo(visit) };
 
-      // After a restore, the volume may wait for its user.
-      if (isHealthy(world) || world.wasRestored) markAsHealing(visit);
+      if (isHealthy(world) || world.wasRestored || isSplitWithoutCurrentCopy(world)) markAsHealing(visit);
       for (const move of movesFrom(world, arbiter)) {
         if (move.isFault) continue;
         const { predecessors } = this.reach(after(world, move), visit, move);
