@@ -3,6 +3,7 @@ import type { Streams, VolumeFigures } from '../ctl/console/protocol.ts';
 import { formatMemory } from './format.ts';
 import { useStream } from './hooks.ts';
 import { Panel } from './parts.tsx';
+import { ReplicationPanel } from './volume-replication.tsx';
 
 export type VolumeUsage = Streams['volumes']['message'];
 
@@ -34,17 +35,21 @@ export function figureText({ field, format }: Figure, volume: VolumeFigures | un
 export function VolumePanel({ id }: { id: string }): JSX.Element | null {
   const { volumes, error } = useVolumeUsage(id);
   if (volumes[id] === undefined) return null;
+  const { replication } = volumes[id];
   return (
-    <Panel title="Usage">
-      <dl class="facts">
-        {figures.map((figure) => (
-          <Fragment key={figure.label}>
-            <dt>{figure.label}</dt>
-            <dd>{figureText(figure, volumes[id])}</dd>
-          </Fragment>
-        ))}
-      </dl>
-      {error !== undefined && <footer class="muted">{error}</footer>}
-    </Panel>
+    <>
+      {replication && <ReplicationPanel {...replication} />}
+      <Panel title="Usage">
+        <dl class="facts">
+          {figures.map((figure) => (
+            <Fragment key={figure.label}>
+              <dt>{figure.label}</dt>
+              <dd>{figureText(figure, volumes[id])}</dd>
+            </Fragment>
+          ))}
+        </dl>
+        {error !== undefined && <footer class="muted">{error}</footer>}
+      </Panel>
+    </>
   );
 }

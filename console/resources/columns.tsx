@@ -5,6 +5,7 @@ import { measures } from '../overview/plot.tsx';
 import { Mark, ObjectLink } from '../parts.tsx';
 import { objectLink } from '../route.ts';
 import { type Usage, usageText } from '../usage.tsx';
+import { ReplicationBadge } from '../volume-replication.tsx';
 import { figureText, usedSpace, type VolumeUsage } from '../volume-usage.tsx';
 import { sortKeyOf } from './cell-order.ts';
 
@@ -58,6 +59,16 @@ export const podColumns = ({ pods }: Usage): Column[] =>
     sortKey: ({ id }) => pods[id]?.[measure] ?? -1,
   }));
 
+const replicationColumn = (volumes: VolumeUsage['volumes']): Column => ({
+  name: 'Replication',
+  description: 'Whether a replicated volume would survive the loss of a node',
+  show({ id }) {
+    const replication = volumes[id]?.replication;
+    return replication ? <ReplicationBadge {...replication} /> : '–';
+  },
+  sortKey: ({ id }) => volumes[id]?.replication?.state ?? '',
+});
+
 export const volumeColumns = ({ volumes }: VolumeUsage): Column[] => [
   {
     name: usedSpace.label,
@@ -65,4 +76,5 @@ export const volumeColumns = ({ volumes }: VolumeUsage): Column[] => [
     show: ({ id }) => figureText(usedSpace, volumes[id]),
     sortKey: ({ id }) => volumes[id]?.usedBytes ?? -1,
   },
+  ...(Object.values(volumes).some(({ replication }) => replication) ? [replicationColumn(volumes)] : []),
 ];

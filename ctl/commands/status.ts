@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { readinessWord } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import { lacksProtection } from '../../daemon/local-path/rules/replication/health.ts';
 import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -16,6 +17,7 @@ import { askCluster } from '../status/ask-cluster.ts';
 import { causesText, findCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
 import { openDecisions, printDecisions } from '../volumes/decisions.ts';
+import { findReplicatedVolumes, replicationText } from '../volumes/replication.ts';
 
 /** Compares the servers that answer. One of a release without plug-ins runs none. */
 export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>
@@ -179,6 +181,7 @@ export function addStatus(program: Command): void {
         const differences = differingPlugins(reply, answers);
         const missing = reply.apiError === '' ? await missingVolumes(client) : [];
         const decisions = reply.apiError === '' ? await openDecisions(client) : [];
+        const replicatedVolumes = await findReplicatedVolumes(client, reply);
         const failover = await findFailover(program, client, reply);
         const causes = flags.causes ? await findCauses(client, reply) : { causes: [], notExplained: [] };
         process.stdout.write(
@@ -194,12 +197,14 @@ export function addStatus(program: Command): void {
                 pluginDifferences: differences,
                 missingVolumes: missing,
                 volumeDecisions: decisions,
+                replicatedVolumes,
                 stores: [...stores.values()],
               })
             : print(reply, stores, failingChecks, components, differences, serverTime()) +
                 failoverText(failover) +
                 printMissingVolumes(missing) +
                 printDecisions(decisions) +
+                replicationText(replicatedVolumes, reply) +
                 causesText(causes),
         );
         if (reply.store?.leaderId === 0n && !reply.store.isExternal && reply.members.length > 1)
@@ -211,6 +216,7 @@ export function addStatus(program: Command): void {
           components.failing.length === 0 &&
           differences.length === 0 &&
           missing.length === 0 &&
+          !replicatedVolumes.some(lacksProtection) &&
           !decisions.some(({ isFault }) => isFault) &&
           reply.apiError === '' &&
           (reply.store?.errors.length ?? 0) === 0 &&

@@ -191,6 +191,19 @@ export interface VolumeFigures {
   readonly inodesUsed?: number;
 }
 
+export interface ReplicationView {
+  readonly health: Health;
+  readonly state: string;
+  readonly message: string;
+  readonly next?: string;
+  readonly verifiedAt?: string;
+  readonly copies: readonly { readonly node: string; readonly role: string; readonly message: string }[];
+}
+
+export interface VolumeView extends VolumeFigures {
+  readonly replication?: ReplicationView;
+}
+
 export interface Edit {
   /** The YAML that the editor was opened with, and what the user has made of it. */
   readonly base: string;
@@ -257,7 +270,7 @@ export interface Streams {
     message: { time: number; pods: Readonly<Record<string, PodUsage>>; error?: string };
   };
   /** By the IDs of volumes and their claims. An empty ID stands for all. */
-  volumes: { query: { id: string }; message: { volumes: Readonly<Record<string, VolumeFigures>>; error?: string } };
+  volumes: { query: { id: string }; message: { volumes: Readonly<Record<string, VolumeView>>; error?: string } };
   events: { query: Target; message: { events: readonly EventView[]; error?: string } };
   logs: {
     query: Target & { container: string; previous: boolean; timestamps: boolean; search: string };

@@ -1,13 +1,15 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ReplicationState } from '../../daemon/local-path/rules/replication/health.ts';
 import { isMissing, localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';
+import { replicatedAmong } from '../volumes/replication.ts';
 import { failureText, isForbidden } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
 import { poll, usageIntervalMs } from './list-streams.ts';
 import { textIn } from './parameters.ts';
-import { idOf, type Streams } from './protocol.ts';
+import { type Health, idOf, type Streams } from './protocol.ts';
 
 type Message = Streams['volumes']['message'];
 
@@ -18,20 +20,36 @@ function idsOf({ metadata, spec, status }: PersistentVolume): string[] {
   return [idOf({ kind: 'PersistentVolume', namespace: '', name: metadata.name ?? '' }), ...claim];
 }
 
+const healthOf: Readonly<Record<ReplicationState, Health>> = {
+  Protected: 'healthy',
+  Syncing: 'progressing',
+  Paused: 'progressing',
+  Degraded: 'warning',
+  Unknown: 'warning',
+  Waiting: 'failing',
+  Off: 'idle',
+};
+
 async function read(client: ControlClient, only: string): Promise<Message> {
-  const wanted = (await list<PersistentVolume>(client, { resource: 'persistentvolumes' })).flatMap((volume) => {
+  const all = await list<PersistentVolume>(client, { resource: 'persistentvolumes' });
+  const wanted = all.flatMap((volume) => {
     const [local, ids] = [localPathOf(volume), idsOf(volume)];
     return local && (only === '' || ids.includes(only)) ? [{ ...local, ids, isThere: !isMissing(volume) }] : [];
   });
-  const { of, problems } = await readUsages(client, wanted);
-  const volumes = wanted.flatMap((volume) => volume.ids.map((id) => [id, volume.isThere ? of(volume) : {}]));
+
+  const [{ of, problems }, replicated] = await Promise.all([readUsages(client, wanted), replicatedAmong(client, all)]);
+  const replications = new Map(replicated.map((one) => [one.volume, { ...one, health: healthOf[one.state] }]));
+  const volumes = wanted.flatMap((volume) => {
+    const view = { ...(volume.isThere && of(volume)), replication: replications.get(volume.volume) };
+    return volume.ids.map((id) => [id, view]);
+  });
   return {
     volumes: Object.fromEntries(volumes),
     ...(problems.length > 0 && { error: problems.slice(0, 3).join('; ') }),
   };
 }
 
-/** Streams the disk usage of local-path volumes. The stream is separate, so that a hung node delays no object list. */
+/** Streams the disk usage and the copies of local-path volumes. The stream is separate, so that a hung node delays no object list. */
 export const streamVolumes =
   (client: ControlClient): StreamHandler =>
   (socket, parameters, closed) =>

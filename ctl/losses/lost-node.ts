@@ -11,24 +11,12 @@ import { isNodeReady, isPodTerminal } from '../../daemon/apimachinery/conditions
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
-import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import { tolerates } from '../../daemon/apimachinery/taints.ts';
 import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { groupBy } from '../../daemon/lib/group-by.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
-
-/** Objects that have been read. Undefined means unknown, and null means absent. */
-interface Objects {
-  readonly now: number;
-  get<T extends KubernetesObject>(
-    resource: Resource<T>,
-    namespace: string | undefined,
-    name: string,
-    options: { optional: true },
-  ): T | null | undefined;
-  list(resource: Resource<Pod>, selection: { nodeName?: string }): readonly Pod[] | undefined;
-}
+import type { Objects } from './known-objects.ts';
 
 export interface Outlook {
   readonly reason: string;

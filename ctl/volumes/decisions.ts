@@ -1,7 +1,9 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
+
 import { status } from '@grpc/grpc-js';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { awaitedDirectoryOf, operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';
@@ -36,7 +38,9 @@ export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly Persis
   rows.flatMap((row) => {
     const volume = volumes.find(({ metadata }) => metadata.name === row.volume);
     const awaited = volume && row.reclaimPolicy !== '' ? importAdviceFor(volume) : undefined;
-    const advice = awaited ?? messageFor(row);
+    // A replicated volume has a better way out than its backup, which replication.ts shows.
+    const isExplained = row.isNodeGone && volume !== undefined && isReplicated(volume);
+    const advice = awaited ?? (isExplained ? undefined : messageFor(row));
     if (advice === undefined) return [];
     const message = [advice, (volume && failedRestoreOf(volume)) ?? []].flat().join('. ');
     return {

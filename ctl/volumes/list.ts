@@ -1,6 +1,8 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { lookupIn, type NodeLookup } from '../../daemon/local-path/rules/replication/copy-health.ts';
+import { replicationHealth } from '../../daemon/local-path/rules/replication/health.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';
@@ -10,6 +12,7 @@ import { type OutputFlags, serialize } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { decisionsOf, printDecisions } from './decisions.ts';
 
+import { copiesCell, replicationNotes } from './replication.ts';
 import { listVolumes, rowsOf } from './volume-rows.ts';
 
 const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 'used', 'inodes', 'operation'];
@@ -23,7 +26,7 @@ const listNodes = (client: ControlClient): Promise<readonly Node[] | undefined> 
   });
 
 /** Returns the columns that come from the PersistentVolume. A leftover directory has no PersistentVolume, and so no reclaim policy. */
-function factsOf(volume: PersistentVolume | undefined) {
+function factsOf(volume: PersistentVolume | undefined, nodeNamed: NodeLookup) {
   const operation = volume && operationOf(volume);
   return {
     size: volume?.spec.capacity?.['storage'],
@@ -34,6 +37,7 @@ function factsOf(volume: PersistentVolume | undefined) {
       ...operation.progress,
       waitingFor: operation.waitingFor,
     },
+    replication: volume && replicationHealth(volume, nodeNamed),
   };
 }
 
@@ -41,14 +45,14 @@ function factsOf(volume: PersistentVolume | undefined) {
 export async function printVolumes(client: ControlClient, flags: OutputFlags, namespace?: string): Promise<void> {
   const volumes = await listVolumes(client);
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  const directories = rowsOf(volumes, await listNodes(client)).filter(
-    ({ claim }) => !namespace || claim.startsWith(`${namespace}/`),
-  );
+  const nodes = await listNodes(client);
+  const nodeNamed = lookupIn(nodes);
+  const directories = rowsOf(volumes, nodes).filter(({ claim }) => !namespace || claim.startsWith(`${namespace}/`));
   const usages = await readUsages(client, directories);
   for (const problem of usages.problems) process.stderr.write(`Warning: ${escapeControls(problem)}\n`);
   const rows = directories.map((row) => ({
     ...row,
-    ...factsOf(row.reclaimPolicy === '' ? undefined : byName.get(row.volume)),
+    ...factsOf(row.reclaimPolicy === '' ? undefined : byName.get(row.volume), nodeNamed),
     // A missing volume shows no usage, because any files at its path are not the volume's.
     ...(row.status !== 'Missing' && usages.of(row)),
   }));
@@ -60,13 +64,20 @@ export async function printVolumes(client: ControlClient, flags: OutputFlags, na
     process.stderr.write(`Warning: some volumes on ${escapeControls(node)} are not counted yet: ask again\n`);
   if (flags.output) return void process.stdout.write(serialize(flags, rows));
   if (rows.length === 0) return void process.stderr.write('No volumes found\n');
-  const cells = rows.map(({ size, usedBytes, inodesUsed, operation, ...row }) => [
+
+  const replicated = rows.flatMap(({ volume, claim, replication }) =>
+    replication ? { volume, claim, ...replication } : [],
+  );
+  const cells = rows.map(({ size, usedBytes, inodesUsed, operation, replication, ...row }) => [
     ...[row.volume, row.status, row.claim, row.reclaimPolicy, row.node, row.path],
     String(size ?? '<none>'),
     usedBytes === undefined ? unknown : formatBytes(usedBytes).replace(' ', ''),
     String(inodesUsed ?? unknown),
     operation === undefined ? '<none>' : `${operation.type}:${operation.step}`,
+    ...(replication ? [replication.state, copiesCell(replication)] : ['<none>', '<none>']),
   ]);
-  process.stdout.write(formatColumns(headings, cells));
-  process.stderr.write(printDecisions(decisionsOf(rows, volumes)));
+  const shown = replicated.length > 0 ? [...headings, 'replication', 'copies'] : headings;
+  const table = cells.map((line) => line.slice(0, shown.length));
+  process.stdout.write(formatColumns(shown, table));
+  process.stderr.write(printDecisions(decisionsOf(rows, volumes)) + replicationNotes(replicated));
 }

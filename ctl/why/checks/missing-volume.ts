@@ -7,23 +7,11 @@ import {
   describeOperation,
   fillsNewVolume,
 } from '../../../daemon/local-path/rules/operation.ts';
-import { isMissing, localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { isMissing } from '../../../daemon/local-path/rules/volume.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import type { Cause } from '../explanation.ts';
+import { checkReplication } from '../../losses/volume-findings.ts';
+import { type Cause, isNote } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
-
-/** The command only lists: whoever follows it without reading must not give up the data. */
-export const checkMissingVolume: Check<PersistentVolume> = (volume) =>
-  isMissing(volume)
-    ? {
-        id: 'VolumeMissing',
-        severity: 'fault',
-        summary: `node ${localPathOf(volume)?.node} does not find the volume's data`,
-        evidence: [volume.status?.message ?? ''],
-        next: 'mount its disk or put its directory back, and the node goes on by itself; see what else is missing',
-        command: 'balsactl volume list',
-      }
-    : undefined;
 
 /** A new volume's operation never fails for good, so what it waits for is a fault. */
 export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
@@ -52,7 +40,10 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
 
 export const checkBoundVolume: Check<PersistentVolumeClaim> = ({ spec: { volumeName } }, { facts, follow }) => {
   const volume = volumeName ? facts.get(persistentvolumes, undefined, volumeName, { optional: true }) : undefined;
-  return volume && (isMissing(volume) || blockingOperationOf(volume)) ? follow(volume) : undefined;
+  if (!volume) return undefined;
+  return isMissing(volume) || blockingOperationOf(volume) || checkReplication(volume, { facts })
+    ? follow(volume)
+    : undefined;
 };
 
 /** The causes of a pod's claims. */
@@ -62,6 +53,9 @@ export const followClaims = (pod: Pod, { facts, follow }: Walk, phases = ['Bound
     .filter(({ status }) => phases.includes(status?.phase ?? ''))
     .flatMap(follow);
 
+const stopsPods = (cause: Cause): boolean =>
+  ['VolumeMissing', 'VolumeOperation', 'VolumeReplication'].includes(cause.id) && !isNote(cause);
+
 /** A missing or busy volume also stops a pod that has run before: its containers do not start again. */
 export const checkPodVolumes: Check<Pod> = (pod, walk) =>
-  isPodReady(pod) ? [] : followClaims(pod, walk).filter(({ id }) => id === 'VolumeMissing' || id === 'VolumeOperation');
+  isPodReady(pod) ? [] : followClaims(pod, walk).filter(stopsPods);

@@ -12,11 +12,12 @@ import {
   noProvisioner,
   provisionedBy,
 } from '../../../daemon/apimachinery/volume-match.ts';
+import { checkMissingVolume, checkReplication } from '../../losses/volume-findings.ts';
 import { type Finding, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { patchCommand } from '../remedies.ts';
-import { type Check, firstOf } from '../walk.ts';
-import { checkHeldVolume, checkMissingVolume } from './missing-volume.ts';
+import { allOf, type Check, firstOf } from '../walk.ts';
+import { checkHeldVolume } from './missing-volume.ts';
 
 type Claim = PersistentVolumeClaim;
 
@@ -152,4 +153,4 @@ const checkReleased: Check<PersistentVolume> = (volume) => {
   };
 };
 
-export const checkVolume = firstOf(checkHeldVolume, checkMissingVolume, checkReleased);
+export const checkVolume = allOf(firstOf(checkHeldVolume, checkMissingVolume, checkReleased), checkReplication);

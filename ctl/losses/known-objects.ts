@@ -1,0 +1,21 @@
+import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { nodes } from '../../daemon/apimachinery/types/resources.ts';
+import type { NodeLookup } from '../../daemon/local-path/rules/replication/copy-health.ts';
+
+/** Objects that have been read. Undefined means unknown, and null means absent. */
+export interface Objects {
+  readonly now: number;
+  get<T extends KubernetesObject>(
+    resource: Resource<T>,
+    namespace: string | undefined,
+    name: string,
+    options: { optional: true },
+  ): T | null | undefined;
+  list(resource: Resource<Pod>, selection: { nodeName?: string }): readonly Pod[] | undefined;
+}
+
+export const nodesIn =
+  (objects: Objects): NodeLookup =>
+  (name) =>
+    objects.get(nodes, undefined, name, { optional: true });

@@ -1,0 +1,43 @@
+// What `balsactl why` says of a local-path volume whose data is lost or at risk.
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { copyLine, replicationHealth, verdictText } from '../../daemon/local-path/rules/replication/health.ts';
+import { isMissing, localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { nodesIn, type Objects } from './known-objects.ts';
+
+/** The command only lists: whoever follows it without reading must not give up the data. */
+export function checkMissingVolume(volume: PersistentVolume) {
+  if (!isMissing(volume)) return undefined;
+  return {
+    id: 'VolumeMissing',
+    severity: 'fault',
+    summary: `node ${localPathOf(volume)?.node} does not find the volume's data`,
+    evidence: [volume.status?.message ?? ''],
+    next: 'mount its disk or put its directory back, and the node goes on by itself; see what else is missing',
+    command: 'balsactl volume list',
+  } as const;
+}
+
+const warning = { severity: 'note', warns: true } as const;
+
+const severities = {
+  Protected: { severity: 'note' },
+  Off: { severity: 'note' },
+  Syncing: warning,
+  Degraded: warning,
+  Unknown: warning,
+  // A pod whose writes are suspended may still be ready, and must not be called healthy.
+  Paused: { severity: 'waiting', warns: true },
+  Waiting: { severity: 'fault' },
+} as const;
+
+export function checkReplication(volume: PersistentVolume, { facts }: { readonly facts: Objects }) {
+  const health = replicationHealth(volume, nodesIn(facts));
+  if (health === undefined) return undefined;
+  return {
+    id: 'VolumeReplication',
+    ...severities[health.state],
+    summary: `the volume ${verdictText(health)}`,
+    evidence: health.copies.map(copyLine),
+    next: health.next,
+  } as const;
+}
