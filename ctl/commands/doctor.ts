@@ -10,6 +10,7 @@ import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineK3sConfig } from '../doctor/k3s-checks.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineOptions } from '../doctor/option-checks.ts';
+import { examineReplication } from '../doctor/replication-check.ts';
 import { examineRuntime } from '../doctor/runtime-checks.ts';
 import { type Colour, paint } from '../output/colours.ts';
 import { outputOption, serialize } from '../output/output.ts';
@@ -55,7 +56,7 @@ function runtimeOf({ docker = false, containerRuntimeEndpoint = '', dataDir }: D
   return (usesOwnContainerd(given) && process.getuid?.() === 0 && readRuntimeRecord(dataDir)) || given;
 }
 
-/** `balsactl doctor`: exit code 0 when balsad can run here, 1 when something stands in its way. Asks no server. */
+/** `balsactl doctor`: exit code 0 when balsad can run here, 1 when something stands in its way. Needs no server. */
 export function addDoctor(program: Command): void {
   program
     .command('doctor')
@@ -80,6 +81,7 @@ export function addDoctor(program: Command): void {
         ...examine(await gatherHostFacts(target), usesOwnContainerd(runtime)),
         ...(await examineRuntime(runtime, ownCniConfDir(flags.dataDir))),
         ...(await examineNetwork(target)),
+        ...(await examineReplication(program.opts(), flags.dataDir)),
         ...examineK3sConfig(flags.k3sConfig),
         ...examineOptions(),
       ];

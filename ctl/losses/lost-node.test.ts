@@ -1,5 +1,6 @@
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
+import { reportedVolume } from '../../daemon/local-path/rules/replication/testing/reported-volume.ts';
 import { HeldFacts } from '../why/held-facts.ts';
 import { unhealthyObjects } from '../why/index.ts';
 import { checkObject } from '../why/kinds.ts';
@@ -75,4 +76,34 @@ t.test('why does not tell a pending pod to tolerate a dead node', async (t) => {
   t.match(stepsFor(withClaim, outOfService), /restore --from-node b/);
   for (const dead of [outOfService, lostNode('MachineUnreachable', 'Unknown', { key: 'gpu', effect: 'NoSchedule' })])
     t.match(stepsFor({}, dead), /find out what the node lacks$/);
+});
+
+t.test('a pod follows its replicated volume, and is offered no backup', async (t) => {
+  const sayWith = (a, fields = {}, on = tainted) =>
+    say({
+      pod: appPod({ ...withClaim, ...fields }, ofSet),
+      on,
+      nodes: [node('a'), on],
+      persistentvolumes: [reportedVolume({ b: 'Current', a })],
+    });
+  t.equal(sayWith('Current'), 'soon: moves by itself to the copy of its data on a. ');
+  t.match(sayWith('Current', {}, lostNode('DaemonSilent')), /^late.*start balsad on b$/);
+  t.match(sayWith('Current', { nodeSelector: { disk: 'fast' } }), /^never.*node selector.*bring the node back$/);
+  t.match(sayWith('Outdated'), /^never.*bring b back.*use-copy data -n default --node a, which loses/);
+});
+
+t.test('why warns of a volume with one copy, and blames one that waits', async (t) => {
+  const [{ metadata, spec }] = cluster.persistentvolumeclaims;
+  const persistentvolumeclaims = [
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec, status: { phase: 'Bound' } },
+  ];
+  const causesOf = (pod, states) => {
+    const facts = thoroughFacts({ ...cluster, persistentvolumeclaims, persistentvolumes: [reportedVolume(states)] });
+    return walkFrom(pod, checkObject, facts).map(({ id, warns, severity }) => `${id} ${warns ? 'warning' : severity}`);
+  };
+  const pending = { ...appPod(withClaim), status: { phase: 'Pending' } };
+  t.strictSame(causesOf(appPod(withClaim), { b: 'Current', a: 'Current' }), []);
+  t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication warning']);
+  t.strictSame(causesOf(pending, { b: 'Current' }), ['Starting waiting']);
+  t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication fault']);
 });

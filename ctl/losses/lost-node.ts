@@ -1,4 +1,5 @@
 // What becomes of each pod of a lost node, and what moves it: for status, why, the console and a drain's dry run.
+
 import { type NodeLoss, nodeLossOf } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { staysWithNode } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import {
@@ -15,18 +16,11 @@ import { tolerates } from '../../daemon/apimachinery/taints.ts';
 import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { groupBy } from '../../daemon/lib/group-by.ts';
+import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { Objects } from './known-objects.ts';
-
-export interface Outlook {
-  readonly reason: string;
-  /** When the pod runs on another node, if nobody acts. */
-  readonly returns: 'soon' | 'late' | 'never' | 'unknown';
-  /** Follows the pod's name. */
-  readonly message: string;
-  /** A risky command stands inside the sentence that names the risk, so that nobody copies it unread. */
-  readonly next?: string;
-}
+import type { Outlook } from './outlook.ts';
+import { failoverOutlook } from './volume-failover.ts';
 
 interface Situation {
   readonly pod: Pod;
@@ -66,10 +60,10 @@ function claimsOf({ metadata, spec }: Pod, objects: Objects) {
   });
 }
 
-/** The first of a pod's claims that is on a node's own disk. Only a local-path volume names its `node`. */
+/** The first of a pod's claims that is on one node's own disk. Only a local-path volume names its `node`. */
 export function localVolumeOf(pod: Pod, objects: Objects): { claim: string; node: string | undefined } | undefined {
   for (const { name, volume } of claimsOf(pod, objects)) {
-    if (!volume) continue;
+    if (!volume || isReplicated(volume)) continue;
     const node = localPathOf(volume)?.node;
     if (node || (volume.spec.nodeAffinity && (volume.spec.local ?? volume.spec.hostPath))) return { claim: name, node };
   }
@@ -182,6 +176,11 @@ const unknownVolume: Rule = ({ pod, objects }) =>
     next: 'run balsactl status as an administrator, for the command that moves it',
   };
 
+const replicatedVolume: Rule = ({ pod, node, objects }) => {
+  const volumes = claimsOf(pod, objects).flatMap(({ volume }) => volume ?? []);
+  return failoverOutlook(pod, volumes, node, objects);
+};
+
 const released: Rule = ({ pod, node }) =>
   taintOn(node, outOfServiceTaint) &&
   pod.metadata.deletionTimestamp !== undefined && {
@@ -262,7 +261,7 @@ const notRequested: Rule = (situation) => ({
 
 /** The first rule that applies decides. */
 const rules: readonly Rule[] = [
-  ...[beingReplaced, localVolume, barePod, pinned, unknownVolume, released],
+  ...[beingReplaced, localVolume, barePod, pinned, unknownVolume, replicatedVolume, released],
   ...[statefulSet, waitingJob, heldVolume, terminating, endlessToleration],
   ...[notReplaceable, manyNodes, settingOff, settingOn, notRequested],
 ];

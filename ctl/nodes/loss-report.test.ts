@@ -1,5 +1,6 @@
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
+import { reportedVolume } from '../../daemon/local-path/rules/replication/testing/reported-volume.ts';
 import { appPod, cluster, ownedBy, withClaim } from '../losses/testing/lost-node.ts';
 import { thoroughFacts } from '../why/testing/thorough-facts.ts';
 import { lossesOn, quorumLoss } from './loss-report.ts';
@@ -60,4 +61,20 @@ t.test('the quorum counts the voters that answer', async (t) => {
   t.equal(isLost('a', [0, 1, 3]), true);
   t.equal(isLost('c', [0, 1]), false);
   t.equal(isLost('a', [0, 1], { isExternal: true }), false);
+});
+
+t.test("a pod with a replicated volume needs a current copy, and room on that copy's node", async (t) => {
+  const [claim] = cluster.persistentvolumeclaims;
+  const metadata = { ...claim.metadata, annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } };
+  const lossesWith = (a, ...others) =>
+    losses({
+      nodes: ['a', 'b', 'c'].map((name) => node(name)),
+      pods: [appPod({ ...withClaim, requests: { cpu: '3' } }, ownedBy('StatefulSet')), ...others],
+      persistentvolumeclaims: [{ ...claim, metadata }],
+      persistentvolumes: [reportedVolume({ b: 'Current', a })],
+    });
+  t.match(lossesWith('Current'), { pods: [{ returns: 'soon' }], warnings: [{ reason: 'ReplicatedVolume' }] });
+  t.match(lossesWith('Syncing'), { pods: [{ returns: 'never' }], warnings: [{ reason: 'LocalVolume' }] });
+  const large = appPod({ nodeName: 'a', requests: { cpu: '3' } }, {}, 'large');
+  t.match(lossesWith('Current', large).pods, [{ reason: 'NoCapacity' }]);
 });

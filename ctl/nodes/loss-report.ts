@@ -1,21 +1,26 @@
 // `balsactl node drain --dry-run`: what the loss of a node would take down, and why. It only reads.
+
 import type { Command } from 'commander';
 import { evictionLosses } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import { isPodActive, isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../daemon/apimachinery/label-selector.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
-import type { Node, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
+import type { Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
 import { groupBy } from '../../daemon/lib/group-by.ts';
+import { copyOn, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { askMembers } from '../cluster/member-status.ts';
 import { readFastFailover } from '../cluster/settings.ts';
-import { type Outlook, outlookOf, worstFirst } from '../losses/lost-node.ts';
+import { outlookOf, worstFirst } from '../losses/lost-node.ts';
+import type { Outlook } from '../losses/outlook.ts';
+import { afterFailover } from '../losses/volume-failover.ts';
 import { get } from '../objects/objects.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
@@ -33,7 +38,7 @@ interface PodLoss extends Outlook {
 }
 
 interface Warning {
-  readonly reason: 'Quorum' | 'DisruptionBudget' | 'LocalVolume' | 'TemporaryFiles';
+  readonly reason: 'Quorum' | 'DisruptionBudget' | 'LocalVolume' | 'ReplicatedVolume' | 'TemporaryFiles';
   readonly message: string;
 }
 
@@ -105,13 +110,22 @@ function blockingBudgets(evicted: readonly Pod[], facts: Facts): Warning[] {
 }
 
 /** Also names the claims that no pod uses at the moment. */
-function localVolumes(node: Node, facts: Facts): Warning[] {
-  const claims = (facts.list(resources.persistentvolumes) ?? [])
-    .filter((volume) => localPathOf(volume)?.node === node.metadata.name && volume.status?.phase === 'Bound')
-    .map(({ spec }) => `${spec.claimRef?.namespace}/${spec.claimRef?.name}`);
-  return claims.length === 0
-    ? []
-    : [{ reason: 'LocalVolume', message: `the data of these claims is on this node: ${some(claims, 20)}` }];
+function volumeWarnings({ metadata: { name = '' } }: Node, volumes: readonly PersistentVolume[]): Warning[] {
+  const isStranded = (volume: PersistentVolume): boolean => localPathOf(volume)?.node === name;
+  const losesOneCopy = (volume: PersistentVolume): boolean => {
+    const record = replicationOf(volume);
+    return record !== undefined && copyOn(record, name) !== undefined && !isStranded(volume);
+  };
+  const kinds = [
+    { reason: 'LocalVolume', applies: isStranded, text: 'the data of these claims is on this node' },
+    { reason: 'ReplicatedVolume', applies: losesOneCopy, text: 'these claims would be left with one copy' },
+  ] as const;
+
+  const bound = volumes.filter(({ status }) => status?.phase === 'Bound');
+  return kinds.flatMap(({ reason, applies, text }) => {
+    const claims = bound.filter(applies).map(({ spec }) => `${spec.claimRef?.namespace}/${spec.claimRef?.name}`);
+    return claims.length === 0 ? [] : { reason, message: `${text}: ${some(claims, 20)}` };
+  });
 }
 
 export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, losesQuorum }: Circumstances): Losses {
@@ -132,7 +146,11 @@ export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, l
     .filter(([, { reason, returns }]) => returns !== 'never' || !immovable.includes(reason))
     .sort(([, a], [, b]) => worstFirst(b, a))
     .map(([pod]) => pod);
-  const unplaced = podsWithoutPlace(node, moving, facts);
+
+  const volumes = facts.list(resources.persistentvolumes)?.map((volume) => afterFailover(volume, node, facts));
+  const list = <T extends KubernetesObject>(resource: Resource<T>) =>
+    resource.kind === 'PersistentVolume' ? (volumes as KubernetesObject[] as T[] | undefined) : facts.list(resource);
+  const unplaced = podsWithoutPlace(node, moving, { thorough: facts.thorough, list });
   const lackOfQuorum = losesQuorum && staysDown('Quorum', 'cannot be replaced without a quorum');
   for (const pod of moving) {
     const lack = lackOfPlace(unplaced.get(pod)) ?? lackOfImage(pod, onlyImages) ?? lackOfQuorum;
@@ -149,7 +167,7 @@ export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, l
   );
   return {
     pods: pods.sort(worstFirst),
-    warnings: [...localVolumes(node, facts), ...blockingBudgets(leaving.filter(isPodReady), facts), ...files],
+    warnings: [...volumeWarnings(node, volumes ?? []), ...blockingBudgets(leaving.filter(isPodReady), facts), ...files],
   };
 }
 

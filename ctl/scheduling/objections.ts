@@ -1,4 +1,5 @@
 // The scheduler's reasons for refusing a node, in words and figures.
+
 import { isSilent } from '../../daemon/apimachinery/balsa/node-problems.ts';
 import { collide } from '../../daemon/apimachinery/host-ports.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../daemon/apimachinery/node-roles.ts';
@@ -7,6 +8,7 @@ import type { NodeSelectorTerm } from '../../daemon/apimachinery/types/core-v1.t
 import { groupBy } from '../../daemon/lib/group-by.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { disksOf } from '../../daemon/local-path/rules/free-space.ts';
+import { whyNodeHoldsNoCopy } from '../../daemon/local-path/rules/replication/report.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { NodeInfo } from '../../daemon/scheduler/node-info.ts';
 import type { Cycle } from '../../daemon/scheduler/plugin.ts';
@@ -129,6 +131,19 @@ type Wording = (cycle: Cycle, node: NodeInfo, reason: string) => Objection | Obj
 
 /** Puts the scheduler's reason for a refusal into words and figures. The scheduler alone decides who is refused. */
 const wordings: readonly (readonly [RegExp, Wording])[] = [
+  [
+    // This row comes first, because its reason can quote any text of a node.
+    /replicated volume/,
+    (_, { node }, reason) => ({
+      text: (reason.startsWith('node(s) ') && node && whyNodeHoldsNoCopy(node)) || reason.replace(/^node\(s\) /, ''),
+      next: 'give two nodes what a copy needs, and the pod starts by itself; check each host',
+      command: 'balsactl doctor',
+    }),
+  ],
+  [
+    /is being switched/,
+    (_cycle, _node, text) => ({ text, next: 'wait a few seconds', command: 'balsactl volume list' }),
+  ],
   [/were unschedulable/, () => ({ text: 'cordoned', next: 'uncordon a node', isCordon: true })],
   [
     /untolerated taint/,

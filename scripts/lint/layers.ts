@@ -93,7 +93,7 @@ const ctlLayers: Layers = {
     'scheduling',
     ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress'),
   ],
-  doctor: [...belowFeatures, ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
+  doctor: [...belowFeatures, localPath('node/drbd'), ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet', 'daemon/host'],
   // recovery restores a stopped server, and starts its service.
   recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'local-path/node', 'node/service.ts')],

@@ -415,7 +415,7 @@ const storageRows: readonly Row[] = [
       PersistentVolumeSpec: 'persistentVolumeReclaimPolicy',
     },
   ),
-  reported('local-path knows only `path` and `enforceSize`: the event `FieldIgnored`', binder, {
+  reported('local-path knows only `path`, `enforceSize` and `replicas`: the event `FieldIgnored`', binder, {
     StorageClass: 'parameters',
   }),
   reported(

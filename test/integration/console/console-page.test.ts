@@ -56,6 +56,12 @@ const server = await startHttpServer({
         socket.send(JSON.stringify({ list: { namespaced: true, namespace, columns: [], rows: [] } }));
       await once(closed, 'abort');
     },
+    async volumes(socket, { id }, closed) {
+      const copies = [{ node: 'b', role: 'Standby', message: markup }];
+      const replication = { health: 'warning', state: 'Degraded', message: markup, next: markup, copies };
+      socket.send(JSON.stringify({ volumes: { [id]: { replication } } }));
+      await once(closed, 'abort');
+    },
     async object(socket, _, closed) {
       socket.send(JSON.stringify({ object }));
       await once(closed, 'abort');
@@ -107,6 +113,13 @@ await t.test('a new connection replaces what the page had; markup in rows and la
   await page.getByRole('region', { name: 'Labels' }).getByText(markup).nth(1).waitFor();
   t.equal(await page.locator('main :is(img, script)').count(), 0);
   t.same(faults, []);
+});
+
+await t.test("a replicated claim shows its copies, and a node's report stays text", async (t) => {
+  await page.evaluate(() => location.assign('#/object/PersistentVolumeClaim/a/data'));
+  await page.getByText(`b: ${markup}`).waitFor();
+  t.equal(await page.getByText('Degraded').count(), 1);
+  t.equal(await page.locator('main :is(img, script)').count(), 0);
 });
 
 await t.test('a list says that it is loading, and shows nothing of the previous namespace meanwhile', async (t) => {

@@ -1,8 +1,10 @@
 // The fault for each alert of the monitoring guide. They overlap on one cluster, and last until it is removed.
+
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { renameSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { reportedVolume } from '../../../daemon/local-path/rules/replication/testing/reported-volume.ts';
 import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { volumeOf } from '../../harness/volumes.ts';
 import { type Cluster, joinNode, maxStoredBytes, writeKeys } from './cluster.ts';
@@ -106,6 +108,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     async cause({ pebble }) {
       await pebble.dns('set-servfail', { host: 'shop.example' });
       return [{ namespace: 'default', secret: 'shop' }];
+    },
+  },
+  BalsaVolumeNotProtected: {
+    // The volume comes from another cluster's manifests, and its copies' nodes are not here.
+    async cause({ first }) {
+      await first.apply(reportedVolume({ gone: 'Current', away: 'Current' }));
+      return [{ namespace: 'default', persistentvolumeclaim: 'data' }];
     },
   },
   BalsaVolumeBackupFailed: {

@@ -11,10 +11,12 @@ import {
 import type { Informer, InformerHandler } from '../../../client/informer.ts';
 import { createWorkQueue, type WorkQueue } from '../../../client/work-queue.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { includeInApiMetrics } from '../../../lib/metrics/metrics.ts';
 import { Mutex } from '../../../lib/mutex.ts';
 import { type ClusterView, siblingsOf } from '../../rules/replication/cluster-view.ts';
 import { replicatedVolumesAnnotation, replicationOf } from '../../rules/replication/record.ts';
 import { cachedView } from './cached-view.ts';
+import { replicationMetrics } from './metrics.ts';
 import { hasStandbyLostPrimary } from './plan-request.ts';
 import { PrimaryProbes } from './primary-probes.ts';
 import { type SyncContext, VolumeSync } from './volume-sync.ts';
@@ -78,6 +80,9 @@ export class ReplicationController {
       this.#volumes.addHandler(onAnyChange((volume, old) => this.#onVolume(volume, old))),
       informers.informer(nodes).addHandler(onAnyChange<Node>((node) => this.#onNode(keyOf(node)))),
       informers.informer(pods).addHandler(onAnyChange<Pod>((pod) => this.#queue(this.#view.volumesOf(pod)))),
+      includeInApiMetrics(() =>
+        replicationMetrics(this.#volumes.lister.list(), (name) => this.#view.node(name) ?? null),
+      ),
     ];
   }
 

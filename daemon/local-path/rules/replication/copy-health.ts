@@ -21,7 +21,7 @@ const obstacles = {
   /** For less than the grace period of a Node, as during a reboot. */
   Silent: 'does not answer',
   DaemonSilent: 'answers, but its balsad does not',
-  DiskFailed: 'cannot read its copy',
+  DiskFailed: 'cannot use its copy',
 } as const;
 
 export interface ObservedCopy extends Copy {

@@ -56,7 +56,7 @@ function isUsableOn(node: Node, volume: PersistentVolume): boolean {
 }
 
 /** Why neither the pod nor a replacement would run on the node, even if its replicated volumes went there. */
-export function whyPodStaysBehind(pod: Pod, node: Node, view: ClusterView): string | undefined {
+export function whyPodStaysBehind(pod: Pod, node: Node, view: Pick<ClusterView, 'volumesOf'>): string | undefined {
   const isScheduled = Boolean(pod.spec.nodeName);
   const volumes = view
     .volumesOf(pod)

@@ -70,7 +70,8 @@ t.test('a wait is explained, and the way out that loses nothing comes first', as
     say(alone, { a: 'down' }, { b: deviceWith({ disk: 'Inconsistent' }) }),
     /bring a back.*restore --from-node a/,
   );
-  t.match(say(alone, {}, { a: deviceWith({ disk: 'Diskless' }) }), /^Waiting.*repair.*use-copy/);
+  t.notMatch(say(alone, {}, { a: deviceWith({ disk: 'Diskless' }) }), 'balsactl');
+  t.match(say(alone, {}, { a: { device: undefined, problem: 'I/O error' } }), /^Waiting.*repair.*use-copy/);
   t.match(say({ a: 'Disputed', b: 'Current' }, { b: 'down' }), /^Waiting.*restored.*bring b back.*use-copy/);
   t.match(say({ a: 'Unconfirmed' }), /^Waiting.*restored.*use-copy/);
 

@@ -9,7 +9,7 @@ export function repairStep({ node, obstacle }: ObservedCopy): string {
 
 /** In the middle of a resync, a copy mixes old and new blocks, and holds no usable file system. */
 const isUsable = ({ state, obstacle, report }: ObservedCopy): boolean =>
-  obstacle === undefined && state !== 'New' && report.device?.disk !== 'Inconsistent';
+  obstacle === undefined && state !== 'New' && report.device?.disk !== 'Inconsistent' && !report.isInconsistent;
 
 /** `claim`: the claim's name and namespace, as arguments of a command. */
 const useCopyCommand = (claim: string, node: string): string => `balsactl volume use-copy ${claim} --node ${node}`;
@@ -22,11 +22,13 @@ function lastResort(claim: string, awaited: ObservedCopy, other: ObservedCopy | 
   return `run balsactl volume restore ${subject}, which loses what was written since the last backup`;
 }
 
+/** A silent node may be back in a moment, or its pods may still write. A device also lacks its disk while it is set up. */
+const mayPass = ({ obstacle, report }: ObservedCopy): boolean =>
+  obstacle === 'Silent' || obstacle === 'DaemonSilent' || (obstacle === 'DiskFailed' && report.problem === undefined);
+
 export function adviceWhileAwaiting(claim: string, awaited: ObservedCopy, other: ObservedCopy | undefined): string {
   const repair = `${repairStep(awaited)}, and the volume goes on with every write`;
-  // The node may be back in a moment, or its pods may still write.
-  const mayPass = [awaited, other].some((copy) => copy?.obstacle === 'Silent' || copy?.obstacle === 'DaemonSilent');
-  if (mayPass) return `${repair}; if it stays down, ask again in a minute`;
+  if (mayPass(awaited) || (other && mayPass(other))) return `${repair}; if that fails, ask again in a minute`;
 
   const condition = awaited.obstacle === 'DiskFailed' ? 'its copy is lost for good' : 'it is off and lost for good';
   return `${repair}. Only if ${condition}, ${lastResort(claim, awaited, other)}`;

@@ -1,0 +1,72 @@
+// Says what replicated volumes would lack, before a claim waits for it.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
+import { within } from '../../daemon/lib/bounded-wait.ts';
+import { whyHostHoldsNoCopy } from '../../daemon/local-path/node/drbd/module.ts';
+import {
+  replicatesVolumes,
+  whyClusterCannotReplicate,
+  whyReplicasAreRefused,
+} from '../../daemon/local-path/rules/replication/placement.ts';
+import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { messageOf } from '../client/errors.ts';
+import { fewServersCaveat } from '../losses/few-servers.ts';
+import { list } from '../objects/objects.ts';
+import type { Finding } from './checks.ts';
+
+const timeoutMs = 3000;
+const check = 'replicated volumes';
+
+/** A node's annotation must not add lines to the report. */
+const oneLine = (text: string): string => text.replace(/\s+/g, ' ');
+const ok = (found: string): Finding => ({ check, verdict: 'ok', found: oneLine(found), advice: '' });
+const warning = (found: string, advice: string): Finding => ({
+  check,
+  verdict: 'warning',
+  found,
+  advice: oneLine(advice),
+});
+
+/** Returns nothing unless a class asks for replicas. */
+async function examineCluster(client: ControlClient): Promise<Finding[]> {
+  const classes = (await list<StorageClass>(client, { resource: 'storageclasses' })).filter(replicatesVolumes);
+  if (classes.length === 0) return [];
+
+  const nodes = await list<Node>(client, { resource: 'nodes' });
+  const findings = classes.map((storageClass) => {
+    const subject = `StorageClass ${storageClass.metadata.name}`;
+    const lack = whyReplicasAreRefused(storageClass) ?? whyClusterCannotReplicate(nodes, storageClass);
+    return lack ? warning(`new claims of ${subject} would wait`, lack) : ok(`${subject} has nodes for two copies`);
+  });
+  const caveat = fewServersCaveat(await call<StatusResponse>((done) => client.status({}, done)));
+  return caveat ? [...findings, warning(caveat, 'run three servers')] : findings;
+}
+
+/** Returns the findings, or why there are none. The user's current context is not used: it may be any cluster. */
+async function askCluster(flags: ConnectionFlags, dataDir: string): Promise<Finding[] | string> {
+  const kubeconfig = flags.kubeconfig ?? join(dataDir, 'admin.kubeconfig');
+  if (flags.kubeconfig === undefined && !existsSync(kubeconfig)) return [];
+
+  let client: ControlClient | undefined;
+  try {
+    client = connect({ ...flags, kubeconfig });
+    return (await within(timeoutMs, examineCluster(client))) ?? 'no answer';
+  } catch (error) {
+    return messageOf(error).split('\n')[0] ?? '';
+  } finally {
+    client?.close();
+  }
+}
+
+export async function examineReplication(flags: ConnectionFlags, dataDir: string): Promise<Finding[]> {
+  const [lack, cluster] = await Promise.all([whyHostHoldsNoCopy(), askCluster(flags, dataDir)]);
+  const host = lack ? `to hold a copy on this host, note that ${lack}` : 'this host can hold a copy';
+  if (typeof cluster === 'string') return [ok(`${host}; the cluster was not checked (${cluster})`)];
+
+  const isWanted = cluster.length > 0;
+  return [lack && isWanted ? warning('this host cannot hold a copy', lack) : ok(host), ...cluster];
+}
