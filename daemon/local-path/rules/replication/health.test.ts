@@ -73,6 +73,7 @@ t.test('a wait is explained, and the way out that loses nothing comes first', as
   t.notMatch(say(alone, {}, { a: deviceWith({ disk: 'Diskless' }) }), 'balsactl');
   t.match(say(alone, {}, { a: { device: undefined, problem: 'I/O error' } }), /^Waiting.*repair.*use-copy/);
   t.match(say({ a: 'Disputed', b: 'Current' }, { b: 'down' }), /^Waiting.*restored.*bring b back.*use-copy/);
+  t.match(say({ a: 'Unconfirmed', b: 'New' }), /^Waiting.*restored.*use-copy/);
   t.match(say({ a: 'Unconfirmed' }), /^Waiting.*restored.*use-copy/);
 
   t.match(say(restarted), /^Paused/);

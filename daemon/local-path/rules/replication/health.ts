@@ -77,7 +77,7 @@ const disputed: Rule = ({ record, claim, copies }) =>
 
 const noCurrentCopy: Rule = ({ record, claim, copies }) => {
   if (copies.some(isCurrent)) return undefined;
-  if (copies.length === 1) {
+  if (copies.length === 1 || copies.some(({ state }) => state === 'New')) {
     const message = 'the cluster was restored, and cannot tell whether its one known copy is the newest';
     return { state: 'Waiting', message, next: adviceToChoose(claim, copies) };
   }
