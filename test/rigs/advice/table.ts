@@ -43,11 +43,11 @@ export const notFollowed: Readonly<Record<string, string>> = {
   'balsactl uninstall --clean': needsOldCluster,
   'balsactl upgrade': needsSystemd,
   'balsactl volume convert': 'the benchmark of backups follows it, and the rig for volumes runs it with faults',
-  'balsactl volume discard-copy': needsDrbd,
+  'balsactl volume discard-copy --node': needsDrbd,
   'balsactl volume move':
     "it is advised under disk pressure, and the nodes share the host's disk; cordoned-target runs it",
   'balsactl volume restore': 'the rigs for backups and volumes follow it',
-  'balsactl volume use-copy': needsDrbd,
+  'balsactl volume use-copy --node': needsDrbd,
   'balsad --move-to-etcd': needsEtcd,
   'balsad --stop-all': 'it is advised only after the same code has failed on a removed node',
   'balsad join': 'it is for a host without pods; renamed-node joins with --join',
