@@ -1,5 +1,6 @@
 // A volume's disk remembers its last backups in a file beside the volume's
 // identity. So an image of the disk takes the files and that memory back together.
+import { join } from 'node:path';
 import { errorMessage, ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Backup, BackupFacts } from '../../../restic/backups.ts';
@@ -8,11 +9,20 @@ import type { SecretInput } from '../../rules/job.ts';
 import { lastBackupOperationOf } from '../../rules/last-backup.ts';
 import { generationOf } from '../../rules/volume.ts';
 import { rememberedBackupsFile } from '../disk/identity.ts';
+import { imageOf, isReplica } from '../disk/image.ts';
 import type { JobContext } from '../jobs/job.ts';
+
+/** A replicated volume keeps the file inside its image, so that each primary knows of the other's backups. */
+async function memoryFileOf(path: string, signal?: AbortSignal): Promise<string> {
+  const image = await imageOf(path, signal);
+  return image && (await isReplica(image, signal)) ? join(image.mountPoint, 'backups') : rememberedBackupsFile(path);
+}
 
 /** Returns the operation IDs of the last backups of that generation of the volume at `path`. */
 export async function rememberedBackups(path: string, generation: string, signal?: AbortSignal): Promise<string[]> {
-  const text = await isolatedFiles(path, { signal }).readFile(rememberedBackupsFile(path), 'utf8').catch(ifMissing(''));
+  const text = await isolatedFiles(path, { signal })
+    .readFile(await memoryFileOf(path, signal), 'utf8')
+    .catch(ifMissing(''));
   const [ofGeneration, ...operations] = text.trim().split('\n');
   return ofGeneration === generation ? operations : [];
 }
@@ -38,7 +48,7 @@ export async function rememberOnDisk(
   try {
     const before = await rememberedBackups(path, generation, signal);
     const lines = [generation, ...rememberedWith(operation.id, before, earlier)];
-    const file = rememberedBackupsFile(path);
+    const file = await memoryFileOf(path, signal);
     await isolatedFiles(path, { signal }).replaceFile(file, `${lines.join('\n')}\n`, `${file}.new`);
     remembered = before;
   } catch (error) {

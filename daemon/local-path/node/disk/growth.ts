@@ -11,7 +11,7 @@ import { totalFor } from '../../rules/image-size.ts';
 import { bytesOf, grownAnnotation, growRequestAnnotation, mayGrow, sizeNotApplied, sizeOf } from '../../rules/size.ts';
 import type { LocalPath } from '../../rules/volume.ts';
 import { applySize } from './backing.ts';
-import { imageOf } from './image.ts';
+import { imageOf, isReplica } from './image.ts';
 import { mebibytes } from './xfs-programs.ts';
 
 /** Checks the free space, because a file-backed volume allocates its size at once, and could get other users' pods evicted. */
@@ -25,7 +25,8 @@ async function requireFreeSpace(
   if (image === undefined) return;
   const node = await unlessNotFound(client.get(nodes, { name: local.node }));
   const freeBytes = (node && freeBytesOf(node, dirname(local.path))) ?? Number.POSITIVE_INFINITY;
-  const { size } = await isolatedFiles(image.directory, { signal }).stat(image.file);
+  const file = (await isReplica(image, signal)) ? image.replica : image.file;
+  const { size } = await isolatedFiles(image.directory, { signal }).stat(file);
   if (totalFor(bytes) - size > freeBytes * (1 - freeSpaceTolerance))
     throw new Error(`not enough free space on the node's disk to grow to ${mebibytes(bytes)}`);
 }

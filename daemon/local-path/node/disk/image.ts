@@ -70,7 +70,7 @@ async function mountUnlocked(image: VolumeImage, signal?: AbortSignal): Promise<
   if (!isOrdinary && !(await isReplica(image, signal))) return `has lost its image ${file}`;
   const found = await files.stat(mountPoint).catch(ifMissing(undefined)).catch(ifShutDown);
   if (found !== undefined && found.dev !== (await files.stat(directory)).dev) return undefined;
-  if (!isOrdinary) return `is a copy of a replicated volume, and is not mounted. Its data is in ${image.replica}`;
+  if (!isOrdinary) return `is a copy of a replicated volume, and is not mounted: see balsactl volume use-copy --help`;
   if (found === undefined) {
     // A file system that has shut down replays its log at the first mount after its pods have gone.
     await unmountImage(mountPoint);

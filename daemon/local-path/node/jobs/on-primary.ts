@@ -1,6 +1,7 @@
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { isReplicated } from '../../rules/replication/record.ts';
 import { isAbsent } from '../disk/guard.ts';
+import { leadsToReplica } from '../disk/image.ts';
 import type { Job } from './job.ts';
 
 /** For a job that reads the operation's source or target. If that volume is replicated, the job waits for its mount. */
@@ -17,6 +18,9 @@ export const onPrimary =
             if (!isAbsent(error)) throw error;
           });
     if (volume === undefined || !isReplicated(volume)) return job(context);
+
+    // On a node without DRBD the first copy stays an ordinary image, and a conversion back is the way out.
+    if (operation.replicas === 1 && !(await leadsToReplica(operation[role].path, signal))) return job(context);
 
     const volumes = await kubelet.localPaths.replicatedVolumes();
     return volumes.runJob(volume, signal, (signal) => job({ ...context, signal }));

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { rememberedBackups } from '../backup/remembered-backups.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import { mountImageOf } from '../disk/image.ts';
 import { CopyFiles, copiesBeside } from './copy-files.ts';
@@ -34,6 +35,13 @@ t.test('the code of ordinary volumes neither mounts, adopts nor deletes a copy',
   await t.rejects(new CopyFiles({ id: 'bbbbbbbb', path }).adoptImage(), /not an ordinary file-backed volume/);
   await removeDirectory(path);
   t.same([await copy.linkState(), existsSync(copy.dataFile)], ['Absent', true]);
+});
+
+t.test('a copy has the memory of its backups inside, so that it follows a failover', async (t) => {
+  const { path, copy } = ordinaryVolume(t);
+  await copy.adoptImage();
+  writeFileSync(join(copy.mountPoint, 'backups'), '1\nof-the-peer\n');
+  t.same(await rememberedBackups(path, '1'), ['of-the-peer']);
 });
 
 t.test("the deletion of a former copy spares the volume's present files", async (t) => {

@@ -2,7 +2,7 @@
 
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { blockingOperationOf, operationOf } from '../../rules/operation.ts';
-import { firstGeneration, generationOf, isAccepted, type LocalPath, localPathOf } from '../../rules/volume.ts';
+import { firstGeneration, generationOf, type LocalPath, localPathOf } from '../../rules/volume.ts';
 import { recordDirectory, removeRecord } from '../disk/directories.ts';
 import { recordDisk, whyNotMounted } from '../disk/disks.ts';
 import { removeFence } from '../disk/fence.ts';
@@ -32,7 +32,7 @@ const earlierCopyError = ({ path }: CopyFiles): Error =>
 export const canCreate = (findings: Findings): boolean =>
   !isReplacingFiles(findings.volume) && (findings.own.state === 'Seed' || peerImageBytes(findings) > 0);
 
-/** After the store was restored, the path may lead to a copy that the record never had. `volume accept` takes its files. */
+/** After the store was restored, the path may lead to a copy that the record never had. `use-copy --unlisted` takes it. */
 async function releaseUnknownCopy({ logger, signal }: NodeContext, { record, own }: Findings): Promise<void> {
   const knownIds = [...record.copies, ...(record.formerCopies ?? [])].map(({ id }) => id);
   for (const files of await copiesBeside(own.path, signal)) {
@@ -51,7 +51,7 @@ export async function createCopy(context: NodeContext, findings: Findings): Prom
   await loadModule(signal);
 
   if (own.state === 'Seed') {
-    if (isAccepted(volume)) await releaseUnknownCopy(context, findings);
+    if (own.takesUnlisted) await releaseUnknownCopy(context, findings);
     if (!(await copy.files.exists())) await guard.prepareSeed(volume, signal);
     await guard.exclusive(place.volume, () => copy.files.adoptImage());
   } else {

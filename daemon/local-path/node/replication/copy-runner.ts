@@ -266,7 +266,7 @@ export class CopyRunner {
     return {
       device: status?.state,
       decisionsOnDisk: disk?.decisions,
-      ...(disk && status === undefined && { isInconsistent: await this.copy.files.isInconsistent() }),
+      isInconsistent: disk && status === undefined ? await this.copy.files.isInconsistent() : undefined,
       // The primary grows the device on this figure, so the kernel must know the length too.
       imageBytes: disk && (this.#attachedBytes || disk.imageBytes),
       syncedPercent: status?.syncedPercent && Math.floor(status.syncedPercent),

@@ -1,5 +1,5 @@
 // Finds and kills the processes that have a volume. It asks only /proc, because the runtime may be waiting for the volume.
-import { readdir, readFile, readlink } from 'node:fs/promises';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type MountPoint, mountPoints } from '../../../host/mount-table.ts';
 import { signalProcess } from '../../../lib/processes.ts';
 
@@ -24,19 +24,20 @@ export async function processesUsing(device: string, podUids: readonly string[] 
   const hostMounts = await mountPoints();
   // systemd's names of cgroups have underscores.
   const cgroupNames = podUids.flatMap((uid) => [`pod${uid}`, `pod${uid.replaceAll('-', '_')}`]);
-  const namespaces = new Map([[await readlink('/proc/self/ns/mnt'), false]]);
+  const namespaces = new Map([[readlinkSync('/proc/self/ns/mnt'), false]]);
 
+  // These reads never wait. On a busy node, a turn of the event loop for each would add up to many seconds.
   async function isUser(pid: number): Promise<boolean> {
-    const cgroups = cgroupNames.length === 0 ? '' : await readFile(`/proc/${pid}/cgroup`, 'utf8');
+    const cgroups = cgroupNames.length === 0 ? '' : readFileSync(`/proc/${pid}/cgroup`, 'utf8');
     if (cgroupNames.some((name) => cgroups.includes(name))) return true;
 
-    const namespace = await readlink(`/proc/${pid}/ns/mnt`);
+    const namespace = readlinkSync(`/proc/${pid}/ns/mnt`);
     if (!namespaces.has(namespace)) namespaces.set(namespace, hasOwnMount(await mountPoints(pid), hostMounts, device));
     return namespaces.get(namespace) === true;
   }
 
   const users: number[] = [];
-  for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger))
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger))
     if (await isUser(pid).catch(ifEnded)) users.push(pid);
   return users;
 }
