@@ -7,7 +7,7 @@ import { inWholeGibibytes, roomToClone, roomyBytesFor } from '../../rules/conver
 import type { CopySource } from '../../rules/copy-pass.ts';
 import { operationOf } from '../../rules/operation.ts';
 import { changeVolume, withOperation } from '../../rules/operation-writes.ts';
-import { bytesOf } from '../../rules/size.ts';
+import { bytesOf, enforcesSize } from '../../rules/size.ts';
 import { contentsOf } from '../backups/volume-record.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext } from '../operations/step-context.ts';
@@ -23,9 +23,11 @@ function requireNoImageVolume({ volume, operation }: StepContext): void {
   );
 }
 
-/** Nothing has kept the files within the volume's capacity so far, so that is raised if it leaves too little room. */
-function defaultSize({ spec }: PersistentVolume, usedBytes: number): string {
-  const capacity = spec.capacity?.['storage'] ?? '0';
+const capacityOf = ({ spec }: PersistentVolume): string => spec.capacity?.['storage'] ?? '0';
+
+/** The files may have outgrown the volume's capacity, so that is raised if it leaves too little room. */
+function defaultSize(volume: PersistentVolume, usedBytes: number): string {
+  const capacity = capacityOf(volume);
   const roomyBytes = roomyBytesFor(usedBytes);
   return bytesOf(capacity) >= roomyBytes ? capacity : inWholeGibibytes(roomyBytes);
 }
@@ -35,10 +37,12 @@ async function settleSize({ client, volume, operation, runJob }: StepContext): P
   const { id, source } = operation;
   const survey = (await runJob(source.node, 'survey-source', { measures: true })) as CopySource;
   const usedBytes = Number(survey.size?.usedBytes) || 0;
-  const size = operation.size ?? defaultSize(volume, usedBytes);
+  // A change of the number of copies leaves an enforced size as it is, however full the volume.
+  const keptSize = operation.replicas !== undefined && enforcesSize(volume) ? capacityOf(volume) : undefined;
+  const size = operation.size ?? keptSize ?? defaultSize(volume, usedBytes);
 
   const leastBytes = usedBytes + roomToClone(usedBytes);
-  if (bytesOf(size) < leastBytes)
+  if (size !== keptSize && bytesOf(size) < leastBytes)
     throw new StepFailed(
       `${size} is too small for ${mebibytes(usedBytes)} of files and their backups: use --size ${inWholeGibibytes(leastBytes)} or more`,
     );
