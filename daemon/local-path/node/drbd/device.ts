@@ -28,6 +28,9 @@ export interface Connection {
 /** Far above the minors of administrators and of LINSTOR. The kernel's end at 2^20. */
 const minors = { first: 500_000, count: 500_000 };
 
+/** For `drbdmeta set-gi`, which leaves the empty fields as they are. Unlike `invalidate`, it keeps a copy usable. */
+const fullSyncFlag = '::::::::1';
+
 const endpoint = (address: string, port: number): string =>
   isIPv6(address) ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
 
@@ -79,8 +82,11 @@ export class DrbdDevice {
     await disk.sync(files.metadataFile);
   }
 
-  /** Leaves the device `Secondary` and `StandAlone`. An attach that was interrupted leaves it `Diskless`. */
-  async attach(files: CopyFiles): Promise<void> {
+  /**
+   * Leaves the device `Secondary` and `StandAlone`. An attach that was interrupted leaves it `Diskless`.
+   * With `comparesAllBlocks`, the next resync does not rely on the bitmaps of changed blocks.
+   */
+  async attach(files: CopyFiles, { comparesAllBlocks = false } = {}): Promise<void> {
     await loadModule(this.#signal);
     const minor = (await this.#findMinor()) ?? (await this.#createDevice());
     if (readStatus(minor)?.state.disk !== 'Diskless') return;
@@ -89,6 +95,7 @@ export class DrbdDevice {
     await withLoopDevice(files.metadataFile, this.#signal, async (metadata) => {
       // After a primary's crash, this marks the blocks that it may have been writing.
       await this.#drbdmeta(metadata, 'apply-al');
+      if (comparesAllBlocks) await this.#drbdmeta(metadata, 'set-gi', fullSyncFlag);
       await withLoopDevice(files.dataFile, this.#signal, (data) =>
         this.#drbdsetup(argv`attach ${minor} ${data} ${metadata} flexible ${diskOptions}`),
       );
@@ -232,7 +239,7 @@ export class DrbdDevice {
   }
 
   /** The dash stands for the minor, about which drbdmeta would ask the drbdsetup of DRBD 9. */
-  #drbdmeta(device: string, command: 'create-md' | 'apply-al'): Promise<string> {
+  #drbdmeta(device: string, ...command: readonly string[]): Promise<string> {
     return runTethered(programPath('drbdmeta'), argv`--force - v08 ${device} flex-external ${command}`, this.#signal);
   }
 

@@ -3,6 +3,7 @@ import { pino } from 'pino';
 import t from 'tap';
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
+import { eventually } from '../../../lib/testing/eventually.ts';
 import type { DeviceState } from '../../rules/replication/device-state.ts';
 import { type Copy, type Replication, replicationOf, withReplication } from '../../rules/replication/record.ts';
 import { reportOf } from '../../rules/replication/report.ts';
@@ -17,18 +18,20 @@ const path = '/disk/pvc-1_default_db';
 const copyOf = (node: string): Copy => ({ id: node.repeat(8), node, path, state: 'Current', decisions: 0 });
 const connected = { connection: 'Connected', peerRole: 'Secondary', peerDisk: 'UpToDate', isSuspended: false } as const;
 const cutOff = { connection: 'Connecting', peerRole: 'Unknown', peerDisk: 'Unknown', isSuspended: true } as const;
+const attached = { ...cutOff, role: 'Secondary', disk: 'Consistent', isSuspended: false } as const;
 
 /** Node a, whose kernel and disk only note what is done to them. */
 async function startNode(ageDays = 0) {
   const calls: string[] = [];
   const host = {
-    device: { role: 'Primary', disk: 'UpToDate', ...connected } as DeviceState,
+    device: { role: 'Primary', disk: 'UpToDate', ...connected } as DeviceState | undefined,
+    isInconsistent: false,
     verifiedPercent: undefined as number | undefined,
     isMounted: true,
     decisions: 0,
   };
   const set = (change: Partial<DeviceState>): void => {
-    host.device = { ...host.device, ...change };
+    host.device = { ...host.device!, ...change };
   };
   const call =
     (name: string, effect: () => unknown = () => {}) =>
@@ -42,10 +45,14 @@ async function startNode(ageDays = 0) {
       read: async () => ({ decisions: host.decisions, imageBytes: 4096 }),
       saveDecisions: async (decisions: number) => Object.assign(host, { decisions }),
       linkState: async () => 'ThisCopy',
+      isInconsistent: async () => host.isInconsistent,
       sync: call('sync'),
     },
     device: {
-      status: async () => ({ state: host.device, verifiedPercent: host.verifiedPercent, outOfSyncBytes: 8192 }),
+      status: async () =>
+        host.device && { state: host.device, verifiedPercent: host.verifiedPercent, outOfSyncBytes: 8192 },
+      attach: (_files, { comparesAllBlocks }) =>
+        call(comparesAllBlocks ? 'attach, comparing all blocks' : 'attach', () => set(attached))(),
       sizeBytes: async () => 4096,
       disconnect: call('disconnect', () => set({ connection: 'StandAlone' })),
       resumeWrites: call('resumeWrites', () => set({ isSuspended: false })),
@@ -59,7 +66,7 @@ async function startNode(ageDays = 0) {
     mount: call('mount', () => new Promise(() => {})),
     unmount: call('unmount', () => Object.assign(host, { isMounted: false })),
     cutOff: call('cutOff'),
-    remove: call('remove'),
+    remove: call('remove', () => Object.assign(host, { device: undefined })),
   };
 
   const client = new FakeClient();
@@ -139,6 +146,25 @@ t.test('no container starts on a suspended volume, and the loser ends its pods f
   await changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state: 'Outdated' }, copyOf('b')] });
   t.same(await advance(1), ['condemn', 'cutOff', 'remove']);
   t.equal(await gate.admitPod('other'), false);
+});
+
+t.test('a copy that may lack blocks which no bitmap marks is compared whole', async (t) => {
+  const { host, set, advance, changeRecord, read } = await startNode();
+  await changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state: 'Outdated' }, copyOf('b')] });
+  set({ ...attached, disk: 'Diskless' });
+  t.same(await advance(), ['remove', 'attach, comparing all blocks'], 'after its disk has failed');
+  await eventually('the report forgets the failure', async () => {
+    await advance(1);
+    return !reportOf(await read(), copyOf('a')).hasDiskFailed;
+  });
+
+  host.device = undefined;
+  t.same(await advance(), ['attach'], 'not after a plain restart');
+
+  const restarted = await startNode();
+  await restarted.changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state: 'Outdated' }, copyOf('b')] });
+  Object.assign(restarted.host, { device: undefined, isInconsistent: true });
+  t.same(await restarted.advance(), ['attach, comparing all blocks'], 'after a restart during a resync');
 });
 
 t.test('a switch waits for the pod', async (t) => {

@@ -4,7 +4,7 @@ import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { type DeviceStep, nextStep } from '../../rules/replication/arbiter.ts';
 import { type Copy, type FormerCopy, peerOf, type Replication } from '../../rules/replication/record.ts';
-import type { CopyReport } from '../../rules/replication/report.ts';
+import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
 import { isDisputed, withoutDeletedCopy } from '../../rules/replication/transitions.ts';
 import { localPathOf } from '../../rules/volume.ts';
 import { keepSize } from '../disk/growth.ts';
@@ -18,7 +18,7 @@ import { PeerLink } from './peer-link.ts';
 import { StepPacing } from './step-pacing.ts';
 import type { Verifications } from './verification.ts';
 import { VolumeGate } from './volume-gate.ts';
-import { CopyReporter, writeRecord } from './volume-writes.ts';
+import { CopyReporter, writeRecord, writeReport } from './volume-writes.ts';
 
 /** The kernel may undo these steps at once, as for a failing disk or a peer that it refuses. So their success is paced too. */
 const mayNotLast = ['attach', 'connect', 'connectAsOutdated', 'mount', 'growDevice', 'growVolume', 'verify'];
@@ -32,6 +32,12 @@ const isServing = ({ record, own, status }: Findings): boolean =>
   status?.state.role === 'Primary' &&
   status.state.disk === 'UpToDate' &&
   !status.state.isSuspended;
+
+const isDiskFailureReported = ({ volume, own }: Findings): boolean => reportOf(volume, own).hasDiskFailed === true;
+
+/** A copy without a device goes by its last report. */
+const hasDiskFailed = (findings: Findings): boolean =>
+  findings.status === undefined ? isDiskFailureReported(findings) : findings.status.state.disk === 'Diskless';
 
 /** `advance` and `retire` return the milliseconds until they are due again, unless something happens before. */
 export class CopyRunner {
@@ -95,6 +101,12 @@ export class CopyRunner {
       if (takesOver) await copy.files.sync();
       await writeRecord(client, volume, step.record, own, await this.#reportOn(findings));
       logger.info({ transition: step.transition, device: status?.state }, 'changed the record of a replicated volume');
+      return 0;
+    }
+
+    // Once the device is removed, only the report knows of the failure.
+    if (step.action === 'abandon' && hasDiskFailed(findings) && !isDiskFailureReported(findings)) {
+      await writeReport(client, volume, own, await this.#reportOn(findings));
       return 0;
     }
 
@@ -178,7 +190,10 @@ export class CopyRunner {
       create: () => createCopy(this.#context, findings),
       saveDecisions: () => files.saveDecisions(findings.own.decisions),
       attach: async () => {
-        await device.attach(files);
+        // DRBD counts a resync's blocks as written before they are flushed, and goes on after a flush that fails.
+        // After either, the disk may lack blocks that no bitmap marks.
+        const comparesAllBlocks = hasDiskFailed(findings) || (await files.isInconsistent()) === true;
+        await device.attach(files, { comparesAllBlocks });
         this.#attachedBytes = findings.disk?.imageBytes;
       },
       connect: () => this.#link.connect(findings, false),
@@ -267,6 +282,7 @@ export class CopyRunner {
       device: status?.state,
       decisionsOnDisk: disk?.decisions,
       isInconsistent: disk && status === undefined ? await this.copy.files.isInconsistent() : undefined,
+      hasDiskFailed: hasDiskFailed(findings) || undefined,
       // The primary grows the device on this figure, so the kernel must know the length too.
       imageBytes: disk && (this.#attachedBytes || disk.imageBytes),
       syncedPercent: status?.syncedPercent && Math.floor(status.syncedPercent),

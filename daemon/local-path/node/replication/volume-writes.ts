@@ -31,6 +31,13 @@ export const writeRecord = (
     [copyReportPrefix + copy.id]: report === undefined ? null : textOf(report),
   });
 
+export const writeReport = (
+  client: ApiClient,
+  volume: PersistentVolume,
+  copy: CopyLocation,
+  report: CopyReport,
+): Promise<void> => annotate(client, volume, { [copyReportPrefix + copy.id]: textOf(report) });
+
 /** Writes one copy's reports, when they differ from the stored one, and not too often. */
 export class CopyReporter {
   readonly #client: ApiClient;
@@ -52,7 +59,7 @@ export class CopyReporter {
     const waitMs = this.#writtenAt + reportPauseMs[kind] - this.#now();
     if (waitMs > 0) return waitMs;
 
-    await annotate(this.#client, volume, { [copyReportPrefix + copy.id]: textOf(report) });
+    await writeReport(this.#client, volume, copy, report);
     this.#writtenAt = this.#now();
     return Number.POSITIVE_INFINITY;
   }

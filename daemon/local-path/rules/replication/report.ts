@@ -1,4 +1,4 @@
-// What nodes report about replication. It informs users and the leader's choices; no invariant depends on it.
+// What nodes report about replication. It informs users and the leader's choices; the arbiter never reads it.
 import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
 import { isObject } from '../../../apimachinery/json-value.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
@@ -21,6 +21,8 @@ export interface CopyReport {
   readonly decisionsOnDisk?: number | undefined;
   /** For a copy without a device: whether its metadata says that it was only partly synced. */
   readonly isInconsistent?: boolean | undefined;
+  /** The disk has failed, and has not been attached since. It cannot note that itself. */
+  readonly hasDiskFailed?: true | undefined;
   /** The length of the copy's image file. The primary grows the volume once both files have grown. */
   readonly imageBytes?: number | undefined;
   /** The progress of a resync, from 0 to 100. */
@@ -45,6 +47,7 @@ const fieldChecks: Readonly<Record<keyof CopyReport, (value: unknown) => boolean
     typeof device['isSuspended'] === 'boolean',
   decisionsOnDisk: (count) => Number.isSafeInteger(count) && isAmount(count),
   isInconsistent: (value) => typeof value === 'boolean',
+  hasDiskFailed: (value) => value === true,
   imageBytes: isAmount,
   syncedPercent: (percent) => isAmount(percent) && (percent as number) <= 100,
   verified: (verified) => isObject(verified) && isTime(verified['at']) && isAmount(verified['differingBytes']),
