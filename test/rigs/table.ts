@@ -290,6 +290,13 @@ const rows = {
     words: '[memory] [pgbench] [failover]',
     options: { dist, out: out('replication-bench'), rounds: positive('of each measurement', 3) },
   },
+  'replication-tasks': {
+    summary: "the tasks of the guide to replicated volumes, such as a drain, a restore and a copy's loss",
+    file: 'replication/tasks/rig.ts',
+    subjects: ['storage'],
+    fullRun: [[]],
+    options: { dist, only, out: out('replication-tasks'), timeout: positive('seconds for each step', 300) },
+  },
   volumes: {
     summary: 'faults in each step of a volume operation, under PostgreSQL',
     subjects: ['storage'],

@@ -7,6 +7,7 @@ import { errorMessage } from '../../../daemon/lib/errors.ts';
 import type { CommandResult } from '../../harness/commands.ts';
 import { log } from '../program.ts';
 import type { Ledger } from './ledger.ts';
+import { installBuild } from './machine.ts';
 import type { ClassName, Site } from './site.ts';
 
 /** By their usage lines. */
@@ -15,7 +16,7 @@ type Commands = Record<string, (...args: string[]) => unknown>;
 const outputOf = ({ stdout, stderr }: CommandResult): string => `${stdout}${stderr}`.trimEnd();
 
 async function push(site: Site, dist: string): Promise<void> {
-  site.install(dist);
+  installBuild(dist, site.share);
   await site.server.kill();
   for (const machine of site.machines) await machine.killDaemon();
   for (const machine of site.machines) await machine.startDaemon();

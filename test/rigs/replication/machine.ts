@@ -7,11 +7,11 @@ import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { benchAddresses } from '../../bench/common/testbed.ts';
-import { sh } from '../../harness/commands.ts';
+import { runCommand, sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import type { ScriptResult } from '../../harness/machines/machine.ts';
 import { UmlMachine } from '../../harness/machines/uml-machine.ts';
-import type { Switch } from '../../harness/namespace.ts';
+import type { Namespace, Switch } from '../../harness/namespace.ts';
 
 export const volumesDirectory = '/var/lib/balsa/local-path';
 const shellPort = 2323;
@@ -20,15 +20,25 @@ const shellPort = 2323;
 export const extraPackages = () =>
   unpackPackages({ suite: 'bookworm', packages: ['xfsprogs', 'libinih1', 'liburcu8', 'socat'] });
 
+/** Puts a build where the machines look for it. Each balsad runs it from its next start on. */
+export function installBuild(dist: string, share: string): void {
+  sh(`rsync --archive --exclude=types --exclude='*.map' ${dist}/ ${share}/dist`);
+  sh(`echo '{ "type": "module" }' > ${share}/package.json`);
+  // Node.js writes its compile cache at an orderly exit, which the machines' balsad never has.
+  sh(`NODE_COMPILE_CACHE=compile-cache node ${nodeOptions.join(' ')} dist/balsad.js --version`, share);
+}
+
 export interface MachineOptions {
   readonly wires: Switch;
   /** A directory of the host that has `dist`. The machine sees it at the same path, like `logs`. */
   readonly share: string;
   readonly logs: string;
+  /** The host from which commands are sent. Default: this process, on a `Testbed`. */
+  readonly client?: Namespace;
 }
 
 /** Starting a process is dear on user-mode Linux, so this script stands in for systemd, and socat for sshd. */
-function initScript({ name, namespace }: UmlMachine, { wires, share, logs }: MachineOptions): string {
+function initScript({ name, namespace }: UmlMachine, { wires, share, logs, client }: MachineOptions): string {
   const programs = dirname(process.env['BALSA_NATIVE_DIR']!);
   const path = [`${programs}/bin`, '/usr/sbin', '/usr/bin', `${programs}/fallback`].join(delimiter);
   // Unlike hostfs itself, an overlay keeps a closed file in the page cache.
@@ -43,6 +53,7 @@ none /sys/fs/cgroup cgroup2
 none /run tmpfs
 none /run/lock tmpfs X-mount.mkdir
 none /dev/pts devpts X-mount.mkdir
+none /dev/shm tmpfs X-mount.mkdir
 none ${share} hostfs X-mount.mkdir,${share}
 none ${logs} hostfs X-mount.mkdir,${logs}
 /dev/ubdb ${volumesDirectory} ext4 X-mount.mkdir,noinit_itable
@@ -61,9 +72,11 @@ address add ${namespace.address}/24 dev eth1
 route add default via ${wires.prefix}.1' | ip -batch -
 
 dmesg --follow-new --time-format=iso &
-socat TCP-LISTEN:${shellPort},fork,range=${benchAddresses[0]}/32 EXEC:sh,nofork,stderr &
+socat TCP-LISTEN:${shellPort},fork,range=${client?.address ?? benchAddresses[0]}/32 EXEC:sh,nofork,stderr &
+echo ${share}/dist/balsad.js > /run/balsad.program
 while :; do
-  node ${nodeOptions.join(' ')} ${share}/dist/balsad.js $(cat ${share}/${name}.flags) &
+  read program < /run/balsad.program
+  node ${nodeOptions.join(' ')} $program $(cat ${share}/${name}.flags) &
   echo $! > /run/balsad.pid
   wait $!
   while sleep 1 && test -e /run/balsad.stopped; do :; done
@@ -74,11 +87,13 @@ done`;
 export class StorageMachine extends UmlMachine {
   readonly #share: string;
   readonly #volumesDisk: string;
+  readonly #client: Namespace | undefined;
 
   constructor(name: string, options: MachineOptions) {
     super(name, options.wires);
     this.hostCpu = Number(this.namespace.address.split('.')[3]) % availableParallelism();
     this.#share = options.share;
+    this.#client = options.client;
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });
     sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} 4G`);
@@ -97,11 +112,21 @@ export class StorageMachine extends UmlMachine {
   }
 
   override async try(script: string, timeoutMs = 300_000): Promise<ScriptResult> {
-    const socket = connect({ host: this.namespace.address, port: shellPort, signal: AbortSignal.timeout(timeoutMs) });
-    socket.end(`(${script}\n) < /dev/null; echo "exit $?"\n`);
-    const answer = await text(socket).catch(errorMessage);
+    const answer = await this.#sendToShell(`(${script}\n) < /dev/null; echo "exit $?"\n`, timeoutMs);
     const [, output = answer, code = -1] = /^(.*)exit (\d+)\n$/s.exec(answer) ?? [];
     return { code: Number(code), output: output.trimEnd() };
+  }
+
+  async #sendToShell(input: string, timeoutMs: number): Promise<string> {
+    const host = this.namespace.address;
+    if (this.#client !== undefined) {
+      const command = this.#client.enter(['socat', `-t${timeoutMs / 1000}`, '-', `TCP:${host}:${shellPort}`]);
+      const { stdout, stderr } = await runCommand(...command, { input, timeout: timeoutMs });
+      return stderr + stdout;
+    }
+    return text(connect({ host, port: shellPort, signal: AbortSignal.timeout(timeoutMs) }).end(input)).catch(
+      errorMessage,
+    );
   }
 
   /** Kills balsad, which stays down until `startDaemon` or the next boot. */
@@ -109,8 +134,15 @@ export class StorageMachine extends UmlMachine {
     await this.sh(': > /run/balsad.stopped; read pid < /run/balsad.pid; kill -9 $pid || test ! -e /proc/$pid');
   }
 
-  async startDaemon(): Promise<void> {
-    await this.sh('rm -f /run/balsad.stopped');
+  /** `program` is the path of another build's balsad.js, as the machine sees it. */
+  async startDaemon(program = `${this.#share}/dist/balsad.js`): Promise<void> {
+    await this.sh(`echo ${program} > /run/balsad.program; rm -f /run/balsad.stopped`);
+  }
+
+  /** Ends balsad, the pods and the volumes, until `startDaemon` or the next boot. */
+  async stopAll(): Promise<void> {
+    await this.killDaemon();
+    await this.sh(`node ${this.#share}/dist/balsad.js --stop-all`);
   }
 
   /** The host's ext4 refuses writes to an immutable file even if it is open, and the machine sees I/O errors. */

@@ -39,18 +39,6 @@ async function startSite(scope: Scope, logs: string): Promise<[Site, Ledger]> {
   return [site, new Ledger(scope, site)];
 }
 
-async function saveState({ server, machines, options: { logs } }: Site, { acknowledged }: Ledger): Promise<void> {
-  const parts = await Promise.all([
-    server.tryKubectl(['describe', 'pods,pvc,pv,nodes'], { timeout: 30_000 }).then(({ stdout }) => stdout),
-    ...machines.map(async (machine) => {
-      const script = 'hostname; cat /proc/drbd; losetup; ps -eo pid,stat,wchan:20,args; tail -n 40 /var/log/pods/*/*/*';
-      return (await machine.try(script, 30_000)).output;
-    }),
-  ]);
-  writeFileSync(join(logs, 'state.txt'), parts.join('\n\n'));
-  writeFileSync(join(logs, 'acknowledged.json'), JSON.stringify(acknowledged));
-}
-
 function* chosenSeeds(): Generator<number, undefined> {
   for (const seed of seedsOf(options)) if (options.only.test(planOf(seed).name)) yield seed;
 }
@@ -75,7 +63,8 @@ async function judge(site: Site, ledger: Ledger, seed: number): Promise<boolean>
     counts.failed++;
     if (error instanceof SafetyViolation) counts.violations++;
     log(`FAILED ${title}: ${errorMessage(error).replaceAll('\n', ' | ')}`);
-    await saveState(site, ledger);
+    await site.saveState();
+    writeFileSync(join(site.options.logs, 'acknowledged.json'), JSON.stringify(ledger.acknowledged));
     return false;
   }
 }

@@ -1,10 +1,9 @@
-import { appendFileSync, symlinkSync } from 'node:fs';
+import { appendFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
-import { nodeOptions } from '../../../scripts/node-options.mjs';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
@@ -16,7 +15,7 @@ import type { Switch } from '../../harness/namespace.ts';
 import { programsIn, type TestNode } from '../../harness/test-node.ts';
 import { localPathClass } from '../../harness/volumes.ts';
 import { enterNamespaces, ownProcesses } from '../namespaces.ts';
-import { extraPackages, StorageMachine } from './machine.ts';
+import { extraPackages, installBuild, StorageMachine } from './machine.ts';
 
 export interface SiteOptions {
   readonly dist: string;
@@ -51,14 +50,14 @@ export class Site {
   readonly wires: Switch;
   readonly server: TestNode;
   readonly machines: readonly StorageMachine[];
-  readonly retry: ReturnType<typeof eventuallyWithin>;
+  readonly retry: <T>(what: string, check: () => T | Promise<T>, intervalMs?: number) => Promise<T>;
   client!: HttpsClient;
 
   constructor(scope: Scope, options: SiteOptions) {
     this.options = options;
-    this.retry = eventuallyWithin(options.timeoutMs, 250);
+    this.retry = (what, check, intervalMs = 250) => eventually(what, check, options.timeoutMs, intervalMs);
     this.share = scratchDirectory(scope);
-    this.install(options.dist);
+    installBuild(options.dist, this.share);
 
     const testbed = new Testbed(scope, programsIn(join(this.share, 'dist'), 'node'));
     this.wires = testbed.wires;
@@ -70,14 +69,6 @@ export class Site {
       return machine;
     });
     scope.teardown(() => this.client?.close());
-  }
-
-  /** Each balsad runs this build from its next start on. */
-  install(dist: string): void {
-    sh(`rsync --archive --exclude=types --exclude='*.map' ${dist}/ ${this.share}/dist`);
-    sh(`echo '{ "type": "module" }' > ${this.share}/package.json`);
-    // Node.js writes its compile cache at an orderly exit, which the machines' balsad never has.
-    sh(`NODE_COMPILE_CACHE=compile-cache node ${nodeOptions.join(' ')} dist/balsad.js --version`, this.share);
   }
 
   async start(): Promise<void> {
@@ -113,6 +104,16 @@ export class Site {
   /** Adds a line to the timeline beside the nodes' logs. */
   note(line: string): void {
     appendFileSync(join(this.options.logs, 'faults.log'), `${new Date().toISOString()} ${line}\n`);
+  }
+
+  /** Writes what explains a failure beside the logs. */
+  async saveState(): Promise<void> {
+    const script = 'hostname; cat /proc/drbd; losetup; ps -eo pid,stat,wchan:20,args; tail -n 40 /var/log/pods/*/*/*';
+    const parts = await Promise.all([
+      this.server.tryKubectl(['describe', 'pods,pvc,pv,nodes'], { timeout: 30_000 }).then(({ stdout }) => stdout),
+      ...this.machines.map(async (machine) => (await machine.try(script, 30_000)).output),
+    ]);
+    writeFileSync(join(this.options.logs, 'state.txt'), parts.join('\n\n'));
   }
 
   machineNamed(name: string | undefined): StorageMachine {

@@ -9,6 +9,18 @@ const cuts = [
   { role: 'standby', goalSeconds: 10 },
 ] as const;
 
+async function drainPauseSeconds(site: Site, ledger: Ledger): Promise<number> {
+  const { primary } = await site.retry('two current copies', () => protectedCast(site, ledger));
+  const began = Date.now();
+  await site.server.balsactlOutput('node', 'drain', primary.name);
+  await ledger.nextCommit();
+  const seconds = ledger.longestPauseMs(began) / 1000;
+
+  await site.server.balsactlOutput('node', 'uncordon', primary.name);
+  await recover(site, ledger);
+  return seconds;
+}
+
 export async function measureFailover(site: Site, rounds: number, scope: Scope): Promise<void> {
   const ledger = new Ledger(scope, site);
   await ledger.start('replicated', {});
@@ -26,5 +38,9 @@ export async function measureFailover(site: Site, rounds: number, scope: Scope):
     }
     printRow([`the ${role}`, seconds.map(figure).join(', '), `${goalSeconds}`]);
   }
+
+  const pauses: number[] = [];
+  while (pauses.length < rounds) pauses.push(await drainPauseSeconds(site, ledger));
+  printRow(['none: a drain of the primary, longest pause', pauses.map(figure).join(', '), '']);
   ledger.stop();
 }

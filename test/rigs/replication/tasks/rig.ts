@@ -1,0 +1,46 @@
+// Follows docs/guide/replicated-volumes.md on three machines with a kernel of their own: each task gets a new pod with
+// two replicated claims, and ends with two protected copies of each, or with their deletion. Where Balsa waits for its
+// user, the rig runs the command that Balsa prints.
+import { errorMessage } from '../../../../daemon/lib/errors.ts';
+import { withCleanUp } from '../../../bench/common/clean-up.ts';
+import { previousRelease, programsOf } from '../../../stacks/release.ts';
+import { finish, log, optionsOf, refuse } from '../../program.ts';
+import { enterSiteHost, Site } from '../site.ts';
+import { App } from './app.ts';
+import { everydayTasks } from './everyday.ts';
+import { recoveryTasks } from './recoveries.ts';
+
+const { dist, out, only, timeout } = optionsOf('replication-tasks');
+const tasks = Object.entries({ ...everydayTasks, ...recoveryTasks }).filter(([name]) => only.test(name));
+if (tasks.length === 0) refuse('--only matches no task');
+programsOf(previousRelease);
+await enterSiteHost(import.meta.url);
+
+let failures = 0;
+// A failed task may leave a machine off, so the next one gets a new cluster.
+while (tasks.length > 0)
+  await withCleanUp(async (scope) => {
+    const logs = `${out}/${tasks[0]![0]}`;
+    const site = new Site(scope, { dist, logs, machines: 3, hasThreeServers: false, timeoutMs: timeout * 1000 });
+    log(`starting a cluster, with logs in ${logs}`);
+    await site.start();
+    await site.addClass('replicated');
+
+    for (let next = tasks.shift(); next !== undefined; next = tasks.shift()) {
+      const [name, task] = next;
+      const app = new App(site, name);
+      try {
+        site.note(`task ${name} begins`);
+        await app.deploy();
+        await task(app);
+        await app.delete();
+        log(`ok ${name}`);
+      } catch (error) {
+        failures++;
+        log(`FAILED ${name}: ${errorMessage(error)}`);
+        await site.saveState();
+        return;
+      }
+    }
+  });
+finish(failures === 0);
