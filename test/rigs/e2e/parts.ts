@@ -8,7 +8,7 @@ export interface Part {
   readonly focus?: RegExp;
   readonly skip?: RegExp;
   /** Default: namespaces. */
-  readonly hosts?: 'namespaces' | 'containers' | 'debian';
+  readonly hosts?: 'namespaces' | 'containers' | 'debian' | 'drbd';
   /** For `--role`. Default: a server that runs pods, and an agent. */
   readonly roles?: readonly ('server,agent' | 'server' | 'agent')[];
   readonly nodeFlags?: readonly string[];
@@ -61,6 +61,12 @@ export const parts: Readonly<Record<string, Part>> = {
   },
   'local-path': { ...storage, storageParameters: {} },
   'local-path-sized': { ...storage, storageParameters: { enforceSize: 'true' } },
+  'local-path-replicated': {
+    ...storage,
+    storageParameters: { replicas: '2' },
+    hosts: 'drbd',
+    roles: ['server', 'agent', 'agent'],
+  },
   'cgroup-v2': {
     labels: onByDefault,
     focus: /NodeConformance|InPlace Resize|Pod Level Resources|\[sig-node\].*evicted/,

@@ -12,6 +12,7 @@ import { startNodesOfPart } from './cluster.ts';
 import { expectedFailures } from './expected-failures.ts';
 import { containerHosts } from './hosts/containers.ts';
 import { debianHosts } from './hosts/debian-machines.ts';
+import { drbdHosts } from './hosts/drbd-machines.ts';
 import { namespaceHosts } from './hosts/namespaces.ts';
 import { neverLabels, neverNames, parts, rolesOf } from './parts.ts';
 import { relayRegistry } from './registry-relay.ts';
@@ -55,7 +56,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupt()
 try {
   mkdirSync(out, { recursive: true });
   rmSync(report, { force: true });
-  const createHosts = { namespaces: namespaceHosts, containers: containerHosts, debian: debianHosts };
+  const createHosts = { namespaces: namespaceHosts, containers: containerHosts, debian: debianHosts, drbd: drbdHosts };
   const hosts = await createHosts[part.hosts ?? 'namespaces'](scope, scratch, options.build);
   const mirror = relayRegistry(scope, scratch, hosts.client, options.mirror ?? 'https://registry.k8s.io');
   writeFileSync(kubeconfig, await startNodesOfPart(scope, hosts, part, mirror, out));

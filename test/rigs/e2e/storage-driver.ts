@@ -11,7 +11,8 @@ export function storageDriverFlags(scratch: string, parameters: Readonly<Record<
     StorageClass: { FromFile: 'class.json' },
     DriverInfo: {
       Name: 'local-path',
-      SupportedSizeRange: { Min: '512Mi' },
+      // A new replicated volume is read whole, which is slow on its test machines.
+      SupportedSizeRange: { Min: parameters['replicas'] === '2' ? '32Mi' : '512Mi' },
       TopologyKeys: ['kubernetes.io/hostname'],
       // Not pvcDataSource: the tests of clones read a volume's CSI fields.
       Capabilities: Object.fromEntries(
