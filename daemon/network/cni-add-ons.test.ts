@@ -33,8 +33,16 @@ async function startHost(t, graceMs?: number) {
   let addOns = await startCniAddOns(options);
   const key = { namespace: 'default', name: 'installer' };
   const copy = join(etc, '05-balsa.conflist');
-  /** What the runtime reads. */
-  const inEffect = () => read(join(confDir, readdirSync(confDir).sort()[0]));
+  /** What the runtime reads. The first file may be removed between the listing and the read. */
+  function inEffect() {
+    const file = join(confDir, readdirSync(confDir).sort()[0]);
+    try {
+      return read(file);
+    } catch (error) {
+      if (error.code !== 'ENOENT') throw error;
+      return inEffect();
+    }
+  }
   return {
     directories,
     copy,

@@ -4,7 +4,7 @@ import t from 'tap';
 import { CallQueue } from '../../../lib/isolated-files/call-queue.ts';
 import { makeDirectory, removeDirectory } from './backing.ts';
 import { identityFile, removeIdentity, writeIdentity } from './identity.ts';
-import { removeImage } from './image.ts';
+import { imageIn, removeImage } from './image.ts';
 
 t.test("a new directory of volumes is closed to the host's users, and no other is", async (t) => {
   const root = t.testdir();
@@ -23,7 +23,7 @@ t.test('the removal of a directory, an image or an identity ends with a sync of 
   const sent = t.capture(CallQueue.prototype, 'send', CallQueue.prototype.send);
   for (const [name, parent, remove] of [
     ['directory', root, () => removeDirectory(path)],
-    ['image', root, () => removeImage({ directory, mountPoint: directory, files: directory })],
+    ['image', root, () => removeImage({ ...imageIn(directory), mountPoint: directory, files: directory })],
     ['identity', dirname(identityFile(path)), () => removeIdentity({ path })],
   ]) {
     await remove();
