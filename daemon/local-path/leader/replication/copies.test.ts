@@ -48,6 +48,15 @@ t.test("a pod's volumes share their second node, each with its own port and Secr
   t.equal((await cluster.all(secrets)).length, 2, 'a deleted Secret is made again');
 });
 
+t.test('while their pod is being replaced, volumes still share their second node', async (t) => {
+  const cluster = new ReplicatingCluster();
+  cluster.seedVolume('data', { a: 'Current', c: 'Current' });
+  cluster.seedVolume('wal', { a: 'Current' });
+  t.teardown(() => cluster.stop());
+  await cluster.start();
+  t.same(await secondNodes(cluster), ['c', 'c']);
+});
+
 const drawbacks: Record<string, NodeFields> = {
   'lacks DRBD': withoutDrbd,
   'is cordoned': { unschedulable: true },

@@ -115,6 +115,13 @@ export function placeCopy({ volume, record, need, storageClass, volumes, view }:
   const whyPodsAvoid = (node: Node): string | undefined => pods.map((pod) => whyPodAvoids(pod, node)).find(Boolean);
   const hasSibling = (node: Node): boolean =>
     siblingCopies.some((copy) => copy.node === keyOf(node) && (copy.node !== leaving || !isLeftBehind(copy)));
+  const hasNeighbour = (node: Node): boolean =>
+    placed.some(
+      (copy) =>
+        copy.node === keyOf(node) &&
+        copy.volume.spec.claimRef?.namespace === volume.spec.claimRef?.namespace &&
+        replicationOf(copy.volume)?.primary === record.primary,
+    );
   const hadCopy = (node: Node): boolean =>
     keyOf(node) === leaving || (record.formerCopies ?? []).some((copy) => copy.node === keyOf(node));
   const whyNotOn = (node: Node): string | undefined => {
@@ -139,6 +146,8 @@ export function placeCopy({ volume, record, need, storageClass, volumes, view }:
   const [node] = preferred(usable, [
     (node) => room(node) >= bytesFor([volume, ...siblings]),
     (node) => pods.every((pod) => whyPodCannotFollow(pod, node, surroundings) === undefined),
+    // Between two pods, nothing says which claims belong together.
+    (node) => pods.length > 0 || hasNeighbour(node),
     (node) => !hadCopy(node),
     (node) => pods.length > 0 || lastingTaintsOf(node).length === 0,
     (node) => node.metadata.labels?.[zoneLabel] !== zone,
