@@ -88,7 +88,7 @@ await t.test('an image becomes the first copy, beside a device of the host', ste
   await t.rejects(two.createMetadata(files), /still in use/);
   t.match(await stateOf(one), { role: 'Secondary', disk: 'Inconsistent', connection: 'StandAlone' });
   t.same(await one.copies(), ['00000000']);
-  t.equal(await two.sh('losetup -n --raw -O DIO,AUTOCLEAR'), '1 1\n1 1');
+  t.equal(await two.sh('losetup -n --raw -O DIO,AUTOCLEAR | sort'), '1 0\n1 1');
 
   await t.rejects(one.promote({ force: false }), /UpToDate/);
   await one.promote({ force: true });

@@ -96,9 +96,9 @@ export class DrbdDevice {
       // After a primary's crash, this marks the blocks that it may have been writing.
       await this.#drbdmeta(metadata, 'apply-al');
       if (comparesAllBlocks) await this.#drbdmeta(metadata, 'set-gi', fullSyncFlag);
-      await withLoopDevice(files.dataFile, this.#signal, (data) =>
-        this.#drbdsetup(argv`attach ${minor} ${data} ${metadata} flexible ${diskOptions}`),
-      );
+      const attach = (data: string) =>
+        this.#drbdsetup(argv`attach ${minor} ${data} ${metadata} flexible ${diskOptions}`);
+      await withLoopDevice(files.dataFile, this.#signal, attach, { isWriteThrough: true });
     });
     if (await reserveMetadata(files, this.#signal)) await this.growDisk(files);
   }
@@ -160,7 +160,7 @@ export class DrbdDevice {
     await this.resumeWrites();
   }
 
-  /** Fails while the device is mounted. `files` stay, but lose the loop devices that an interrupted step has left. */
+  /** Fails while the device is mounted. `files` stay, but lose their loop devices. */
   async remove(files?: CopyFiles): Promise<void> {
     if ((await listCopies(this.#signal)).has(this.#copyId)) {
       await this.disconnect();

@@ -5,6 +5,7 @@ import { argv } from '../../../lib/argv.ts';
 import { retry } from '../../../lib/retry.ts';
 import { ProgramError } from '../../../lib/run-program.ts';
 import { runTethered } from './programs.ts';
+import { makeWritesDurable, setWriteCache } from './write-cache.ts';
 
 type Signal = AbortSignal | undefined;
 
@@ -16,13 +17,19 @@ async function loopDevicesOf(file: string, signal: Signal) {
   return [...table.matchAll(/^(\S+) ([01])$/gm)].map(([, path = '', flag]) => ({ path, endsByItself: flag === '1' }));
 }
 
+/** The kernel would keep `write through` for the device's next user, and drop that user's flushes. */
+async function detach(device: string, signal?: Signal): Promise<void> {
+  await setWriteCache(device, 'write back');
+  await losetup(argv`--detach ${device}`, signal);
+}
+
 /**
- * Ends the devices that an interrupted step has left, and returns all that the file had. A device that ends by itself
- * is left alone, because its name may be another file's a moment later.
+ * Ends the file's devices, and returns all that it had. A device that ends by itself is left alone, because its name
+ * may be another file's a moment later.
  */
 export async function releaseLoopDevices(file: string, signal: Signal): Promise<string[]> {
   const devices = await loopDevicesOf(file, signal);
-  for (const { path, endsByItself } of devices) if (!endsByItself) await losetup(argv`--detach ${path}`, signal);
+  for (const { path, endsByItself } of devices) if (!endsByItself) await detach(path, signal);
   return devices.map(({ path }) => path);
 }
 
@@ -47,17 +54,29 @@ async function createLoopDevice(file: string, signal: Signal): Promise<string> {
   });
 }
 
-/** Runs `use` with a new loop device for the file, which afterwards ends as soon as DRBD does not hold it. */
-export async function withLoopDevice<T>(file: string, signal: Signal, use: (device: string) => Promise<T>): Promise<T> {
+/**
+ * Runs `use` with a new loop device for the file, which afterwards ends as soon as DRBD does not hold it.
+ * With `isWriteThrough`, it may instead need `releaseLoopDevices`.
+ */
+export async function withLoopDevice(
+  file: string,
+  signal: Signal,
+  use: (device: string) => Promise<unknown>,
+  { isWriteThrough = false } = {},
+): Promise<void> {
   // udev keeps a device open for a moment after each change.
   await retry(() => requireUnused(file, signal), { intervalMs: 500, maxAttempts: 10, signal });
+  const needsNoFlush = isWriteThrough && (await makeWritesDurable(file, signal));
   const device = await createLoopDevice(file, signal);
   try {
+    await setWriteCache(device, needsNoFlush ? 'write through' : 'write back');
     // A discard would release the file's reserved space.
     const discardLimit = `/sys/block/${basename(device)}/queue/discard_max_bytes`;
     if (Number(await readFile(discardLimit, 'utf8')) !== 0) await writeFile(discardLimit, '0');
-    return await use(device);
-  } finally {
-    await losetup(argv`--detach ${device}`);
+    await use(device);
+  } catch (error) {
+    await detach(device);
+    throw error;
   }
+  if (!needsNoFlush) await detach(device);
 }

@@ -79,6 +79,7 @@ async function readFacts(): Promise<DrbdFacts> {
     missingPackages: [
       ...(drbdPrograms.every(findProgram) ? [] : ['drbd-utils']),
       ...(isInstalled('mkfs.xfs') ? [] : ['xfsprogs']),
+      ...(isInstalled('chattr') ? [] : ['e2fsprogs']),
     ],
     kernel: release(),
     osRelease: await textOf('/etc/os-release'),

@@ -9,7 +9,21 @@ import type { StorageMachine } from '../machine.ts';
 import type { App } from './app.ts';
 
 const outOfService = 'node.kubernetes.io/out-of-service';
+/** `show` prints each peer's address before the node's own. */
+const disconnectAll = `drbdsetup show | grep -oE '[0-9.]+:[0-9]+' | tac | xargs -n 2 drbdsetup disconnect --force`;
 const mountedVolumes = (machine: StorageMachine) => machine.sh('grep balsa-images /proc/mounts; true');
+
+/** DRBD suspends the primary at once, as at the standby's reboot, and most likely in the middle of a flush. */
+async function suddenDisconnect(app: App): Promise<void> {
+  const flushes = `while sync -d ${Array(50).fill('file').join(' ')}; do :; done`;
+  await app.run(`(${flushes}) > /dev/null 2>&1 &`);
+  for (let round = 0; round < 4; round++) {
+    const { standby } = await app.protectedPair();
+    await standby.sh(disconnectAll);
+    await app.write(`round-${round}`);
+  }
+  await app.protectedPair();
+}
 
 async function rebuild(app: App): Promise<void> {
   const { server, retry } = app.site;
@@ -110,6 +124,7 @@ async function earlierRelease(app: App): Promise<void> {
 }
 
 export const recoveryTasks = {
+  'sudden-disconnect': suddenDisconnect,
   rebuild,
   'outdated-copy': outdatedCopy,
   'restored-store': restoredStore,

@@ -1,0 +1,29 @@
+// If DRBD suspends a device while the disk is busy with a flush, it never completes that flush, and only a reboot frees
+// the volume. So a copy's writes are made durable one by one, and its flushes take no time.
+import { readFile, writeFile } from 'node:fs/promises';
+import { release } from 'node:os';
+import { basename, dirname } from 'node:path';
+import { argv } from '../../../lib/argv.ts';
+import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { runTethered } from './programs.ts';
+
+/** The types, as `statfs` has them, of the file systems that obey the attribute for synchronous updates. */
+const obeyingFileSystems = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e };
+/** Before it, a loop device with direct I/O ignores that attribute. */
+const firstObeyingKernel = 6;
+
+/** Makes every write to the file wait until it is durable. Returns false if this host cannot do that. */
+export async function makeWritesDurable(file: string, signal: AbortSignal | undefined): Promise<boolean> {
+  const { type } = await isolatedFiles(dirname(file), { signal }).statfs(file);
+  if (!Object.values(obeyingFileSystems).includes(type >>> 0)) return false;
+  if (Number.parseInt(release(), 10) < firstObeyingKernel) return false;
+
+  await runTethered('chattr', argv`+S ${file}`, signal);
+  return true;
+}
+
+/** With `write through`, the kernel answers the device's flushes at once. */
+export async function setWriteCache(device: string, mode: 'write back' | 'write through'): Promise<void> {
+  const file = `/sys/block/${basename(device)}/queue/write_cache`;
+  if ((await readFile(file, 'utf8')).trim() !== mode) await writeFile(file, mode);
+}
