@@ -12,6 +12,10 @@ export interface DeviceStatus {
   readonly verifiedPercent: number | undefined;
   /** What the next resync would send, or what a comparison has found to differ. */
   readonly outOfSyncBytes: number;
+  /** The volume's requests that have not completed, and how many requests the disk and the peer are busy with. */
+  readonly requests: { readonly open: number; readonly onDiskOrPeer: number };
+  /** What the disk has read and written since it was attached. */
+  readonly transferredBytes: number;
 }
 
 export const resourceName = (copyId: string): string => `balsa-${copyId}`;
@@ -49,6 +53,8 @@ export function parseStatus(text: string, minor: number): DeviceStatus | undefin
     syncedPercent: connection === 'Syncing' ? number("sync'ed") : undefined,
     verifiedPercent: kernelConnection.startsWith('Verify') ? number('verified') : undefined,
     outOfSyncBytes: number('oos') * 1024,
+    requests: { open: number('ap'), onDiskOrPeer: number('lo') + number('pe') },
+    transferredBytes: (number('dr') + number('dw')) * 1024,
   };
 }
 

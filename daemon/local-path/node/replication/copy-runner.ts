@@ -15,6 +15,7 @@ import type { LocalCopy } from './local-copy.ts';
 import type { Findings, NodeContext } from './node-context.ts';
 import { PeerExpectation } from './peer-expectation.ts';
 import { PeerLink } from './peer-link.ts';
+import { StallWatch } from './stall-watch.ts';
 import { StepPacing } from './step-pacing.ts';
 import type { Verifications } from './verification.ts';
 import { VolumeGate } from './volume-gate.ts';
@@ -50,6 +51,7 @@ export class CopyRunner {
   readonly #reporter: CopyReporter;
   readonly #expectation = new PeerExpectation();
   readonly #pacing = new StepPacing();
+  readonly #stalls = new StallWatch();
   /** A call on the volume's file system. It waits while the device is suspended, so the loop must never wait for it. */
   #task: string | undefined;
   #failure: { readonly step: string; readonly message: string } | undefined;
@@ -169,8 +171,11 @@ export class CopyRunner {
       this.#diskCheckedAt = performance.now();
       if ((await this.copy.files.read())?.decisions !== disk?.decisions) return true;
     }
+    const latest = status && (await this.copy.device.status());
+    this.#stalls.observe(latest);
     if (status === undefined) return false;
-    if (JSON.stringify((await this.copy.device.status())?.state) !== JSON.stringify(status.state)) return true;
+    if (JSON.stringify(latest?.state) !== JSON.stringify(status.state)) return true;
+    if (this.#stalls.isStalled !== (reportOf(findings.volume, findings.own).isStalled ?? false)) return true;
 
     if (this.#expectation.wantsProbe) this.#expectation.onProbe(await this.#link.isPeerListening(findings));
     this.#isLinkStale = status.state.connection !== 'StandAlone' && (await this.#link.isStale(findings));
@@ -282,6 +287,7 @@ export class CopyRunner {
       device: status?.state,
       decisionsOnDisk: disk?.decisions,
       isInconsistent: disk && status === undefined ? await this.copy.files.isInconsistent() : undefined,
+      isStalled: this.#stalls.isStalled || undefined,
       hasDiskFailed: hasDiskFailed(findings) || undefined,
       // The primary grows the device on this figure, so the kernel must know the length too.
       imageBytes: disk && (this.#attachedBytes || disk.imageBytes),

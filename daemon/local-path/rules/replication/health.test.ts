@@ -76,6 +76,11 @@ t.test('a wait is explained, and the way out that loses nothing comes first', as
   t.match(say({ a: 'Unconfirmed', b: 'New' }), /^Waiting.*restored.*use-copy/);
   t.match(say({ a: 'Unconfirmed' }), /^Waiting.*restored.*use-copy/);
 
+  t.match(
+    say(both, {}, { a: { isStalled: true } }),
+    /^Waiting.*hangs in the kernel of a.*power the machine off and on/,
+  );
+
   t.match(say(restarted), /^Paused/);
   t.match(say(both, { a: 'down' }), /^Paused: the copy on b has every write/);
   t.match(say(both, {}, { a: deviceWith({ isSuspended: true }) }), /^Paused: writes wait/);

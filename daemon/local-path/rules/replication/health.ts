@@ -113,6 +113,17 @@ const currentCopiesAway: Rule = ({ claim, copies }) => {
   };
 };
 
+const stalledCopy: Rule = ({ primary, copies }) => {
+  const copy = copies.find(({ report, obstacle }) => report.isStalled && obstacle === undefined);
+  return (
+    copy && {
+      state: copy === primary ? 'Waiting' : 'Degraded',
+      message: `a read or a write hangs in the kernel of ${copy.node}`,
+      next: `check the disk of ${copy.node}; if that is sound, power the machine off and on, which loses no commit`,
+    }
+  );
+};
+
 const changingPrimary: Rule = ({ record, primary, standby }) =>
   standby?.state === 'Current' &&
   standby.obstacle === undefined &&
@@ -187,7 +198,7 @@ const nodeNotReady: Rule = ({ copies }) => {
 
 /** The first rule that applies decides. */
 const rules: readonly Rule[] = [
-  ...[disputed, noCurrentCopy, silentDaemon, currentCopiesAway, changingPrimary, suspendedWriter],
+  ...[disputed, noCurrentCopy, silentDaemon, currentCopiesAway, stalledCopy, changingPrimary, suspendedWriter],
   ...[oneCopy, standbyAway, standbyBehind, differences, notConfirmed, nodeNotReady],
 ];
 

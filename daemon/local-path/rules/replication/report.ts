@@ -21,6 +21,8 @@ export interface CopyReport {
   readonly decisionsOnDisk?: number | undefined;
   /** For a copy without a device: whether its metadata says that it was only partly synced. */
   readonly isInconsistent?: boolean | undefined;
+  /** A read or a write has been open for a minute, although the device is not suspended. */
+  readonly isStalled?: true | undefined;
   /** The disk has failed, and has not been attached since. It cannot note that itself. */
   readonly hasDiskFailed?: true | undefined;
   /** The length of the copy's image file. The primary grows the volume once both files have grown. */
@@ -47,6 +49,7 @@ const fieldChecks: Readonly<Record<keyof CopyReport, (value: unknown) => boolean
     typeof device['isSuspended'] === 'boolean',
   decisionsOnDisk: (count) => Number.isSafeInteger(count) && isAmount(count),
   isInconsistent: (value) => typeof value === 'boolean',
+  isStalled: (value) => value === true,
   hasDiskFailed: (value) => value === true,
   imageBytes: isAmount,
   syncedPercent: (percent) => isAmount(percent) && (percent as number) <= 100,
