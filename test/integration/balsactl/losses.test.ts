@@ -143,7 +143,10 @@ await t.test('a drain and a removal name the pods and files that do not come bac
       object('v1', 'Pod', nodeName, { spec: { nodeName, containers, volumes: [{ name: 'work', emptyDir: {} }] } }),
     );
   t.match(await balsactl('node drain node-1 --dry-run'), { code: 0, stdout: /has no controller/ });
-  t.match(await warningsOf('node drain node-1'), /^.*default\/node-1 has no controller.*\n.*emptyDir volume work\n$/);
+  t.match(
+    await warningsOf('node drain node-1'),
+    /^.*default\/node-1 has no controller.*\n.*emptyDir volume work\n.*because fast-failover is off.*\n$/,
+  );
   t.match(await balsactl('node remove node-2'), {
     code: 0,
     stdout: /^.*default\/node-2 has no controller.*\n.*emptyDir volume work\n/,

@@ -23,7 +23,7 @@ export const trialsOf = (action: string): string[] =>
 const needsSystemd = 'it needs an installation under systemd, which these nodes lack';
 const needsOldCluster = 'it needs a cluster to migrate from, which the migration rig has';
 const needsEtcd = 'it is part of the move to an external etcd, which this site lacks';
-const needsDrbd = "it needs DRBD, and these nodes share the host's kernel";
+const needsDrbd = "it needs DRBD, and these nodes share the host's kernel; see the rig replication-tasks";
 const isForDevelopment = 'it is for throwaway clusters';
 const deletesRelease = 'it deletes the claims of a release, as its message says; this database is in no release';
 
@@ -47,6 +47,7 @@ export const notFollowed: Readonly<Record<string, string>> = {
   'balsactl volume move':
     "it is advised under disk pressure, and the nodes share the host's disk; cordoned-target runs it",
   'balsactl volume restore': 'the rigs for backups and volumes follow it',
+  'balsactl volume use-copy': needsDrbd,
   'balsactl volume use-copy --node': needsDrbd,
   'balsad --move-to-etcd': needsEtcd,
   'balsad --stop-all': 'it is advised only after the same code has failed on a removed node',
