@@ -9,14 +9,17 @@ import { runTethered } from './programs.ts';
 
 /** The types, as `statfs` has them, of the file systems that obey the attribute for synchronous updates. */
 const obeyingFileSystems = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e };
-/** Before it, a loop device with direct I/O ignores that attribute. */
-const firstObeyingKernel = 6;
+
+/** Before Linux 6.1, a loop device with direct I/O may ignore that attribute. */
+function isKernelRecent(): boolean {
+  const [major = 0, minor = 0] = release().split(/\D/).map(Number);
+  return major > 6 || (major === 6 && minor >= 1);
+}
 
 /** Makes every write to the file wait until it is durable. Returns false if this host cannot do that. */
 export async function makeWritesDurable(file: string, signal: AbortSignal | undefined): Promise<boolean> {
   const { type } = await isolatedFiles(dirname(file), { signal }).statfs(file);
-  if (!Object.values(obeyingFileSystems).includes(type >>> 0)) return false;
-  if (Number.parseInt(release(), 10) < firstObeyingKernel) return false;
+  if (!Object.values(obeyingFileSystems).includes(type >>> 0) || !isKernelRecent()) return false;
 
   await runTethered('chattr', argv`+S ${file}`, signal);
   return true;
