@@ -7,7 +7,7 @@ import { deleteVolumes, onFirstMachine, waitForProtectedVolumes } from './volume
 
 const bytes = 128 * 2 ** 20;
 const turnsPerRound = 3;
-const load = ['--client=4', '--time=4', '--no-vacuum', '--protocol=prepared', '--skip-some-updates'];
+const load = ['--client=4', '--time=4', '--no-vacuum', '--protocol=prepared', '--skip-some-updates', 'postgres'];
 
 /** Sets a device up as its guide does, and offers it as a volume of the class `plain`. */
 async function addPlainDrbd(site: Site): Promise<void> {
@@ -37,7 +37,7 @@ async function startDatabase(site: Site, name: string, port: number): Promise<En
   const pod = { ...onFirstMachine, hostNetwork: true };
   await deployPostgres(site, { name, port, claim: { storageClassName: name, size: `${bytes}` }, pod });
   await site.retry(`${name} answers`, () => sql(endpoint, 'select 1'));
-  await runClient(endpoint, 'pgbench', ['--initialize', '--quiet']);
+  await runClient(endpoint, 'pgbench', ['--initialize', '--quiet', 'postgres']);
   await transactionsPerSecond(endpoint);
   return endpoint;
 }
