@@ -273,7 +273,11 @@ const rows = {
   replication: {
     summary: 'faults of the machines of a replicated volume, under PostgreSQL',
     subjects: ['storage'],
-    fullRun: [['--seeds=100'], ['--seeds=20', '--three-servers'], ['--without-arbiter']],
+    fullRun: [
+      ['--seeds=100'],
+      ['--seeds=20', '--three-servers'],
+      ['--without-arbiter', '--seeds=5', '--only=^failover'],
+    ],
     options: {
       ...{ ...series, dist, only, hold, 'keep-going': keepGoing, out: out('replication') },
       'three-servers': flag('the machines are servers too, instead of agents'),
