@@ -1,10 +1,13 @@
 // Says what replicated volumes would lack, before a claim waits for it.
 import { existsSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
+import { release } from 'node:os';
 import { join } from 'node:path';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
 import { whyHostHoldsNoCopy } from '../../daemon/local-path/node/drbd/module.ts';
+import { whyWritesNeedFlushes } from '../../daemon/local-path/node/drbd/write-cache.ts';
 import {
   replicatesVolumes,
   whyClusterCannotReplicate,
@@ -62,11 +65,21 @@ async function askCluster(flags: ConnectionFlags, dataDir: string): Promise<Find
   }
 }
 
+async function examineFlushes(dataDir: string): Promise<Finding[]> {
+  const directory = [join(dataDir, 'local-path'), dataDir].find(existsSync) ?? '/var/lib';
+  const cause = whyWritesNeedFlushes(release(), (await statfs(directory)).type);
+  if (cause === undefined) return [];
+
+  const found = `a busy volume in ${directory} can hang when it loses its other copy, because ${cause}`;
+  return [warning(found, 'keep replicated volumes on ext4, XFS or btrfs, with Linux 6.1 or newer')];
+}
+
 export async function examineReplication(flags: ConnectionFlags, dataDir: string): Promise<Finding[]> {
   const [lack, cluster] = await Promise.all([whyHostHoldsNoCopy(), askCluster(flags, dataDir)]);
   const host = lack ? `to hold a copy on this host, note that ${lack}` : 'this host can hold a copy';
   if (typeof cluster === 'string') return [ok(`${host}; the cluster was not checked (${cluster})`)];
 
   const isWanted = cluster.length > 0;
-  return [lack && isWanted ? warning('this host cannot hold a copy', lack) : ok(host), ...cluster];
+  if (lack && isWanted) return [warning('this host cannot hold a copy', lack), ...cluster];
+  return [ok(host), ...(isWanted ? await examineFlushes(dataDir) : []), ...cluster];
 }

@@ -10,16 +10,19 @@ import { runTethered } from './programs.ts';
 /** The types, as `statfs` has them, of the file systems that obey the attribute for synchronous updates. */
 const obeyingFileSystems = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e };
 
-/** Before Linux 6.1, a loop device with direct I/O may ignore that attribute. */
-function isKernelRecent(): boolean {
-  const [major = 0, minor = 0] = release().split(/\D/).map(Number);
-  return major > 6 || (major === 6 && minor >= 1);
+/** Why a file on that kernel and file system cannot have synchronous writes, or undefined if it can. */
+export function whyWritesNeedFlushes(kernelRelease: string, fileSystemType: number): string | undefined {
+  const [major = 0, minor = 0] = kernelRelease.split(/\D/).map(Number);
+  // Before Linux 6.1, a loop device with direct I/O may ignore the attribute.
+  if (major < 6 || (major === 6 && minor < 1)) return `Linux ${major}.${minor} is older than 6.1`;
+  if (Object.values(obeyingFileSystems).includes(fileSystemType >>> 0)) return undefined;
+  return 'the file system is not ext4, XFS or btrfs';
 }
 
 /** Makes every write to the file wait until it is durable. Returns false if this host cannot do that. */
 export async function makeWritesDurable(file: string, signal: AbortSignal | undefined): Promise<boolean> {
   const { type } = await isolatedFiles(dirname(file), { signal }).statfs(file);
-  if (!Object.values(obeyingFileSystems).includes(type >>> 0) || !isKernelRecent()) return false;
+  if (whyWritesNeedFlushes(release(), type) !== undefined) return false;
 
   await runTethered('chattr', argv`+S ${file}`, signal);
   return true;
