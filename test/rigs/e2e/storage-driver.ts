@@ -14,6 +14,7 @@ export function storageDriverFlags(scratch: string, parameters: Readonly<Record<
       // A new replicated volume is read whole, which is slow on its test machines.
       SupportedSizeRange: { Min: parameters['replicas'] === '2' ? '32Mi' : '512Mi' },
       TopologyKeys: ['kubernetes.io/hostname'],
+      NumAllowedTopologies: Number(parameters['replicas'] ?? 1),
       // Not pvcDataSource: the tests of clones read a volume's CSI fields.
       Capabilities: Object.fromEntries(
         [
