@@ -6,10 +6,12 @@
 
 #include <filesystem>
 #include <functional>
+#include <fstream>
 #include <future>
 #include <map>
 
 #include "store/testing_test.h"
+#include "store/wal_tail.h"
 
 namespace balsa::testing {
 
@@ -192,6 +194,46 @@ BALSA_TEST(AFailedWriteStopsTheStoreAndLosesNothing) {
   InChild([&] { Verify(directory.path(), seed, applied); });
 }
 
+namespace {
+
+/// The length of a write-ahead log without the zeros at its end.
+uint64_t RecordBytes(const std::filesystem::path& path) {
+  std::ifstream file(path, std::ios::binary);
+  return std::string(std::istreambuf_iterator<char>(file), {}).find_last_not_of('\0') + 1;
+}
+
+/// Overwrites with zeros from a random record's header to the end of its block, as if those pages had missed a power cut.
+void ZeroRestOfBlock(const std::filesystem::path& path, Random* random) {
+  constexpr size_t kBlock = 32 << 10;
+  std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+  std::string bytes(std::istreambuf_iterator<char>(file), {});
+  size_t wanted = random->Below(RecordBytes(path) + 1);
+  size_t at = wanted - wanted % kBlock;
+  size_t end = std::min(at + kBlock, bytes.size());
+  while (at < wanted && at + 7 <= end) at += 7 + static_cast<uint8_t>(bytes[at + 4]) + 256 * static_cast<uint8_t>(bytes[at + 5]);
+  file.seekp(static_cast<std::streamoff>(at));
+  file << std::string(end - std::min(at, end), '\0');
+}
+
+}  // namespace
+
+BALSA_TEST(RecordsAfterAGapOfZerosAreNotReplayed) {
+  TemporaryDirectory directory;
+  std::string path = directory.path() + "/000001.log";
+  // A whole record of three bytes at the start of each of two blocks.
+  std::string record("\1\1\1\1\3\0\1abc", 10);
+  std::ofstream(path, std::ios::binary) << record << std::string((32 << 10) - record.size(), '\0') << record;
+
+  std::unique_ptr<rocksdb::FSSequentialFile> file;
+  CHECK_OK(WalTailFileSystem().NewSequentialFile(path, {}, &file, nullptr));
+  std::string scratch(32 << 10, '\0');
+  for (const std::string& expected : {record, std::string()}) {
+    rocksdb::Slice read;
+    CHECK_OK(file->Read(scratch.size(), {}, &read, scratch.data(), nullptr));
+    CHECK(read.ToString() == expected);
+  }
+}
+
 BALSA_TEST(AWriteAheadLogCutAnywhereReplaysToOneOfItsStates) {
   uint64_t seed = Seed();
   TemporaryDirectory directory;
@@ -217,7 +259,8 @@ BALSA_TEST(AWriteAheadLogCutAnywhereReplaysToOneOfItsStates) {
       // Cut as if nothing had been on disk for good yet.
       if (file.path().filename() == "synced") std::filesystem::remove(file.path());
       if (file.path().extension() != ".log") continue;
-      std::filesystem::resize_file(file.path(), random.Below(file.file_size() + 1));
+      if (cut % 2 == 0) std::filesystem::resize_file(file.path(), random.Below(RecordBytes(file.path()) + 1));
+      if (cut % 2 == 1) ZeroRestOfBlock(file.path(), &random);
     }
     std::shared_ptr<Store> store;
     CHECK_OK(Store::Open(copy.path(), options, &store));
@@ -277,7 +320,7 @@ BALSA_TEST(DamageIsRefusedInOneLine) {
     for (const auto& file : std::filesystem::recursive_directory_iterator(copy.path())) {
       if (file.path().extension() != ".log" || file.file_size() == 0) continue;
       std::FILE* opened = std::fopen(file.path().c_str(), "r+");
-      std::fseek(opened, static_cast<long>(file.file_size() / 2), SEEK_SET);
+      std::fseek(opened, static_cast<long>(RecordBytes(file.path()) / 2), SEEK_SET);
       std::fputs("damage", opened);
       std::fclose(opened);
     }

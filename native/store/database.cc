@@ -17,6 +17,7 @@
 #include "store/info_log.h"
 #include "store/reserve_file_system.h"
 #include "store/sync_mark.h"
+#include "store/wal_tail.h"
 
 namespace balsa {
 
@@ -115,7 +116,9 @@ class ManifestMarker : public rocksdb::EventListener {
 };
 
 rocksdb::Status CheckReadOnly(const std::string& directory, const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
+  std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(std::make_shared<WalTailFileSystem>());
   rocksdb::DBOptions options;
+  options.env = env.get();
   options.max_open_files = 512;
   options.info_log = NewInfoLog(directory);
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;

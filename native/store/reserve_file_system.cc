@@ -21,6 +21,8 @@ namespace {
 
 constexpr uint64_t kWalReserveBytes = uint64_t{8} << 20;
 constexpr uint64_t kWalStepBytes = uint64_t{1} << 20;
+/// Larger appends gain little from zeros ahead of them, and would be written twice.
+constexpr size_t kSmallAppendBytes = 16 << 10;
 constexpr uint64_t kFlushInodes = 8;
 constexpr std::chrono::milliseconds kRetryInterval{100};
 /// A WAL write holds up the Raft thread, and with it a shutdown. Callers check `MakeRoom`, so this wait is a last resort.
@@ -63,11 +65,14 @@ int ReserveFileSystem::RetryWhileFull(bool wal, Attempt attempt) {
 class ReserveFileSystem::File : public rocksdb::FSWritableFile {
  public:
   File(ReserveFileSystem* owner, std::string path, std::shared_ptr<Descriptor> file, bool wal)
-      : owner_(owner), path_(std::move(path)), file_(std::move(file)), wal_(wal) {}
+      : owner_(owner), path_(std::move(path)), file_(std::move(file)), wal_(wal), fills_tail_(wal && OverwritesInPlace(file_->fd)) {}
 
   using FSWritableFile::Append;
   IOStatus Append(const rocksdb::Slice& data, const IOOptions&, IODebugContext*) override {
-    if (wal_) owner_->MakeRoom(data.size());
+    bool has_room = wal_ && owner_->MakeRoom(data.size()) == kUnlimited;
+    uint64_t end = file_->size + data.size();
+    if (has_room && fills_tail_ && data.size() < kSmallAppendBytes && end > filled_) filled_ = FillWalTail(file_->fd, end);
+
     rocksdb::Slice rest = data;
     return StatusOf(path_, owner_->RetryWhileFull(wal_, [&] {
       while (!rest.empty()) {
@@ -99,11 +104,13 @@ class ReserveFileSystem::File : public rocksdb::FSWritableFile {
   const std::string path_;
   const std::shared_ptr<Descriptor> file_;
   const bool wal_;
+  const bool fills_tail_;
+  /// Where the zeros after the last record end.
+  uint64_t filled_ = 0;
 };
 
 ReserveFileSystem::ReserveFileSystem(std::string directory, uint64_t flush_bytes)
-    : FileSystemWrapper(rocksdb::FileSystem::Default()),
-      directory_(std::move(directory)),
+    : directory_(std::move(directory)),
       store_path_(directory_.substr(0, directory_.rfind('/'))),
       flush_bytes_(flush_bytes) {}
 

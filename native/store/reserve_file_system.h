@@ -9,11 +9,13 @@
 #include <mutex>
 #include <string>
 
+#include "store/wal_tail.h"
+
 namespace balsa {
 
 /// The file system of one database. It keeps a full disk from reaching RocksDB as an error (docs/internals/store-format.md):
 /// the WAL has a reserve preallocated behind its end, files needed to open come from spares, and other writes wait for room.
-class ReserveFileSystem : public rocksdb::FileSystemWrapper {
+class ReserveFileSystem : public WalTailFileSystem {
  public:
   /// What `MakeRoom` returns while the disk is not full.
   static constexpr uint64_t kUnlimited = UINT64_MAX;

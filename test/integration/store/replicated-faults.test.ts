@@ -9,7 +9,7 @@ import { type Namespace, Switch } from '../../harness/namespace.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { findNonLinearizable } from '../../rigs/simulation/linearizability.ts';
 import type { Progress, Report } from './store-clients.ts';
-import { flipBit, inFirstBlock, largest, recover, tables } from './store-files.ts';
+import { flipBit, inFirstBlock, largest, middleOfRecords, recover, tables } from './store-files.ts';
 import type { Joining } from './store-member.ts';
 
 // Three members on hosts of their own, under load all the time: cut off from each other in every way, stopped, killed, with a disk that
@@ -258,7 +258,7 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
   'a bit of a follower’s log has changed': async (leader, [follower]) => {
     await kill(follower);
     const file = largest(join(disks[follower]!, 'store'), '.log');
-    flipBit(file, Math.floor(statSync(file).size / 2));
+    flipBit(file, middleOfRecords(file));
     restart(follower);
     // What RocksDB calls it depends on what had been flushed.
     await endOf(follower, /damaged/);

@@ -6,7 +6,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import type { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
 import { openStore } from '../../../daemon/store/embedded/native.ts';
-import { flipBit, largest } from './store-files.ts';
+import { flipBit, largest, middleOfRecords } from './store-files.ts';
 
 // One bit of the store's files is not what it was: nothing wrong is served, and the store says which file it is.
 
@@ -34,7 +34,7 @@ t.test('a bit in the Raft log at rest', async (t) => {
   const { dataDir, running } = await filled('log', 500);
   await running.stop();
   const file = largest(dataDir, '.log');
-  flipBit(file, Math.floor(statSync(file).size / 2));
+  flipBit(file, middleOfRecords(file));
   const open = () => startEmbeddedStore({ dataDir, nodeName: 'one', logger });
   await t.rejects(open(), { message: new RegExp(`damaged.*${basename(file)}`) });
   await t.rejects(open(), /damaged/, 'and it stays so');

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { openStore } from '../../../daemon/store/embedded/native.ts';
 
@@ -26,3 +26,6 @@ export const inFirstBlock = 10;
 
 /** Opens and closes the store of a killed member: its log goes into tables, and no table is left that a start would delete unread. */
 export const recover = (dataDir: string): void => openStore(join(dataDir, 'db')).close();
+
+/** The middle of a write-ahead log's records. Zeros may follow them. */
+export const middleOfRecords = (path: string): number => readFileSync(path).findLastIndex(Boolean) >> 1;
