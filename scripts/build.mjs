@@ -53,7 +53,7 @@ const descriptions = 'descriptions.generated.json';
 
 async function bundles() {
   // esbuild is there once the packages are.
-  const { bundle, bundleAsScript, bundleConsolePage, compact } = await import('./bundle.mjs');
+  const { bundle, bundleAsCommonJs, bundleAsScript, bundleConsolePage, compact } = await import('./bundle.mjs');
   const define = { __sourceCommit: JSON.stringify(readFileSync(join(root, 'dist/commit.json'), 'utf8')) };
   const inputs = await bundle(
     {
@@ -73,6 +73,8 @@ async function bundles() {
   inputs.push(...(await bundleConsolePage('dist')));
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
   inputs.push(...(await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js', define)));
+  await bundleAsScript('ctl/quick-start/script.ts', 'dist/balsactl-script.cjs', define);
+  await bundleAsCommonJs('ctl/quick-start/main.ts', 'dist/balsactl-quick.cjs');
   (await importTypeScript('bundled-licences.ts')).writeBundledLicences(root, inputs);
   // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.
   const first = "import('./dist/testing.js').then((m) => m.startCluster()).then((cluster) => cluster.stop())";

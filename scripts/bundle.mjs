@@ -95,6 +95,20 @@ export async function bundleAsScript(entryPoint, outfile, define) {
   return inputsOf(metafile);
 }
 
+/** For `node --build-snapshot`, which takes one CommonJS file. */
+export async function bundleAsCommonJs(entryPoint, outfile) {
+  await build({
+    absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
+    entryPoints: [entryPoint],
+    outfile,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'cjs',
+    logLevel: 'warning',
+  });
+}
+
 /** The page of `balsactl console`, as console-page.js and console-page.css. */
 export async function bundleConsolePage(outdir) {
   const { metafile } = await build({

@@ -43,6 +43,8 @@ export function addApplication(stage: string): void {
   for (const { from, to } of rows)
     if (to.startsWith(packageDirectory) && !machineCode.some((built) => from.startsWith(built)))
       cpSync(join(projectRoot, from), join(stage, 'app', to.slice(packageDirectory.length)), { recursive: true });
+  for (const name of ['balsactl-quick.cjs', 'balsactl-script.cjs'])
+    cpSync(join(projectRoot, 'dist', name), join(stage, 'app', name));
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
   for (const name of ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md'])
     cpSync(join(projectRoot, name), join(stage, name), { recursive: true });

@@ -79,6 +79,8 @@ const belowFeatures = [
 
 const ctlLayers: Layers = {
   'main.ts': 'anything',
+  'run.ts': 'anything',
+  'quick-start': ['run.ts', 'daemon/lib'],
   'program.ts': 'anything',
   commands: 'anything',
 
