@@ -7,7 +7,7 @@ import { runProgram } from './run-program.ts';
 
 const intervalMs = 15_000;
 const hungAfterMs = 20_000;
-const slowWriteMs = 1000;
+export const slowWriteMs = 1000;
 /** A disk counts as slow after this many slow writes in a row. Fewer mean only that it is busy. */
 const slowWritesInRow = 4;
 
@@ -63,7 +63,8 @@ export async function writeTimestamp(directory: string): Promise<void> {
   // and could name a device.
   const onlyDirectory = `${directory}/.`;
   await run('touch', argv`-c -- ${onlyDirectory}`);
-  await run('sync', argv`-- ${onlyDirectory}`);
+  // Without -d, the sync of uutils ignores its operand, and waits for every file system.
+  await run('sync', argv`-d -- ${onlyDirectory}`);
 }
 
 /** A clock that advances only while the event loop is idle, so that a busy event loop is not mistaken for a slow disk. */
@@ -93,12 +94,13 @@ export class DiskHealth {
   }
 
   /**
-   * Call this every few seconds. It starts a test write every `intervalMs`, or at every call if the last write was slow
-   * or showed a fault.
+   * Call this every few seconds. It starts a test write every `intervalMs` while one `isNeeded`, or at every call if the
+   * last write was slow or showed a fault.
    */
-  check(): void {
+  check({ isNeeded = true } = {}): void {
     const isSuspect = this.#slowWrites > 0 || this.#errorFault !== undefined;
-    if (this.#isWriting || (!isSuspect && this.#now() - this.#startedAt < intervalMs)) return;
+    const isDue = isNeeded && this.#now() - this.#startedAt >= intervalMs;
+    if (this.#isWriting || !(isSuspect || isDue)) return;
     this.#isWriting = true;
     this.#startedAt = this.#now();
     const ended = (error: unknown = ''): void => {

@@ -1,6 +1,7 @@
 // The node's report of its free space for local-path volumes. Every change of a Node goes to all nodes, so the report is coarse.
 import type { Node } from '../../../apimachinery/types/core-v1.ts';
 import type { EvictionThreshold } from '../../../config/kubelet-settings.ts';
+import { countersOf, DiskActivity } from '../../../host/disk-activity.ts';
 import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import type { FileSystems } from '../../../host/file-systems.ts';
 import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../host/free-space.ts';
@@ -43,6 +44,7 @@ interface Directory {
   /** Set during a measurement. Resolves when the status has waited enough for it. */
   waiting?: Promise<unknown> | undefined;
   health?: DiskHealth;
+  activity?: DiskActivity;
 }
 
 const isClose = (told: DiskFreeSpace | undefined, { directories, freeBytes, fault }: DiskFreeSpace): boolean =>
@@ -117,7 +119,8 @@ export class FreeSpaceReport {
 
   #faultOf(path: string, directory: Directory): string | undefined {
     directory.health ??= new DiskHealth(() => this.#options.write(path));
-    directory.health.check();
+    directory.activity ??= new DiskActivity(() => countersOf(directory.readings[0]?.disk ?? ''), this.#options.now);
+    directory.health.check({ isNeeded: directory.activity.isInUse() });
     const { capacityBytes, availableBytes } = directory.readings[0]!;
     const { fault, hasDirectory } = directory.health;
     // A class's path that is meant for other nodes may fall on a read-only root, which has no free space.
