@@ -64,6 +64,8 @@ export interface PatchOptions extends WriteOptions {
   readonly type: PatchType;
   /** Only for `apply`: take over fields that others own. */
   readonly force?: boolean;
+  /** Asks the server to send no body. The result may then be an empty object. */
+  readonly ignoresResult?: boolean;
 }
 
 export interface DeleteOptions {

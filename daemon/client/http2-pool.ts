@@ -12,6 +12,7 @@ import { errorMessage } from '../lib/errors.ts';
 import { unbracketHost } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { connectTimeoutFor } from '../lib/slow-links.ts';
+import { natKeepaliveMs } from '../lib/tcp-keepalive.ts';
 import { defaultPing, type PingTimes, watchLiveness } from './http2-liveness.ts';
 import { type Departure, type ServerPicker, serversInTurn } from './server-picker.ts';
 
@@ -270,7 +271,7 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
     session.once('connect', (_, socket) => {
       settle();
       // Keeps a NAT's mapping and notices its loss, without waking the server's process.
-      if (options.ping?.idleEvery !== undefined) socket.setKeepAlive(true, options.ping.every);
+      if (options.ping?.idleEvery !== undefined) socket.setKeepAlive(true, natKeepaliveMs);
       session.removeListener('error', failed);
       resolve(session);
     });

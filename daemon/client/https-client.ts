@@ -67,7 +67,7 @@ class Http2Client extends RestClient implements HttpsClient {
 
   /** The response once it is a good one. What a server did not do, or asks to be asked again later, is tried again. */
   protected async send(request: RestRequest): Promise<Http2Response> {
-    const { contentType, accept = 'application/json', ...rest } = request;
+    const { contentType, accept = 'application/json', prefer, ...rest } = request;
     for (let attempt = 0; ; attempt++) {
       const token = typeof this.#token === 'function' ? this.#token() : this.#token;
       const sent: Http2Request = {
@@ -76,6 +76,7 @@ class Http2Client extends RestClient implements HttpsClient {
           accept,
           'user-agent': this.#userAgent,
           ...(contentType === undefined ? {} : { 'content-type': contentType }),
+          ...(prefer === undefined ? {} : { prefer }),
           ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
         },
       };

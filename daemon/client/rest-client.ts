@@ -26,6 +26,8 @@ export interface RestRequest {
   readonly isWatch?: boolean;
   /** Default: JSON. */
   readonly accept?: string | undefined;
+  /** The header of RFC 7240. */
+  readonly prefer?: string;
 }
 
 export interface RestResponse {
@@ -100,7 +102,7 @@ export abstract class RestClient implements ApiClient {
     return this.#json('PUT', `${path}${queryString(writing(options))}`, object);
   }
 
-  patch<T extends KubernetesObject>(
+  async patch<T extends KubernetesObject>(
     resource: Resource<T>,
     key: ObjectKey,
     patch: unknown,
@@ -108,7 +110,12 @@ export abstract class RestClient implements ApiClient {
   ): Promise<T> {
     const path = resourcePath(resource, { ...key, ...pick(options.subresource) });
     const query = queryString({ ...writing(options), force: options.force });
-    return this.#json('PATCH', `${path}${query}`, patch, contentTypes[options.type]);
+    const contentType = contentTypes[options.type];
+    if (!options.ignoresResult) return this.#json('PATCH', `${path}${query}`, patch, contentType);
+
+    const request = { method: 'PATCH', path: `${path}${query}`, body: JSON.stringify(patch), contentType };
+    await textOf((await this.send({ ...request, prefer: 'return=minimal' })).stream);
+    return {} as T;
   }
 
   delete<T extends KubernetesObject>(

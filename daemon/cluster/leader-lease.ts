@@ -5,17 +5,19 @@ import type { Lease } from '../apimachinery/types/coordination-v1.ts';
 import { leases } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
+import { sleepUnlessAborted } from '../lib/bounded-wait.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Mutex } from '../lib/mutex.ts';
-import { every } from '../lib/periodic.ts';
 
 /** The Leases that people and dashboards look at to see who leads, and whom the event of a change comes from. */
 const eventSources = { 'kube-controller-manager': 'kube-controller-manager', 'kube-scheduler': 'default-scheduler' };
 type LeaseName = keyof typeof eventSources;
-const renewMs = 5000;
-const durationSeconds = 15;
+/** Nothing in Balsa waits for these Leases, and each renewal wears the disk. */
+const renewMs = 60_000;
+const durationSeconds = 120;
+const retryMs = 5000;
+const failingAfterMs = 15_000;
 
 export function recordNewLeader(client: ApiClient, name: string, holderIdentity: string, logger: Logger): void {
   const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { namespace: 'kube-system', name } };
@@ -54,25 +56,28 @@ export function showLeader(
     await client.update(leases, { ...known, spec: { ...before, ...mine, ...since } });
     if (isNew) tell(name);
   };
-  const writing = new Mutex();
-  const failure = new LastingFailure(logger, durationSeconds * 1000);
-  const renew = (): void => {
-    writing
-      .run(() => Promise.all(names.map(write)))
-      .then(
-        () => failure.clear(),
-        (error: unknown) => {
-          logger.warn({ err: error }, 'cannot update the leader Leases');
-          failure.failed(`cannot update the leader Leases: ${errorMessage(error)}`);
-        },
-      );
+  const failure = new LastingFailure(logger, failingAfterMs);
+  const stopping = new AbortController();
+  const renew = async (): Promise<void> => {
+    while (!stopping.signal.aborted) {
+      let waitMs = retryMs;
+      try {
+        await Promise.all(names.map(write));
+        failure.clear();
+        // At a whole minute, the writes share a commit of the file system's journal with the node's Lease.
+        waitMs = renewMs - (Date.now() % renewMs);
+      } catch (error) {
+        logger.warn({ err: error }, 'cannot update the leader Leases');
+        failure.failed(`cannot update the leader Leases: ${errorMessage(error)}`);
+      }
+      await sleepUnlessAborted(waitMs, stopping.signal, { ref: false });
+    }
   };
-  renew();
-  const timer = every(renewMs, { logger, isAligned: true }, renew);
+  const renewing = renew();
   return {
-    async stop() {
-      void timer.stop();
-      await writing.idle();
+    stop() {
+      stopping.abort();
+      return renewing;
     },
   };
 }

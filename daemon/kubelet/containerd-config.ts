@@ -1,5 +1,6 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { isInUserNamespace } from '../lib/id-maps.ts';
+import { annotations } from './container/labels.ts';
 import { architecture } from './node/host-facts.ts';
 import { renderLogins } from './registries/containerd-registries.ts';
 import type { Registries } from './registries/registries-file.ts';
@@ -65,9 +66,13 @@ export function lacksCapSysResource(): boolean {
   return ((BigInt(`0x${effective}`) >> CAP_SYS_RESOURCE) & 1n) === 0n;
 }
 
+/** Other runtimes have hooks or shims of their own. */
+const shimSharingHandlers = ['runc', 'crun', 'balsa-crun'];
+
 function runtimeSection({ name, type, binary }: RuntimeHandler, systemdCgroup: boolean): string {
   const table = `plugins."io.containerd.grpc.v1.cri".containerd.runtimes.${JSON.stringify(name)}`;
   const lines = [`    [${table}]`, `      runtime_type = ${JSON.stringify(type)}`];
+  if (shimSharingHandlers.includes(name)) lines.push(`      pod_annotations = ["${annotations.shimGroup}"]`);
   if (type === 'io.containerd.runc.v2') {
     lines.push('', `      [${table}.options]`, `        SystemdCgroup = ${systemdCgroup}`);
     if (binary !== undefined) lines.push(`        BinaryName = ${JSON.stringify(binary)}`);
@@ -127,6 +132,10 @@ ${config.registries === undefined ? '' : renderLogins(config.registries)}
 # containerd 2.1 would pull through its transfer service, which reads config_path as one directory.
 [plugins."io.containerd.cri.v1.images"]
   use_local_image_pull = true
+
+# Shims and runtimes are spared the frequent garbage collections that keep containerd small.
+[plugins."io.containerd.shim.v1.manager"]
+  env = [${text(`GOGC=${process.env['GOGC'] ?? 100}`)}]
 
 # containerd 2 would take the NRI socket in /run/nri from a containerd of the host.
 [plugins."io.containerd.nri.v1.nri"]

@@ -37,6 +37,7 @@ import { retryStop } from './pods/retry-stop.ts';
 import { pullEnvironment, pullVariables } from './pull-environment.ts';
 import { type RegistrySettings, writeHostsFiles } from './registries/containerd-registries.ts';
 import { usersHostsDirectories } from './registries/private-registry.ts';
+import { leaveLauncher } from './shipped-crun.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
 export interface ContainerdOptions {
@@ -74,6 +75,11 @@ export interface Containerd {
 }
 
 const maxSocketPathBytes = 107;
+/** Go lets a heap grow by GOGC percent before it collects. Its default of 100 makes containerd much larger. */
+const ownEnvironment = (): NodeJS.ProcessEnv => ({
+  ...pullEnvironment(process.env),
+  GOGC: process.env['GOGC'] ?? '40',
+});
 /** The settings of Go, and of the shims, runtimes and CNI plug-ins that containerd runs. */
 const variables =
   /^(HOME|TMPDIR|GO(DEBUG|GC|MAXPROCS|MEMLIMIT|TRACEBACK)|(CONTAINERD|OTEL|DBUS|XDG|XTABLES|RUNC|KATA|NVIDIA)_.*)$/;
@@ -213,7 +219,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const start = (): Promise<void> => {
     stopped.signal.throwIfAborted();
     for (const file of [socket, restartRequest]) rmSync(file, { force: true });
-    const command = { program, args: ['--config', configFile], variables, env: pullEnvironment(process.env) };
+    const command = { program, args: ['--config', configFile], variables, env: ownEnvironment() };
     return supervisor.start(command, isReady).catch((error: unknown) => {
       throw containerdStartError(error, join(directory, 'root'));
     });
@@ -261,6 +267,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     stopShimChecks();
     stopped.abort();
     supervisor.release();
+    leaveLauncher(join(directory, 'crun'), logger);
     return pid !== undefined;
   };
   const end = async ({ removePods = false } = {}): Promise<void> => {

@@ -104,6 +104,7 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     ...containerCalls(call),
     ...streamingCalls(call),
     ...imageCalls(call),
+    followEvents: (onEvent, signal) => client.follow(Runtime.getContainerEvents, {}, onEvent, signal),
     close: () => client.close(),
   };
 }

@@ -69,6 +69,8 @@ export class Housekeeping {
   /** Pods whose remains could not be removed. */
   readonly #stuck = new Set<string>();
   readonly #removing = new Set<string>();
+  /** By the ID of a running container. */
+  readonly #logPaths = new Map<string, string>();
   readonly #stopping = new AbortController();
 
   constructor(options: HousekeepingOptions) {
@@ -159,7 +161,7 @@ export class Housekeeping {
 
   async #rotateLogs(): Promise<void> {
     const { runtime, runtimeName, settings } = this.#options.context;
-    if (traitsOf(runtimeName).reopensLogs) await rotateLogs(runtime, settings.logs);
+    if (traitsOf(runtimeName).reopensLogs) await rotateLogs(runtime, settings.logs, new Date(), this.#logPaths);
   }
 
   async #shareCpu(): Promise<void> {

@@ -48,6 +48,10 @@ export interface KubeletOptions {
   readonly hostProblems?: () => Promise<readonly string[]>;
   /** Set with Balsa's own containerd. */
   readonly containerdRoot?: string | undefined;
+  /** Whether pods of one namespace share the shims of Balsa's own containerd. */
+  readonly sharesShims?: boolean;
+  /** Whether this node is the cluster's only one, and may renew its Lease rarely. */
+  readonly isLoneNode?: () => Promise<boolean>;
   /** Names a failing disk that pods need. The node then has DiskPressure, which keeps new pods away, but evicts none. */
   readonly diskProblem?: () => string | undefined;
   /** Absent: no HTTPS server. */

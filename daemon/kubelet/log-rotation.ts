@@ -66,15 +66,29 @@ async function rotate(
   for (const file of kept) if (!file.endsWith('.gz')) await compress(file);
 }
 
-/** Keeps the logs of running containers within limits. */
-export async function rotateLogs(runtime: ContainerRuntime, limits: LogLimits, now: Date = new Date()): Promise<void> {
+const sizeOf = (log: string): Promise<number | undefined> => stat(log).then(({ size }) => size, ifMissing(undefined));
+
+/** Keeps the logs of running containers within limits. `logPaths` spares the next call from asking the runtime for each path. */
+export async function rotateLogs(
+  runtime: ContainerRuntime,
+  limits: LogLimits,
+  now: Date = new Date(),
+  logPaths: Map<string, string> = new Map(),
+): Promise<void> {
   const containers = await runtime.listContainers({ state: { state: 1 } });
+  const running = new Set(containers.map(({ id }) => id));
+  for (const id of logPaths.keys()) if (!running.has(id)) logPaths.delete(id);
+
   const failures: unknown[] = [];
   for (const { id } of containers) {
     try {
+      const known = logPaths.get(id);
+      if (known !== undefined && ((await sizeOf(known)) ?? Infinity) <= limits.bytes) continue;
+
       const status = await runtime.containerStatus(id);
       if (status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) continue;
-      const size = await stat(status.logPath).then((found) => found.size, ifMissing(undefined));
+      logPaths.set(id, status.logPath);
+      const size = await sizeOf(status.logPath);
       // After an interrupted rotation or a deletion, the runtime writes to a file that nothing reads or limits.
       if (size === undefined) await runtime.reopenContainerLog(id);
       else if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);

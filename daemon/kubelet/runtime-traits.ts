@@ -30,3 +30,12 @@ const runtimes: Readonly<Record<string, RuntimeTraits>> = {
 const standard: RuntimeTraits = { imageVolumes: 'runtime', reopensLogs: true };
 
 export const traitsOf = (runtimeName: string): RuntimeTraits => own(runtimes, runtimeName) ?? standard;
+
+/** From 2.0 on, containerd sends its events to every listener, and starts a pod's containers in its sandbox's shim. */
+export const isContainerd2 = ({
+  runtimeName,
+  runtimeVersion,
+}: {
+  runtimeName: string;
+  runtimeVersion: string;
+}): boolean => runtimeName === 'containerd' && Number(/\d+/.exec(runtimeVersion)?.[0]) >= 2;

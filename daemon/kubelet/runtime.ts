@@ -83,7 +83,7 @@ export interface ContainerRuntime {
   handlerNames(): Promise<readonly string[] | undefined>;
   updatePodCidr(podCidr: string): Promise<void>;
 
-  runPodSandbox(config: PodSandboxConfig, runtimeHandler: string): Promise<string>;
+  runPodSandbox(config: PodSandboxConfig, runtimeHandler: string, options?: { mayShareShim: boolean }): Promise<string>;
   stopPodSandbox(id: string): Promise<void>;
   removePodSandbox(id: string): Promise<void>;
   podSandboxStatus(id: string): Promise<PodSandboxStatus>;
@@ -107,6 +107,9 @@ export interface ContainerRuntime {
   exec(options: ExecOptions): Promise<string>;
   attach(options: Omit<ExecOptions, 'command'>): Promise<string>;
   portForward(sandboxId: string, ports: readonly number[]): Promise<string>;
+
+  /** Calls back whenever a sandbox or a container has changed its state. Settles when the runtime ends the stream. */
+  followEvents?(onEvent: () => void, signal: AbortSignal): Promise<void>;
 
   listContainerStats(): Promise<readonly ContainerStats[]>;
   listPodSandboxStats(): Promise<readonly PodSandboxStats[]>;

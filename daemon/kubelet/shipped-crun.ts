@@ -1,12 +1,25 @@
 // The archive's crun. It is not on the PATH, where it would hide a crun that the host has for its RuntimeClasses.
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import type { Logger } from '../lib/logger.ts';
 import { programDirectories } from '../lib/program-path.ts';
-import { replaceFile } from '../lib/replace-file.ts';
+import { isDiskFull, replaceFile } from '../lib/replace-file.ts';
 import { runProgram } from '../lib/run-program.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
 
 const timeoutMs = 20_000;
+const scriptName = 'crun.sh';
 
 /** Returns the crun that came with the containerd in use, if that is the archive's. */
 export function findShippedCrun(path?: string): string | undefined {
@@ -22,7 +35,8 @@ async function librariesOf(program: string): Promise<string[]> {
 
 /**
  * Returns a launcher of `crun` in `directory`. A pod calls its runtime by one path for life, also after going back to a release
- * without crun. The launcher then runs a copy, with copies of the libraries that this release lacks.
+ * without crun. While balsad runs, the launcher is a link: a shell would complain into the container's output when a shared shim
+ * has lost its working directory. `leaveLauncher` makes it a script that can run a copy, with copies of its libraries.
  *
  * compat(0.1.1): That release has no crun. Once this function goes, leave the launcher's file for the pods that call it.
  */
@@ -31,14 +45,36 @@ export async function installLauncher(crun: string, directory: string): Promise<
   mkdirSync(copies, { recursive: true });
   for (const file of [...(await librariesOf(crun)), crun])
     replaceFile(join(copies, basename(file)), readFileSync(file), 0o755);
-  const launcher = join(directory, 'crun');
   const script = `#!/bin/sh
 [ -x ${shellQuote(crun)} ] && exec ${shellQuote(crun)} "$@"
 LD_LIBRARY_PATH=${shellQuote(copies)} exec ${shellQuote(join(copies, 'crun'))} "$@"
 `;
-  replaceFile(launcher, script, 0o755);
+  replaceFile(join(directory, scriptName), script, 0o755);
   // Fails on a file system that is mounted noexec.
-  accessSync(launcher, constants.X_OK);
+  accessSync(join(directory, scriptName), constants.X_OK);
+  return pointLauncher(directory, crun);
+}
+
+/** Prepares the launcher in `directory`, if there is one, for whichever release starts next. */
+export function leaveLauncher(directory: string, logger: Logger): void {
+  try {
+    if (existsSync(join(directory, scriptName))) pointLauncher(directory, scriptName);
+  } catch (err) {
+    logger.warn({ err }, 'cannot prepare the launcher of crun for an earlier release');
+  }
+}
+
+function pointLauncher(directory: string, target: string): string {
+  const [launcher, draft] = [join(directory, 'crun'), join(directory, 'crun.link')];
+  if (existsSync(launcher) && realpathSync(launcher) === realpathSync(resolve(directory, target))) return launcher;
+  try {
+    rmSync(draft, { force: true });
+    symlinkSync(target, draft);
+    renameSync(draft, launcher);
+  } catch (error) {
+    // Either target runs crun in this release.
+    if (!isDiskFull(error) || !existsSync(launcher)) throw error;
+  }
   return launcher;
 }
 

@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 import { processesWith } from '../lib/processes.ts';
@@ -33,12 +34,26 @@ export function findShims(socket: string): number[] {
   );
 }
 
-/** Finds the shims whose bundle is gone: containerd will never ask for them again. */
-export const findStrayShims = (socket: string): number[] =>
-  findShims(socket).filter((pid) => workingDirectory(pid).endsWith(' (deleted)'));
+const parentOf = (pid: number): number => Number(/^PPid:\s+(\d+)$/m.exec(read(`/proc/${pid}/status`))?.[1]);
 
-const childrenOf = (parent: number): number[] =>
-  processes().filter((pid) => Number(/^PPid:\s+(\d+)$/m.exec(read(`/proc/${pid}/status`))?.[1]) === parent);
+const childrenOf = (parent: number): number[] => processes().filter((pid) => parentOf(pid) === parent);
+
+/** The shims of the containers whose bundles are in the directory. */
+function shimsInUse(bundles: string): number[] {
+  const names = existsSync(bundles) ? readdirSync(bundles) : [];
+  return names.map((name) => parentOf(Number(read(join(bundles, name, 'init.pid')))));
+}
+
+/**
+ * Finds the shims that containerd will never ask for again. A shim runs in the bundle of its first sandbox. A shared
+ * shim outlives that bundle, and is in use as long as it runs the container of any other.
+ */
+export function findStrayShims(socket: string): number[] {
+  const withoutBundle = findShims(socket).filter((pid) => workingDirectory(pid).endsWith(' (deleted)'));
+  const directories = new Set(withoutBundle.map((pid) => dirname(workingDirectory(pid))));
+  const inUse = new Set([...directories].flatMap(shimsInUse));
+  return withoutBundle.filter((pid) => !inUse.has(pid));
+}
 
 function kill(pid: number): void {
   try {

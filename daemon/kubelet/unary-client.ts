@@ -28,6 +28,13 @@ export interface UnaryClient {
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<Response[]>;
+  /** Makes a server-streaming call without a timeout, and calls back for each response without decoding it. */
+  follow<Request>(
+    method: Method<Request, unknown>,
+    request: Request,
+    onResponse: () => void,
+    signal: AbortSignal,
+  ): Promise<void>;
   close(): void;
 }
 
@@ -67,6 +74,8 @@ export function connectUnary(endpoint: string, headers: Readonly<Record<string, 
         const messages = await session.collect(method.path, method.requestSerialize(request), timeoutMs, signal);
         return messages.map((message) => method.responseDeserialize(message));
       }),
+    follow: (method, request, onResponse, signal) =>
+      run(() => session.follow(method.path, method.requestSerialize(request), onResponse, signal)),
     close() {
       isClosed = true;
       if (inFlight === 0) session.close();

@@ -25,7 +25,8 @@ export const hostComponents = {
     warning: (sources) => `not honoured: ${sources?.join(', ')}; balsactl doctor on this node says why`,
   }),
   disks: on('any', {
-    start: (_, { config, logger }) => watchDisks(config.dataDir, logger),
+    reads: ['storeSyncs'],
+    start: (_, { config, logger, state }) => watchDisks(config.dataDir, logger, () => state.storeSyncs),
     advisoryHealth: (disks) => disks.problem(),
   }),
   'data-files': on('any', {
@@ -105,6 +106,7 @@ export const agentComponents = {
   }),
   kubelet: on('agent', {
     needs: ['access', 'addresses', 'containerd', 'cri-dockerd', 'checkpoint', 'disks'],
+    reads: ['isOnlyServer'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),
     children: (kubelet) => kubelet.troubledParts(),

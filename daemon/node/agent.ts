@@ -24,6 +24,7 @@ import type { Kubelet, KubeletOptions } from '../kubelet/kubelet.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
 import type { CloudOptions } from '../kubelet/node/cloud-provider.ts';
 import { hostChecker } from '../kubelet/node/host-checks.ts';
+import { loneRenewMs } from '../kubelet/node/node-lease.ts';
 import { readPrivateRegistry } from '../kubelet/registries/private-registry.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -135,6 +136,7 @@ export async function kubeletOptions(
     dataDir: config.dataDir,
     podLogsDir: config.podLogsDir,
     privateNetnsDir: containerd?.privateNetnsDir,
+    sharesShims: config.sharedShims,
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,
@@ -161,7 +163,7 @@ export async function kubeletOptions(
 
 export async function startNodeKubelet(
   needs: NodeNeeds<'access' | 'addresses' | 'containerd' | 'cri-dockerd' | 'checkpoint' | 'disks'>,
-  context: Context & Pick<NodeContext, 'later' | 'node' | 'settings' | 'restart'>,
+  context: Context & Pick<NodeContext<'isOnlyServer'>, 'later' | 'node' | 'settings' | 'restart' | 'state'>,
 ): Promise<Kubelet> {
   // Looked up at each use: a restart of the policies is no reason to restart the kubelet.
   const policies = context.later('network-policy');
@@ -180,6 +182,11 @@ export async function startNodeKubelet(
     hostProblems,
     containerdRoot: needs.containerd && join(config.dataDir, 'containerd/root'),
     diskProblem: needs.disks.podProblem,
+    async isLoneNode() {
+      const hasMargin = config.nodeMonitorGracePeriod >= loneRenewMs + 20_000 && !isDisabled(config, 'controllers');
+      if (!hasMargin || !(await context.state.isOnlyServer?.())) return false;
+      return (await access.clients['kube-proxy'].list(nodes, { limit: 2 })).items.length === 1;
+    },
     serving: access.serving,
     proxyClient: config.fastFailover ? access.clients['kube-proxy'] : undefined,
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),

@@ -1,7 +1,8 @@
 // Watches the disks of the data directory. The kubelet watches those that hold only volumes.
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { DiskHealth, diskAdvice, writeBlock, writeBlockIsolated } from '../lib/disk-health.ts';
+import { loneRenewMs } from '../kubelet/node/node-lease.ts';
+import { DiskHealth, diskAdvice, slowWriteMs, writeBlock, writeBlockIsolated } from '../lib/disk-health.ts';
 import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
@@ -35,7 +36,31 @@ function deviceOf(path: string): string {
   }
 }
 
-export function watchDisks(dataDir: string, logger: Logger): NodeDisks {
+/** The number of the store's fsyncs so far, and their seconds. */
+export interface StoreSyncs {
+  readonly count: number;
+  readonly sum: number;
+}
+
+/** Returns a function that says whether the store's latest fsyncs were recent and quick. Its disk then needs no test write. */
+function storeDiskWitness(syncs: () => StoreSyncs | undefined): () => boolean {
+  let last = { count: 0, sum: 0 };
+  let quickAt = Number.NEGATIVE_INFINITY;
+  return () => {
+    const { count, sum } = syncs() ?? last;
+    const isQuick = (1000 * (sum - last.sum)) / (count - last.count) < slowWriteMs;
+    if (count !== last.count) quickAt = isQuick ? performance.now() : Number.NEGATIVE_INFINITY;
+    last = { count, sum };
+    return performance.now() - quickAt < loneRenewMs + checkIntervalMs / 2;
+  };
+}
+
+export function watchDisks(
+  dataDir: string,
+  logger: Logger,
+  syncs = (): StoreSyncs | undefined => undefined,
+): NodeDisks {
+  const hasStoreSynced = storeDiskWitness(syncs);
   const pathOf = (name: string): string => join(dataDir, name);
   let disks: readonly Disk[] = [];
   const write = (name: string): Promise<void> => (disks.length > 1 ? writeBlockIsolated : writeBlock)(pathOf(name));
@@ -51,7 +76,8 @@ export function watchDisks(dataDir: string, logger: Logger): NodeDisks {
     const byDevice = groupBy(directories, (name) => deviceOf(pathOf(name)));
     byDevice.delete('');
     disks = [...byDevice.values()].map((names) => ({ names, health: healthOf.get(names[0]!)! }));
-    for (const { health } of disks) health.check();
+    const isStoreDiskProven = hasStoreSynced();
+    for (const { names, health } of disks) health.check({ isNeeded: !(isStoreDiskProven && names.includes('store')) });
     const problem = problemOf(directories);
     if (problem !== logged) logger[problem ? 'error' : 'info'](problem ?? 'the disks work again');
     logged = problem;

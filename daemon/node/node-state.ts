@@ -4,6 +4,7 @@ import type { NodeRemoval } from '../cluster/control/node-removal.ts';
 import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import type { AcceptConnection } from '../transport/shared-port/port-router.ts';
+import type { StoreSyncs } from './disks.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
 import type { SharedPlugins } from './shared-plugins.ts';
 
@@ -19,6 +20,8 @@ export class NodeState {
   isPausedByImport = false;
   /** Undefined on an external etcd. */
   isOnlyServer: (() => Promise<boolean>) | undefined;
+  /** Undefined on an agent, and on an external etcd. */
+  storeSyncs: StoreSyncs | undefined;
   /** Undefined while the API server is down. */
   servingApi: ServingApi | undefined;
   /** Undefined while the API server is down. */

@@ -31,7 +31,7 @@ export const serverComponents = {
   store: on('server', {
     onUncaught: 'report',
     needs: ['certificates'],
-    writes: ['isOnlyServer'],
+    writes: ['isOnlyServer', 'storeSyncs'],
     start: fromServer(({ store }) => store.startStore),
   }),
   'restart-heartbeat': on('agent', { needs: ['store'], start: startRestartHeartbeat }),

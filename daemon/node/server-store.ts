@@ -71,7 +71,7 @@ function exitWith(error: Error, logger: Logger): never {
 
 export async function startStore(
   needs: NodeNeeds<'certificates'>,
-  context: NodeContext<never, 'isOnlyServer'>,
+  context: NodeContext<never, 'isOnlyServer' | 'storeSyncs'>,
 ): Promise<ServerStore> {
   const { config, startup, signal } = context;
   const store = await (config.storeEndpoints.length > 0 ? connectToEtcd : startEmbedded)(needs, context);
@@ -118,7 +118,7 @@ function hasHadStore(dataDir: string, membership: NodeContext['membership']): bo
 
 async function startEmbedded(
   { certificates: { pki, removedNodes, lastAddress } }: NodeNeeds<'certificates'>,
-  { config, membership, state, logger, signal, onStop }: NodeContext<never, 'isOnlyServer'>,
+  { config, membership, state, logger, signal, onStop }: NodeContext<never, 'isOnlyServer' | 'storeSyncs'>,
 ): Promise<ServerStore> {
   const { renewals } = pki;
   // Where to look for other servers: where the user says, and at this one's old address, in case they have swapped.
@@ -177,6 +177,7 @@ async function startEmbedded(
   // The store's own port takes only a certificate that can write every key, which Prometheus should not have.
   if (running.alertMetrics) onStop(includeInApiMetrics(running.alertMetrics));
   onStop(failFastWhileStopping(running, signal, config.shutdownDelayDuration + lastWritesMs, logger));
+  state.storeSyncs = running.fsyncs;
   state.isOnlyServer = async () => (await running.store.members()).length === 1;
   const isOnlyServer = await state.isOnlyServer();
   if (isOnlyServer && membership === undefined && config.join !== '') throw ownClusterError(config);

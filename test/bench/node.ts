@@ -20,9 +20,10 @@ import { baseline, baselinePrograms } from './node/baseline.ts';
 import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 
-const options = new Options(['only', 'pods', 'idle']);
+const options = new Options(['only', 'pods', 'namespaces', 'idle']);
 const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet', 'release']);
 const podCounts = options.counts('pods', sized([1, 30, 110], [2]));
+const namespaces = options.count('namespaces', 10);
 /** A node without pods is left alone for this long, and then measured for as long again. One with pods gets half the time. */
 const idleSeconds = options.count('idle', sized(30, 1));
 
@@ -107,7 +108,8 @@ async function measurePods(scope: Scope, side: Side): Promise<Map<string, number
   for (const [round, count] of podCounts.entries()) {
     if (round > 0) await removePods(server.client);
     await delay(sized(3000, 0));
-    for (const row of await measureStart(host, count, () => startPods(server.client, count, uids))) rows.set(...row);
+    for (const row of await measureStart(host, count, () => startPods(server.client, { count, namespaces }, uids)))
+      rows.set(...row);
   }
   const [settleSeconds, seconds] = [idleSeconds / 3, (2 * idleSeconds) / 3];
   await delay(settleSeconds * 1000);
@@ -116,6 +118,7 @@ async function measurePods(scope: Scope, side: Side): Promise<Map<string, number
   const idle = `idle with ${podCounts.at(-1)} probed pods`;
   rows.set(`${idle}, % of a core`, ofAgent.percentOfCore);
   rows.set(`${idle}, % of a core for containerd and its shims`, ofRuntime.percentOfCore);
+  rows.set(`${idle}, % of a core for both`, ofAgent.percentOfCore + ofRuntime.percentOfCore);
   rows.set(`${idle}, resident MiB`, ofAgent.mebibytes);
   return rows;
 }
@@ -130,7 +133,7 @@ await withCleanUp(async (scope) => {
   const released = await measure('release');
   if ((balsa ?? withRunc ?? kubelet ?? released) === undefined) return;
   printNote(
-    `${peer}containerd ${versionOf('containerd')}, runc ${versionOf('runc')}; one HTTP probe for each pod every ${probePeriodSeconds} s.`,
+    `${peer}containerd ${versionOf('containerd')}, runc ${versionOf('runc')}; up to ${namespaces} namespaces; one HTTP probe for each pod every ${probePeriodSeconds} s.`,
   );
   if (balsa || (kubelet && !withRunc))
     printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);

@@ -560,6 +560,7 @@ const optionRows: readonly Row[] = [
   options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
   options(integration('cluster/cluster-servers'), 'certificateLifetime'),
+  options(integration('kubelet/shared-shims'), 'sharedShims'),
   options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion snapshotter defaultRuntime'),
   options(integration('daemon/defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),
   options(integration('cluster/chaos'), 'apiAddress'),

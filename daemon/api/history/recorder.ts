@@ -33,7 +33,7 @@ const flushDelayMs = 250;
 /** Other servers' changes wait for so many flushes: until then they could be this server's, whose answer is still to come. */
 const flushesToWait = 2;
 /** While nothing is recorded, the position is saved this often, so that a restart finds it not yet compacted. */
-const positionEveryMs = 60_000;
+const positionEveryMs = 170_000;
 const retryMs = 2000;
 const catchUpTimeoutMs = 1000;
 const blockBytes = 512 * 1024;

@@ -5,7 +5,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Scale } from '../../apimachinery/types/autoscaling-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { withoutUntrustedRecords } from '../admission/helm-inputs.ts';
-import { notesOn } from '../audit/notes.ts';
+import { noteAnswerBytes, notesOn } from '../audit/notes.ts';
 import { decodeBody } from '../codec/decode-body.ts';
 import { isConnection, isTrue, type RequestInfo, type ResourceRequest } from '../filters/request-info.ts';
 import { observeDeprecated } from '../filters/request-metrics.ts';
@@ -195,7 +195,12 @@ export class ResourceHandler {
     const write = this.#writeOf(context, parameters);
     const target = { row, namespace: namespaceOf(row, request), name: request.name, subresource };
     const { object, created } = await this.#api.patch(target, type, body, write, parameters.force);
-    this.#sendObject(context, created ? 201 : 200, object, representation);
+    if (created || exchange.headers['prefer'] !== 'return=minimal')
+      return this.#sendObject(context, created ? 201 : 200, object, representation);
+
+    // Nodes renew their Leases so, which spares metered links.
+    noteAnswerBytes(exchange, object.json, 'latin1');
+    exchange.respond(204, commonHeaders(exchange, context.warnings), '');
   }
 
   async #delete(context: HandlerContext, row: ResourceDescriptor): Promise<void> {

@@ -72,6 +72,13 @@ export const kubeletOptions = {
       help: "runtime handler of balsad's containerd for pods without a RuntimeClass, such as runc or nvidia; auto is the archive's crun where it works, and otherwise runc",
     },
     {
+      name: 'sharedShims',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: true,
+      help: "let up to 16 pods of one namespace share a shim of balsad's containerd, which saves about 4 MiB for each pod",
+    },
+    {
       name: 'cgroupDriver',
       scope: 'node',
       kind: 'choice',

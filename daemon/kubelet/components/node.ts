@@ -114,7 +114,14 @@ export function createNodeParts(
     onNew: () => storage.renew(),
     facts: async () => withDiskProblem(await readFacts(), options.diskProblem?.()),
   });
-  const lease = new NodeLease(client, nodeName, () => registration.node?.metadata.uid, logger, statusIntervalMs);
+  const lease = new NodeLease(
+    client,
+    nodeName,
+    () => registration.node?.metadata.uid,
+    logger,
+    statusIntervalMs,
+    options.isLoneNode,
+  );
   const reportFreeSpace = (): Promise<void> => {
     room?.expire();
     return registration.refresh();

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { type PodSandbox, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { every } from '../../lib/periodic.ts';
 import type { Cgroups } from '../container/cgroups.ts';
@@ -23,7 +24,8 @@ import { sparingUsersImages } from '../images/shared-images.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { CgroupDriver, ContainerRuntime } from '../runtime.ts';
 import { checkRuntime } from '../runtime-check.ts';
-import { traitsOf } from '../runtime-traits.ts';
+import { isContainerd2, traitsOf } from '../runtime-traits.ts';
+import { withSharedShims } from '../shims/shim-groups.ts';
 import { keepingAddresses } from './offline.ts';
 import type { KubeletComponentContext } from './table.ts';
 
@@ -144,8 +146,10 @@ export async function openRuntime(
     else if (await cri.imageStatus(pauseImage)) adapted = restoringPauseImage(adapted, importShipped);
   }
   if (traits.sharesImages) adapted = sparingUsersImages(adapted, join(options.dataDir, 'kubelet/pulled-images.json'));
+  if (offline !== undefined) adapted = keepingAddresses(adapted, offline);
+  if (root && options.sharesShims && isContainerd2(version)) adapted = withSharedShims(adapted, systemClock);
   return {
-    cri: offline === undefined ? adapted : keepingAddresses(adapted, offline),
+    cri: adapted,
     layers,
     imageStore,
     imageDirectories: layerDirectoriesIn(store, cri),

@@ -18,6 +18,7 @@ import type { KubeletOptions } from '../kubelet.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import { GracefulShutdown } from '../node/graceful-shutdown.ts';
 import { ShutdownHandover } from '../node/shutdown-handover.ts';
+import { isContainerd2 } from '../runtime-traits.ts';
 import type { KubeletServer } from '../server/server.ts';
 import { startKubeletServer } from '../server/server.ts';
 import { VolumeJobsRoute } from '../server/volume-jobs-route.ts';
@@ -122,9 +123,9 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     },
   }),
   'lifecycle-events': row({
-    needs: ['pod-sources'],
-    async start({ 'pod-sources': { lifecycle } }, { options }) {
-      await lifecycle.start();
+    needs: ['pod-sources', 'runtime'],
+    async start({ 'pod-sources': { lifecycle }, runtime }, { options }) {
+      await lifecycle.start({ followsEvents: isContainerd2(runtime.version) });
       options.simulation?.onExit(() => void lifecycle.relist());
       return lifecycle;
     },

@@ -14,6 +14,7 @@ export const annotations = {
   podDeletionGracePeriod: 'io.kubernetes.pod.deletionGracePeriod',
   configSeen: 'kubernetes.io/config.seen',
   configSource: 'kubernetes.io/config.source',
+  shimGroup: 'io.containerd.runc.v2.group',
   fixedResources: 'balsa.io/container.fixedResources',
   fixedPodLimits: 'balsa.io/container.fixedPodLimits',
 } as const;
@@ -71,7 +72,9 @@ export function sandboxLabels(pod: Pod): StringMap {
 
 export function sandboxAnnotations(pod: Pod, seen: string): StringMap {
   const source = isStatic(pod) ? 'file' : 'api';
-  return { ...pod.metadata?.annotations, [annotations.configSource]: source, [annotations.configSeen]: seen };
+  // A pod must not choose whose shim it shares.
+  const { [annotations.shimGroup]: _, ...ofPod } = pod.metadata?.annotations ?? {};
+  return { ...ofPod, [annotations.configSource]: source, [annotations.configSeen]: seen };
 }
 
 export function containerLabels(pod: Pod, container: PodContainer): StringMap {

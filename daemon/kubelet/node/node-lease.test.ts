@@ -1,5 +1,7 @@
 import t from 'tap';
+import { leases } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventuallyWithin } from '../../lib/testing/eventually.ts';
 import { NodeLease, renewalStepMs, untilRenewalMs } from './node-lease.ts';
@@ -26,7 +28,7 @@ t.test('only the first renewal after an outage counts as a recovery', async (t) 
   const get = async () => ({ metadata: {} });
   const update = () => (++renewals === 2 ? Promise.reject(new Error('no server can be reached')) : get());
   const lease = new NodeLease(
-    { get, update } as unknown as ApiClient,
+    { get, update, patch: update } as unknown as ApiClient,
     'a',
     () => 'uid',
     createLogger('test', 'silent'),
@@ -39,4 +41,23 @@ t.test('only the first renewal after an outage counts as a recovery', async (t) 
   await lease.stop();
 
   t.same(recoveries, [3]);
+});
+
+t.test('a Lease is patched once it has been written, and made again if it is gone', async (t) => {
+  const client = new FakeClient();
+  const key = { namespace: 'kube-node-lease', name: 'a' };
+  let uid = 'first';
+  const lease = new NodeLease(client, 'a', () => uid, createLogger('test', 'silent'), 10_000);
+  await lease.renew();
+  await client.patch(leases, key, { spec: { renewTime: null, leaseTransitions: 7 } }, { type: 'merge' });
+  await lease.renew();
+  t.match((await client.get(leases, key)).spec, { renewTime: /^20/, leaseTransitions: 7 });
+
+  await client.delete(leases, key);
+  await lease.renew();
+  t.match((await client.get(leases, key)).spec, { holderIdentity: 'a', leaseDurationSeconds: 40 });
+
+  uid = 'second';
+  await lease.renew();
+  t.equal((await client.get(leases, key)).metadata.ownerReferences[0].uid, 'second');
 });

@@ -1,4 +1,5 @@
 import { labels } from '../../host/container-labels.ts';
+import { sleepUnlessAborted } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
@@ -7,8 +8,8 @@ import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { Container, ContainerRuntime, PodSandbox } from '../runtime.ts';
 
 const relistMs = 1000;
-/** On a node without pods there is no exit to notice. */
-const emptyRelistMs = 10_000;
+/** While the node has no pods, or the runtime's events show that nothing has changed. */
+const quietRelistMs = 10_000;
 
 /** The pod that a sandbox or container belongs to, as its labels say; undefined for what no kubelet made. */
 export interface RuntimePod {
@@ -40,7 +41,10 @@ const same = (a: RuntimePod | undefined, b: RuntimePod): boolean =>
   a.states.size === b.states.size &&
   [...b.states].every(([id, state]) => a.states.get(id) === state);
 
-/** Lists what the runtime has, every second, and tells which pods are no longer as they were: level-triggered. */
+/**
+ * Lists what the runtime has, and tells which pods are no longer as they were: level-triggered. It lists every second, unless it
+ * follows the runtime's events. Those only say when to list, so a lost one costs time and nothing else.
+ */
 export class PodLifecycleEvents {
   readonly #runtime: ContainerRuntime;
   readonly #logger: Logger;
@@ -51,7 +55,9 @@ export class PodLifecycleEvents {
   #timer: NodeJS.Timeout | undefined;
   #listedAt: number | undefined;
   #failing = false;
-  #stopped = false;
+  readonly #stopping = new AbortController();
+  #isFollowing = false;
+  #hasEvent = false;
   #current: Promise<void> = Promise.resolve();
 
   constructor(
@@ -77,23 +83,43 @@ export class PodLifecycleEvents {
   }
 
   /** Resolves after the first list. */
-  async start(): Promise<void> {
+  async start({ followsEvents = false } = {}): Promise<void> {
+    if (followsEvents) inBackground(this.#logger, this.#followEvents());
     await this.relist();
     this.#schedule();
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopping.abort();
     clearTimeout(this.#timer);
     await this.#current;
   }
 
+  async #followEvents(): Promise<void> {
+    const { signal } = this.#stopping;
+    const onEvent = (): void => {
+      this.#hasEvent = true;
+    };
+    while (!signal.aborted) {
+      this.#isFollowing = true;
+      await this.#runtime
+        .followEvents?.(onEvent, signal)
+        .catch((err: unknown) => this.#logger.debug({ err }, "cannot follow the container runtime's events"));
+      this.#isFollowing = false;
+      await sleepUnlessAborted(quietRelistMs, signal, { ref: false });
+    }
+  }
+
+  get #isQuiet(): boolean {
+    if (this.#failing) return false;
+    return this.#isFollowing ? !this.#hasEvent : this.#pods.size === 0 && !this.#hasWorkers();
+  }
+
   #schedule(): void {
-    if (this.#stopped) return;
+    if (this.#stopping.signal.aborted) return;
     this.#timer = setTimeout(
       guarded(this.#logger, () => {
-        const isEmpty = this.#pods.size === 0 && !this.#hasWorkers() && !this.#failing;
-        if (!isEmpty || this.age() >= emptyRelistMs) this.#current = this.relist();
+        if (!this.#isQuiet || this.age() >= quietRelistMs) this.#current = this.relist();
         inBackground(
           this.#logger,
           this.#current.then(() => this.#schedule()),
@@ -106,6 +132,7 @@ export class PodLifecycleEvents {
 
   async relist(): Promise<void> {
     const began = performance.now();
+    this.#hasEvent = false;
     if (this.#listedAt !== undefined) this.#metrics.relistInterval.observe((began - this.#listedAt) / 1000);
     try {
       const [sandboxes, containers] = await Promise.all([

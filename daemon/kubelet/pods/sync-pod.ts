@@ -22,6 +22,7 @@ import { waitFor } from '../events.ts';
 import { ImageError } from '../images/image-manager.ts';
 import { podLogDirectory, volumesDirectory } from '../paths.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
+import { mayShareShim } from '../shims/may-share-shim.ts';
 import { type MountedVolume, VolumePending } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
 import { computeActions, type PodActions } from './actions.ts';
@@ -221,7 +222,9 @@ async function createSandbox(context: KubeletContext, state: PodState, config: P
     requireUserNamespace(pod, handler, features);
     reportIgnoredFields(context, pod, features);
     const id = await waitFor(context.events, pod, 'the container runtime to create its sandbox and network', () =>
-      context.sandboxQueue(state.ending.signal, () => context.runtime.runPodSandbox(config, handler)),
+      context.sandboxQueue(state.ending.signal, () =>
+        context.runtime.runPodSandbox(config, handler, { mayShareShim: mayShareShim(pod) }),
+      ),
     ).catch(async (error: unknown) => {
       throw diagnosed(error, await diagnoseSandbox(context.runtime, pod, handler, error));
     });

@@ -24,6 +24,14 @@ export class Buckets {
     this.#counts[this.#bounds.length + 1]! += value;
   }
 
+  get count(): number {
+    return this.#counts.subarray(0, -1).reduce((total, count) => total + count, 0);
+  }
+
+  get sum(): number {
+    return this.#counts.at(-1)!;
+  }
+
   /** In the form of a histogram's samples. */
   samples(name: string, labels: Readonly<Record<string, string>>) {
     let total = 0;

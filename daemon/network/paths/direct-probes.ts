@@ -38,8 +38,11 @@ export class DirectProbes {
     this.#reached = new Set(peers.filter(isReached).map(({ cidr }) => cidr));
   }
 
-  /** Probes the peers that have waited longest. Returns whether some have never been probed. */
-  async run(): Promise<boolean> {
+  /**
+   * Probes the peers that have waited longest. Returns whether some have never been probed. `answering`: the pod
+   * CIDRs whose direct route is known to work now.
+   */
+  async run(answering: ReadonlySet<string> = new Set()): Promise<boolean> {
     const queue = this.#peers
       .filter(({ probeVia }) => probeVia !== undefined)
       .map((peer) => ({ ...peer, key: keyOf(peer) }))
@@ -49,6 +52,7 @@ export class DirectProbes {
     this.#probedIn = new Map(queue.map(({ key, round }, index) => [key, index < probesPerRound ? this.#round : round]));
     await Promise.all(
       queue.slice(0, probesPerRound).map(async ({ cidr, ownCidr }) => {
+        if (this.#reached.has(cidr) && answering.has(cidr)) return;
         const probe = { from: probeAddress(ownCidr!), to: probeAddress(cidr) };
         // A change of route resets pods' connections to the node, so a route in use gets longer than a link's short drop.
         const isReached = (await this.#send(probe)) || (this.#reached.has(cidr) && (await this.#send(probe)));

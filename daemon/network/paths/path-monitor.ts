@@ -45,8 +45,8 @@ export interface NetworkState {
 }
 
 const roundIntervalMs = 10_000;
-/** Full-size probes are most of the checks' traffic. This pace still reports a fault within a minute. */
-const mtuRecheckMs = 30_000;
+/** A full-size probe costs as much as 16 others, and the network's MTU rarely changes while a path stays up. */
+const mtuRecheckMs = 180_000;
 /** Outlasts a join, and a change of route. */
 const reportAfterMs = 15_000;
 
@@ -145,7 +145,7 @@ export class PathMonitor {
     const paths = this.#watch === undefined ? [] : pathsToCheck(own.metadata.name ?? '', peers, isEncrypted);
     this.#watch?.follow(paths.map(({ peer }) => peer));
     const [hasUnprobed, checked] = await Promise.all([
-      this.#direct.run().finally(() => this.#publish()),
+      this.#direct.run(this.#answeringDirectly(paths)).finally(() => this.#publish()),
       this.#check(paths, mtu),
     ]);
     if (this.#stopped.signal.aborted) return;
@@ -163,6 +163,13 @@ export class PathMonitor {
       if (lasting.length < broken.length) this.#rounds.request();
     }
     if (hasUnprobed || !isComplete) this.#rounds.request();
+  }
+
+  /** The pod CIDRs whose direct route the judge probes anyway, and finds working. */
+  #answeringDirectly(paths: readonly PodPath[]): Set<string> {
+    const { reachability } = this.#options;
+    const answering = paths.filter((path) => path.route === 'direct' && reachability?.podPathState(path) === 'answers');
+    return new Set(answering.map(({ cidr }) => cidr));
   }
 
   /** Leaves out the paths on which the judge has no result yet. */

@@ -108,6 +108,8 @@ export interface RunningStore {
   problem(): string | undefined;
   /** The metrics that etcd's alerts and dashboards read, as text. */
   alertMetrics?(): Promise<string>;
+  /** The number of the Raft log's fsyncs so far, and their seconds. */
+  readonly fsyncs?: { readonly count: number; readonly sum: number };
   /** Fails every request from now on with `unavailable`, instead of letting it time out. Only `stop` is left to do. */
   refuseRequests(): void;
   stop(): Promise<void>;
@@ -204,6 +206,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
         ? 'the store has no leader: this server does not reach a quorum'
         : undefined,
     alertMetrics: () => storeMetrics(running, 'etcd_'),
+    fsyncs: running.thread.fsyncs,
     refuseRequests: () => running.close(),
     stop: async () => {
       background.abort();

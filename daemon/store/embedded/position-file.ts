@@ -9,6 +9,8 @@ import { isDiskFull } from '../../lib/replace-file.ts';
 
 export const positionFileName = 'store-position';
 const minIntervalMs = 200;
+/** Each write costs an idle node's disk three blocks, so the file may fall this far behind while the term stays the same. */
+const maxLag = { entries: 16, ms: 240_000 };
 
 export interface Position {
   readonly term: number;
@@ -34,22 +36,44 @@ export function readPosition(file: string, member: MemberIds): Position | undefi
   return text === textOf(member, { term, commit }) ? { term, commit } : undefined;
 }
 
-/** Returns a function that records a position in the background. */
-export function positionWriter(file: string, member: MemberIds, logger: Logger): (position: Position) => void {
-  const options = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 };
-  let newest: Position | undefined;
-  const writeNewest = async (): Promise<void> => {
-    for (let written: Position | undefined; written !== newest; await delay(minIntervalMs, undefined, { ref: false })) {
-      written = newest!;
-      await writeFile(file, textOf(member, written), options).catch((err: unknown) =>
+/** Records positions in the background. */
+export class PositionWriter {
+  readonly #write: (position: Position) => Promise<void>;
+  #newest: Position | undefined;
+  #written: (Position & { readonly at: number }) | undefined;
+  #writing: Promise<void> | undefined;
+
+  constructor(file: string, member: MemberIds, logger: Logger) {
+    const options = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 };
+    this.#write = (position) =>
+      writeFile(file, textOf(member, position), options).catch((err: unknown) =>
         logger[isDiskFull(err) ? 'debug' : 'warn']({ err }, `cannot write ${file}`),
       );
+  }
+
+  record(position: Position): void {
+    this.#newest = position;
+    if (this.#isDue) this.#writing ??= this.#writeWhileDue();
+  }
+
+  async stop(): Promise<void> {
+    await this.#writing;
+    if (this.#newest !== undefined) await this.#write(this.#newest);
+  }
+
+  get #isDue(): boolean {
+    const [newest, written] = [this.#newest!, this.#written];
+    if (written?.term !== newest.term) return true;
+    const entries = newest.commit - written.commit;
+    return entries >= maxLag.entries || (entries > 0 && performance.now() - written.at >= maxLag.ms);
+  }
+
+  async #writeWhileDue(): Promise<void> {
+    while (this.#isDue) {
+      this.#written = { ...this.#newest!, at: performance.now() };
+      await this.#write(this.#written);
+      await delay(minIntervalMs);
     }
-    newest = undefined;
-  };
-  return (position) => {
-    const isWriting = newest !== undefined;
-    newest = position;
-    if (!isWriting) void writeNewest();
-  };
+    this.#writing = undefined;
+  }
 }

@@ -19,7 +19,7 @@ import { describeFailure } from './failure.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { encodeCommand, type NativeStore, openStore } from './native.ts';
 import { anyMine, proposalNumberOf } from './native-packing.ts';
-import { positionWriter } from './position-file.ts';
+import { PositionWriter } from './position-file.ts';
 import {
   type FromRaftThread,
   fsyncBounds,
@@ -30,6 +30,10 @@ import {
   type ToRaftThread,
   unpackBatch,
 } from './raft-thread-protocol.ts';
+
+const slowSyncMs = 1000;
+const slowSyncWarning =
+  "slow fdatasync: the store's disk holds up writes; use a faster disk, or keep other programs off it";
 
 allowSlowLinks();
 
@@ -66,6 +70,7 @@ class LocalMember {
   readonly #setup: RaftThreadSetup;
   readonly #store: NativeStore;
   readonly #logger: Logger;
+  #positions: PositionWriter | undefined;
   /** Aborted when the member begins to stop. */
   readonly #life = new AbortController();
   readonly #termEnd = new TermEnd();
@@ -110,6 +115,7 @@ class LocalMember {
     this.#corruptionCheck?.stop();
     await this.#driver?.stop();
     await this.#peers?.stop();
+    await this.#positions?.stop();
     this.#store.close();
     tell({ type: 'stopped' });
     port.close();
@@ -139,13 +145,14 @@ class LocalMember {
   #createDriver(): RaftDriver {
     const setup = this.#setup;
     const fsyncs = new Buckets(fsyncBounds, setup.fsyncs);
-    const recordPosition = setup.positionFile ? positionWriter(setup.positionFile, setup, this.#logger) : undefined;
+    if (setup.positionFile) this.#positions = new PositionWriter(setup.positionFile, setup, this.#logger);
     return new RaftDriver({
       id: setup.memberId,
       disk: this.#store,
       onSynced: (milliseconds, position) => {
         fsyncs.observe(milliseconds / 1000);
-        recordPosition?.(position);
+        this.#positions?.record(position);
+        if (milliseconds > slowSyncMs) this.#logger.warn({ milliseconds: Math.round(milliseconds) }, slowSyncWarning);
       },
       ...(this.#peers === undefined ? {} : { transport: this.#peers }),
       heartbeatInterval: setup.heartbeatInterval,

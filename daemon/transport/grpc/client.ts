@@ -102,9 +102,26 @@ export class GrpcSession {
 
   /** Makes a server-streaming call. Resolves to all its messages, and only if it ends with OK. `maxResponseBytes` bounds their sum. */
   async collect(path: string, request: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Buffer[]> {
+    const { maxResponseBytes = Infinity } = this.#options;
     const messages: Buffer[] = [];
-    await this.#call(path, request, timeoutMs, signal, messages);
+    let bytes = 0;
+    await this.#call(path, request, timeoutMs, signal, (message) => {
+      bytes += message.length;
+      if (bytes > maxResponseBytes)
+        throw new GrpcError(grpcStatus.resourceExhausted, `the response exceeds ${maxResponseBytes} bytes`);
+      messages.push(message);
+    });
     return messages;
+  }
+
+  /** Makes a server-streaming call without a timeout, and hands over each message as it arrives. */
+  async follow(
+    path: string,
+    request: Uint8Array,
+    onMessage: (message: Buffer) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#call(path, request, 0, signal, onMessage);
   }
 
   async #call(
@@ -112,14 +129,14 @@ export class GrpcSession {
     request: Uint8Array,
     timeoutMs: number,
     signal: AbortSignal | undefined,
-    messages?: Buffer[],
+    onMessage?: (message: Buffer) => void,
   ): Promise<Buffer> {
     const cancelled = (): GrpcError => new GrpcError(grpcStatus.cancelled, 'context canceled');
     const timedOut = (): GrpcError => new GrpcError(grpcStatus.deadlineExceeded, 'context deadline exceeded');
     if (signal?.aborted) throw cancelled();
     const { isThirdParty, maxResponseBytes } = this.#options;
     const began = performance.now();
-    const call = new Call(path, maxResponseBytes, messages);
+    const call = new Call(path, maxResponseBytes, onMessage);
     const stream = this.#request(path, call, isThirdParty ? timeoutMs : 0);
     const cancelTimeout = timeoutMs === 0 ? undefined : runningTimeout(timeoutMs, () => call.fail(timedOut()));
     const cancel = (): void => call.fail(cancelled());
@@ -242,16 +259,12 @@ class Call implements StreamHandler {
   #status: { readonly code: number; readonly text: string } | undefined;
   readonly #unframer: Unframer;
 
-  /** `messages` takes every message of a streaming answer, which may also have none. */
-  constructor(path: string, maxBytes = Number.MAX_SAFE_INTEGER, messages?: Buffer[]) {
-    let bytes = 0;
-    if (messages !== undefined) this.#message = Buffer.alloc(0);
+  /** `onMessage` takes every message of a streaming answer, which may also have none. */
+  constructor(path: string, maxBytes = Number.MAX_SAFE_INTEGER, onMessage?: (message: Buffer) => void) {
+    if (onMessage !== undefined) this.#message = Buffer.alloc(0);
     this.#unframer = new Unframer(maxBytes, (message) => {
       this.#message = message;
-      if (messages === undefined) return;
-      bytes += message.length;
-      if (bytes > maxBytes) throw new GrpcError(grpcStatus.resourceExhausted, `the response exceeds ${maxBytes} bytes`);
-      messages.push(message);
+      onMessage?.(message);
     });
     this.#path = path;
     this.answer = new Promise((resolve, reject) => {

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { natKeepaliveMs } from '../../lib/tcp-keepalive.ts';
 import { Http2Connection } from '../http2/connection.ts';
 import { errorCode } from '../http2/frames.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
@@ -99,7 +100,7 @@ export function serveTunnel(
  */
 export function keepAlive(tunnel: Http2Connection, intervalMs: number, idleIntervals: number, clock: Clock): void {
   const { socket } = tunnel;
-  socket.setKeepAlive(true, intervalMs);
+  socket.setKeepAlive(true, natKeepaliveMs);
   let { bytesRead, bytesWritten } = socket;
   let silentIntervals = 0;
   let pingedAt: number | undefined;

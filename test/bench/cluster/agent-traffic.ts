@@ -3,6 +3,7 @@ import { networkViewType } from '../../../daemon/apimachinery/network-view/frame
 import { defaultPing, rarePing } from '../../../daemon/client/http2-liveness.ts';
 import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
 import { renewalStepMs } from '../../../daemon/kubelet/node/node-lease.ts';
+import { natKeepaliveMs } from '../../../daemon/lib/tcp-keepalive.ts';
 import * as bodies from './agent-bodies.ts';
 
 export interface AgentRequest {
@@ -82,7 +83,7 @@ export const registration: readonly AgentRequest[] = [
 ];
 
 export const periodic: readonly AgentRequest[] = [
-  { ...every(10, write('PUT', `${leases}/{node}`)), stepMs: renewalStepMs },
+  { ...every(10, write('PATCH', `${leases}/{node}`, { spec: { renewTime: '{microNow}' } })), stepMs: renewalStepMs },
   every(300, write('PATCH', `${ownNode}/status`, bodies.nodeReady)),
   // After another client has changed the Node.
   every(300, get('kubelet', ownNode)),
@@ -114,5 +115,5 @@ export const pingMs = defaultPing.every;
 /** Of the connections other than the kubelet's. */
 export const rarePingMs = rarePing.idleEvery;
 export const tunnelPingMs = 55_000;
-export const keepAliveMs = 5000;
+export const keepAliveMs = natKeepaliveMs;
 export const connectTimeoutMs = 13_000;

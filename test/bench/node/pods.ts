@@ -1,19 +1,31 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { deployments, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { deployments, namespaces, pods, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 
-const namespace = 'default';
 const name = 'bench';
+const applying = { type: 'apply', fieldManager: name } as const;
 const timeoutMs = 300_000;
 export const probePeriodSeconds = 5;
 
 const isReady = ({ status }: Pod): boolean =>
   status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
 
-/** Creates a Deployment of probed web servers. Returns the seconds until all are Ready, and adds their UIDs to `uids`. */
-export async function startPods(client: ApiClient, replicas: number, uids: Set<string>): Promise<number> {
-  const { metadata } = await client.list(pods, { namespace });
+export interface PodLoad {
+  readonly count: number;
+  /** The pods are spread over this many, with one Deployment in each. */
+  readonly namespaces: number;
+}
+
+/** Creates probed web servers. Returns the seconds until all are Ready, and adds their UIDs to `uids`. */
+export async function startPods(client: ApiClient, load: PodLoad, uids: Set<string>): Promise<number> {
+  const { count } = load;
+  const names = Array.from({ length: Math.min(load.namespaces, count) }, (_, index) => `${name}-${index}`);
+  for (const namespace of names) {
+    await client.patch(namespaces, { name: namespace }, { apiVersion: 'v1', kind: 'Namespace' }, applying);
+    await eventually(`${namespace} takes pods`, () => client.get(serviceaccounts, { namespace, name: 'default' }));
+  }
+  const { metadata } = await client.list(pods);
   const labels = { app: name };
   const container = {
     name: 'main',
@@ -23,13 +35,15 @@ export async function startPods(client: ApiClient, replicas: number, uids: Set<s
   };
   const template = { metadata: { labels }, spec: { terminationGracePeriodSeconds: 1, containers: [container] } };
   const began = performance.now();
-  await client.create(deployments, {
-    metadata: { namespace, name },
-    spec: { replicas, selector: { matchLabels: labels }, template },
-  });
+  for (const [index, namespace] of names.entries()) {
+    const replicas = Math.floor((count + index) / names.length);
+    await client.create(deployments, {
+      metadata: { namespace, name },
+      spec: { replicas, selector: { matchLabels: labels }, template },
+    });
+  }
   const ready = new Set<string>();
   const options = {
-    namespace,
     resourceVersion: metadata?.resourceVersion ?? '',
     signal: AbortSignal.timeout(timeoutMs),
   };
@@ -38,17 +52,14 @@ export async function startPods(client: ApiClient, replicas: number, uids: Set<s
     const uid = event.object.metadata?.uid ?? '';
     uids.add(uid);
     if (isReady(event.object)) ready.add(uid);
-    if (ready.size === replicas) return (performance.now() - began) / 1000;
+    if (ready.size === count) return (performance.now() - began) / 1000;
   }
-  throw new Error(`only ${ready.size} of ${replicas} pods became Ready`);
+  throw new Error(`only ${ready.size} of ${count} pods became Ready`);
 }
 
-/** Deletes the Deployment and resolves when the node has removed its pods. */
+/** Deletes the Deployments, and resolves when the node has removed their pods. */
 export async function removePods(client: ApiClient): Promise<void> {
-  await client.delete(deployments, { namespace, name }, { propagationPolicy: 'Background' });
-  await eventually(
-    'the pods are gone',
-    async () => (await client.list(pods, { namespace })).items.length === 0,
-    timeoutMs,
-  );
+  for (const { metadata } of (await client.list(deployments)).items)
+    await client.delete(deployments, { namespace: metadata.namespace, name }, { propagationPolicy: 'Background' });
+  await eventually('the pods are gone', async () => (await client.list(pods)).items.length === 0, timeoutMs);
 }

@@ -8,7 +8,7 @@ import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { contentsOf, eachDamage } from '../../../daemon/lib/testing/file-damage.ts';
 import { encodeCommand } from '../../../daemon/store/embedded/native.ts';
 import { openMember } from '../../../daemon/store/embedded/open-member.ts';
-import { positionWriter, readPosition } from '../../../daemon/store/embedded/position-file.ts';
+import { PositionWriter, readPosition } from '../../../daemon/store/embedded/position-file.ts';
 import { encodePut } from '../../../daemon/store/etcd-messages.ts';
 
 t.setTimeout(600_000);
@@ -120,7 +120,7 @@ t.test('an older `active` does not bring a replaced database back', async (t) =>
 t.test('an older copy of the whole store is refused, by the position beside it', async (t) => {
   const positionFile = join(root, 'position');
   const record = async (member, position) => {
-    positionWriter(positionFile, member, logger)(position);
+    new PositionWriter(positionFile, member, logger).record(position);
     await until(() => isDeepStrictEqual(readPosition(positionFile, member), position));
   };
   const openCopy = () => closeWithState(open(damaged, { positionFile }));

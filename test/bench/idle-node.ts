@@ -1,0 +1,57 @@
+// What idle nodes cost their disk and their link in a day. The three cases run side by side, because they count bytes.
+import { setTimeout as delay } from 'node:timers/promises';
+import { formatMicroTime } from '../../daemon/apimachinery/time.ts';
+import { leases } from '../../daemon/apimachinery/types/resources.ts';
+import { createHttpsClient } from '../../daemon/client/https-client.ts';
+import { readKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { every } from '../../daemon/lib/periodic.ts';
+import { enterPrivateNetwork } from '../harness/private-network.ts';
+import type { TestNode } from '../harness/test-node.ts';
+import { type Scope, withCleanUp } from './common/clean-up.ts';
+import { figure, printHeader, printRow } from './common/markdown.ts';
+import { Options } from './common/options.ts';
+import { sized } from './common/size.ts';
+import { shieldHost, Testbed } from './common/testbed.ts';
+import { linkBytes, megabytesADay, mountCountedDisk } from './node/idle-costs.ts';
+import { startPods } from './node/pods.ts';
+
+const seconds = new Options(['seconds']).count('seconds', sized(600, 2));
+const settleMs = sized(60_000, 0);
+enterPrivateNetwork(import.meta.url);
+
+/** Ten pods, and three Leases as an operator renews its own: each every 2 s, at a moment of its own. */
+async function addLoad(scope: Scope, node: TestNode): Promise<void> {
+  const servers = [`https://${node.namespace.address}:6443`];
+  const client = createHttpsClient({ servers, tls: readKubeconfig(node.kubeconfig) });
+  scope.teardown(() => client.close());
+  await startPods(client, { count: 10, namespaces: 1 }, new Set());
+  for (const name of ['first', 'second', 'third']) {
+    const spec = { holderIdentity: `${name}-operator`, leaseDurationSeconds: 15, acquireTime: formatMicroTime() };
+    let lease = await client.create(leases, { metadata: { namespace: 'default', name }, spec });
+    const renewals = every(2000, {}, async () => {
+      lease = await client.update(leases, { ...lease, spec: { ...spec, renewTime: formatMicroTime() } });
+    });
+    scope.teardown(() => renewals.stop());
+    await delay(666);
+  }
+}
+
+await withCleanUp(async (scope) => {
+  shieldHost(scope);
+  const testbed = new Testbed(scope);
+  const [idle, loaded, server, agent] = ['idle', 'loaded', 'server', 'agent'].map((name) => testbed.host(name));
+  const [idleDisk, loadedDisk] = [idle, loaded].map(mountCountedDisk);
+  for (const node of [idle, loaded, server]) await node.start();
+  await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await addLoad(scope, loaded);
+  await delay(settleMs);
+
+  const counters = {
+    'written by an idle single node': idleDisk,
+    'the same with 10 pods and three Leases that are renewed every 2 s': loadedDisk,
+    "sent and received by an agent without pods, beside its server's node": () => linkBytes(agent),
+  };
+  const counts = await Promise.all(Object.values(counters).map((count) => megabytesADay(count, seconds)));
+  printHeader([`over ${seconds} s`, 'MB a day']);
+  for (const [index, title] of Object.keys(counters).entries()) printRow([title, figure(counts[index])]);
+});

@@ -1,0 +1,136 @@
+// Pods that share a containerd shim, beside neighbours that misbehave.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
+import { findStrayShims } from '../../../daemon/kubelet/stray-shims.ts';
+import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
+import { inPrivateNetwork } from '../../harness/private-network.ts';
+import { mountShare } from '../../harness/share.ts';
+import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+
+requireRoot();
+
+if (inPrivateNetwork(t, import.meta.url))
+  await t.test('pods of one namespace share a shim', async (t) => {
+    t.setTimeout(400_000);
+    leaveHybridCgroups();
+    const node = createTestNode(t, '--disable=ingress,gateway,metrics,helm');
+    await node.start();
+    const stateDir = containerdStateDir(node.dataDir, node.runDir);
+
+    const kubectl = (pod, verb, ...args) => node.kubectl([verb, '-n', pod.split('/')[0], pod.split('/')[1], ...args]);
+    const statusOf = async (pod) =>
+      JSON.parse(await node.kubectl(['get', 'pod', '-n', ...pod.split('/'), '-o', 'json'])).status.containerStatuses[0];
+    const remove = (pod) => node.kubectl(['delete', 'pod', '-n', ...pod.split('/')]);
+    const answers = async (pod) => (await kubectl(pod, 'exec', '--', 'echo', 'here')) === 'here\n';
+
+    function create(pod, { container = {}, spec = {}, annotations = {} } = {}) {
+      const [namespace, name] = pod.split('/');
+      const containers = [{ name, image: 'balsa.local/demo:v1', command: ['sleep', '1000'], ...container }];
+      const manifest = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace, name, annotations } };
+      return eventually(`${pod} is created`, () =>
+        node.apply({ ...manifest, spec: { terminationGracePeriodSeconds: 1, containers, ...spec } }),
+      );
+    }
+
+    /** Returns the container's process and its shim, once it runs. */
+    async function running(pod, restarts = 0) {
+      const id = await eventually(`${pod} runs`, async () => {
+        const { state, restartCount, containerID } = await statusOf(pod);
+        return state.running && restartCount === restarts && containerID.split('//')[1];
+      });
+      const pid = readFileSync(join(stateDir, 'state/io.containerd.runtime.v2.task/k8s.io', id, 'init.pid'), 'utf8');
+      return { pid: Number(pid), shim: Number(/^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) };
+    }
+
+    async function start(pod, options) {
+      await create(pod, options);
+      return running(pod);
+    }
+
+    await node.kubectl(['create', 'namespace', 'other']);
+    const first = await start('default/first');
+    const annotations = { 'io.containerd.runc.v2.group': 'chosen' };
+    const [neighbour, stranger] = await Promise.all([
+      start('default/neighbour', { annotations }),
+      start('other/stranger', { annotations }),
+    ]);
+    t.equal(neighbour.shim, first.shim);
+    t.not(stranger.shim, first.shim, 'a pod cannot choose its group');
+
+    await t.test('the shim outlives its first pod', async (t) => {
+      await remove('default/first');
+      t.strictSame(findStrayShims(join(stateDir, 'containerd.sock')), []);
+      const late = await start('default/late', { container: { command: ['sh', '-c', 'echo only; exec sleep 1000'] } });
+      t.equal(late.shim, first.shim);
+      t.equal(await eventually('it has a log', () => kubectl('default/late', 'logs')), 'only\n');
+    });
+
+    await t.test('a flood of logs, an OOM kill and a frozen pod spare a neighbour', async (t) => {
+      const flood = await start('default/flood', { container: { command: ['yes'] } });
+      t.equal(flood.shim, first.shim);
+      t.ok(await answers('default/neighbour'));
+
+      const cgroups = readFileSync(`/proc/${flood.pid}/cgroup`, 'utf8');
+      const v1 = /:freezer:(.*)/.exec(cgroups)?.[1];
+      const file = `/sys/fs/cgroup/${v1 ? `freezer${v1}/freezer.state` : `${/0::(.*)/.exec(cgroups)[1]}/cgroup.freeze`}`;
+      writeFileSync(file, v1 ? 'FROZEN' : '1');
+      const removal = remove('default/flood');
+      try {
+        const container = { command: ['tail', '/dev/zero'], resources: { limits: { memory: '24Mi' } } };
+        await create('default/greedy', { container, spec: { restartPolicy: 'Never' } });
+        const ended = await eventually('it is killed', async () => (await statusOf('default/greedy')).state.terminated);
+        t.equal(ended.exitCode, 137);
+        t.ok(await answers('default/neighbour'));
+      } finally {
+        // The runtime may have thawed and removed it already.
+        await Promise.allSettled([(async () => writeFileSync(file, v1 ? 'THAWED' : '0'))()]);
+        await removal;
+      }
+    });
+
+    await t.test('a pod whose mount hangs has a shim of its own', async (t) => {
+      const path = join(node.directory, 'share');
+      const share = await mountShare(path);
+      t.teardown(() => share.remove());
+      const container = { volumeMounts: [{ name: 'share', mountPath: '/share' }] };
+      const mounter = await start('default/mounter', {
+        container,
+        spec: { volumes: [{ name: 'share', hostPath: { path } }] },
+      });
+      t.not(mounter.shim, first.shim);
+      await share.freeze();
+      process.kill(mounter.pid, 'SIGKILL');
+      await eventually('it has ended', async () => !(await statusOf('default/mounter')).state.running);
+      t.ok(await answers('default/neighbour'));
+      await share.thaw();
+      await remove('default/mounter');
+    });
+
+    await t.test('a stuck or killed shim costs only its own pods', async (t) => {
+      process.kill(stranger.shim, 'SIGSTOP');
+      try {
+        await remove('default/late');
+        t.ok(await answers('default/neighbour'));
+      } finally {
+        process.kill(stranger.shim, 'SIGKILL');
+      }
+      await running('other/stranger', 1);
+      t.strictSame(await running('default/neighbour'), neighbour);
+    });
+
+    await t.test('after a restart, running pods stay and new ones get a new shim', async (t) => {
+      await node.stop();
+      await node.start();
+      t.ok(await eventually('exec works again', () => answers('default/neighbour')));
+      t.strictSame(await running('default/neighbour'), neighbour);
+      t.not((await start('default/new')).shim, first.shim);
+    });
+
+    await t.test('--shared-shims=false gives each pod its own', async (t) => {
+      await node.stop();
+      await node.start(undefined, ['--shared-shims=false']);
+      t.not((await start('other/one')).shim, (await start('other/two')).shim);
+    });
+  });
