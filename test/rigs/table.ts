@@ -270,6 +270,17 @@ const rows = {
     words: '<version>',
     options: {},
   },
+  'small-node': {
+    summary: 'a server with pods, an Ingress and backups, in little memory',
+    subjects: ['kubelet'],
+    fullRun: [[]],
+    options: {
+      ...{ dist, minutes: minutes(60), out: out('small-node') },
+      memory: positive("the machine's MiB in all", 512),
+      pods: positive('how many', 30),
+      flags: text("balsad's"),
+    },
+  },
   replication: {
     summary: 'faults of the machines of a replicated volume, under PostgreSQL',
     subjects: ['storage'],

@@ -35,6 +35,7 @@ export interface MachineOptions {
   readonly logs: string;
   /** The host from which commands are sent. Default: this process, on a `Testbed`. */
   readonly client?: Namespace;
+  readonly memoryMebibytes?: number;
 }
 
 /** Starting a process is dear on user-mode Linux, so this script stands in for systemd, and socat for sshd. */
@@ -88,12 +89,14 @@ export class StorageMachine extends UmlMachine {
   readonly #share: string;
   readonly #volumesDisk: string;
   readonly #client: Namespace | undefined;
+  readonly #memoryMebibytes: number;
 
   constructor(name: string, options: MachineOptions) {
     super(name, options.wires);
     this.hostCpu = Number(this.namespace.address.split('.')[3]) % availableParallelism();
     this.#share = options.share;
     this.#client = options.client;
+    this.#memoryMebibytes = options.memoryMebibytes ?? 1500;
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });
     sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} 4G`);
@@ -107,7 +110,13 @@ export class StorageMachine extends UmlMachine {
 
   override powerOn(): Promise<void> {
     const init = `"/bin/mount -t hostfs -o ro none /mnt; . /mnt${this.#share}/${this.name}.init"`;
-    const kernel = ['ncpus=1', 'mem=1500M', `ubdb=${this.#volumesDisk}`, 'rootflags=noinit_itable', 'console=tty0'];
+    const kernel = [
+      'ncpus=1',
+      `mem=${this.#memoryMebibytes}M`,
+      `ubdb=${this.#volumesDisk}`,
+      'rootflags=noinit_itable',
+      'console=tty0',
+    ];
     return super.powerOn(...kernel, 'init=/bin/sh', '--', '-c', init);
   }
 

@@ -1,0 +1,101 @@
+// One server on a machine with cgroup v2, little memory in all and no swap. It runs small probed pods behind an Ingress,
+// which a client outside calls every few seconds, and backs up a claim again and again. No pod may be evicted or
+// restarted, the kernel may kill no process, and every request and backup must succeed.
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { createHttpsClient } from '../../../daemon/client/https-client.ts';
+import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { withCleanUp } from '../../bench/common/clean-up.ts';
+import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { finish, log, optionsOf } from '../program.ts';
+import { installBuild, StorageMachine } from '../replication/machine.ts';
+import { enterSiteHost } from '../replication/site.ts';
+import { workload } from './workload.ts';
+
+const options = optionsOf('small-node');
+const timeoutMs = 900_000;
+const requestEveryMs = 3000;
+const backupEveryMs = 600_000;
+await enterSiteHost(import.meta.url);
+
+const statusAt = (host: string): Promise<number | string> =>
+  new Promise((resolve) => {
+    const request = get({ host, agent: false, signal: AbortSignal.timeout(30_000) }, (response) =>
+      resolve(response.resume().statusCode ?? 0),
+    );
+    request.on('error', ({ message }) => resolve(message));
+  });
+
+function troubleOf({ metadata, status }: Pod): string[] {
+  if (status?.phase === 'Failed') return [`pod ${metadata.name}: ${status.reason}: ${status.message}`];
+  return status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) ? [`${metadata.name} restarted`] : [];
+}
+
+const findings = await withCleanUp(async (scope) => {
+  const share = scratchDirectory(scope);
+  installBuild(options.dist, share);
+  const { wires } = new Testbed(scope);
+  const machine = new StorageMachine('small', { wires, share, logs: options.out, memoryMebibytes: options.memory });
+  scope.teardown(() => machine.destroy());
+  const { address } = machine.namespace;
+  const balsactl = (words: string) => machine.sh(`node ${share}/dist/balsactl.js ${words}`, timeoutMs);
+  machine.configure(options.flags?.split(' ') ?? []);
+  await machine.powerOn();
+  const kubeconfig = join(share, 'admin.kubeconfig');
+  await eventually('balsad serves', () => balsactl('get serviceaccount default'), timeoutMs, 5000);
+  await machine.sh(`cp /var/lib/balsa/admin.kubeconfig ${kubeconfig}`);
+  const client = createHttpsClient({ servers: [`https://${address}:6443`], tls: readKubeconfig(kubeconfig) });
+  scope.teardown(() => client.close());
+
+  const found = new Set<string>();
+  const checkPods = async (): Promise<Pod[]> => {
+    const { items } = await client.list(pods);
+    for (const trouble of items.flatMap(troubleOf)) found.add(trouble);
+    return items;
+  };
+  for (const [resource, object] of workload(options.pods)) await client.create(resource, object);
+  const areRunning = async () =>
+    (await checkPods()).filter(({ status }) => status?.phase === 'Running').length === options.pods;
+  await eventually('the pods run', async () => (await areRunning()) || found.size > 0, timeoutMs, 3000);
+  if (found.size > 0) return found;
+  await eventually('the Ingress answers', async () => (await statusAt(address)) === 200, timeoutMs, 1000);
+  await machine.sh(`printf 'repository: /var/backups/balsa\\npassword: small node\\n' > /root/backup.yaml`);
+  await balsactl('config set backup-config=/root/backup.yaml');
+  log(`${options.pods} pods run on ${options.memory} MiB`);
+
+  const endsAt = Date.now() + options.minutes * 60_000;
+  const counts = { requests: 0, backups: 0, leastAvailable: Infinity };
+  const repeat = async (everyMs: number, step: () => Promise<unknown>): Promise<void> => {
+    do {
+      await step().catch((error: Error) => found.add(error.message));
+      await delay(Math.max(0, Math.min(everyMs, endsAt - Date.now())));
+    } while (Date.now() < endsAt && found.size === 0);
+  };
+  await Promise.all([
+    repeat(requestEveryMs, async () => {
+      const status = await statusAt(address);
+      if (status !== 200) found.add(`the Ingress answered: ${status}`);
+      counts.requests++;
+    }),
+    repeat(10_000, async () => {
+      await checkPods();
+      const available = Number(/MemAvailable: +(\d+)/.exec(await machine.sh('cat /proc/meminfo'))?.[1]);
+      counts.leastAvailable = Math.min(counts.leastAvailable, Math.round(available / 1024));
+    }),
+    repeat(backupEveryMs, async () => {
+      await balsactl('volume backup data -n app-0');
+      counts.backups++;
+    }),
+  ]);
+  await checkPods();
+  if (!/^oom_kill 0$/m.test(await machine.sh('cat /proc/vmstat'))) found.add('the kernel has killed a process');
+  log(`${counts.requests} requests, ${counts.backups} backups; at least ${counts.leastAvailable} MiB were available`);
+  return found;
+});
+
+for (const finding of findings) log(`FAILED ${finding}`);
+finish(findings.size === 0);
