@@ -3,6 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { alignedDelayMs } from '../lib/periodic.ts';
+import { smallHostBytes } from '../lib/small-host.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
 
 const checkIntervalMs = 10_000;
@@ -14,8 +15,6 @@ const collectAfterIdleChecks = [2, 11];
 const minGrowthBytes = 24 << 20;
 /** Collecting a larger heap at once would hold up requests for too long. It is left to V8, which marks it in steps. */
 const maxUsedBytes = 384 << 20;
-/** Up to this size, the garbage of one burst can take a host to the kubelet's eviction threshold. */
-const smallHostBytes = 1 << 30;
 /** Far enough above the default threshold of 100 MiB to act before the kubelet does. */
 const scarceBytes = 224 << 20;
 

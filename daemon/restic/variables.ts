@@ -1,5 +1,10 @@
 // The backup file's `env` may have been copied from a script of the user's. Some
 // of restic's variables would change what Balsa's commands see, or make them fail.
+import { totalmem } from 'node:os';
+import { smallHostBytes } from '../lib/small-host.ts';
+
+/** As restic's manual advises for little memory: fewer workers with their buffers, and earlier garbage collections. */
+const smallHostVariables = { GOMAXPROCS: '1', GOGC: '20' };
 
 /** The first row that matches a variable names the only commands that get it. */
 const limitedVariables: readonly { name: RegExp; commands: readonly string[] }[] = [
@@ -11,11 +16,19 @@ const limitedVariables: readonly { name: RegExp; commands: readonly string[] }[]
 ];
 
 /** Returns the variables of `env` that restic's `command` gets. */
-export function variablesFor(command: string, env: Readonly<Record<string, string>>): Record<string, string> {
+export function variablesFor(
+  command: string,
+  env: Readonly<Record<string, string>>,
+  hostBytes = totalmem(),
+): Record<string, string> {
   const passed = Object.entries(env).filter(([variable]) => {
     const limit = limitedVariables.find(({ name }) => name.test(variable));
     return limit === undefined || limit.commands.includes(command);
   });
   // A backup that reports no progress counts as stalled.
-  return { ...Object.fromEntries(passed), RESTIC_PROGRESS_FPS: '2' };
+  return {
+    ...(hostBytes <= smallHostBytes && smallHostVariables),
+    ...Object.fromEntries(passed),
+    RESTIC_PROGRESS_FPS: '2',
+  };
 }

@@ -19,7 +19,9 @@ import { workload } from './workload.ts';
 const options = optionsOf('small-node');
 const timeoutMs = 900_000;
 const requestEveryMs = 3000;
-const backupEveryMs = 600_000;
+const backupMinutes = 10;
+const largestProcesses = `awk '/^Name:/ { name = $2 } /^RssAnon:/ { sum[name] += $2 / 1024 }
+  END { for (name in sum) if (sum[name] > 2) printf "%s %d, ", name, sum[name] }' /proc/[0-9]*/status 2>&1 || true`;
 await enterSiteHost(import.meta.url);
 
 const statusAt = (host: string): Promise<number | string> =>
@@ -63,12 +65,13 @@ const findings = await withCleanUp(async (scope) => {
   await eventually('the pods run', async () => (await areRunning()) || found.size > 0, timeoutMs, 3000);
   if (found.size > 0) return found;
   await eventually('the Ingress answers', async () => (await statusAt(address)) === 200, timeoutMs, 1000);
-  await machine.sh(`printf 'repository: /var/backups/balsa\\npassword: small node\\n' > /root/backup.yaml`);
+  const backupConfig = { repository: '/var/backups/balsa', password: 'small node', schedule: `${backupMinutes}m` };
+  await machine.sh(`echo '${JSON.stringify(backupConfig)}' > /root/backup.yaml`);
   await balsactl('config set backup-config=/root/backup.yaml');
   log(`${options.pods} pods run on ${options.memory} MiB`);
 
   const endsAt = Date.now() + options.minutes * 60_000;
-  const counts = { requests: 0, backups: 0, leastAvailable: Infinity };
+  const counts = { requests: 0, leastAvailable: Infinity, processes: '' };
   const repeat = async (everyMs: number, step: () => Promise<unknown>): Promise<void> => {
     do {
       await step().catch((error: Error) => found.add(error.message));
@@ -81,19 +84,23 @@ const findings = await withCleanUp(async (scope) => {
       if (status !== 200) found.add(`the Ingress answered: ${status}`);
       counts.requests++;
     }),
-    repeat(10_000, async () => {
-      await checkPods();
-      const available = Number(/MemAvailable: +(\d+)/.exec(await machine.sh('cat /proc/meminfo'))?.[1]);
-      counts.leastAvailable = Math.min(counts.leastAvailable, Math.round(available / 1024));
-    }),
-    repeat(backupEveryMs, async () => {
-      await balsactl('volume backup data -n app-0');
-      counts.backups++;
+    repeat(10_000, checkPods),
+    repeat(3000, async () => {
+      const available = Math.round(
+        Number(/MemAvailable: +(\d+)/.exec(await machine.sh('cat /proc/meminfo'))?.[1]) / 1024,
+      );
+      if (available >= counts.leastAvailable) return;
+      counts.leastAvailable = available;
+      counts.processes = await machine.sh(largestProcesses);
     }),
   ]);
+  const backups = (await balsactl('volume backups -n app-0')).match(/^data /gm)?.length ?? 0;
+  if (backups < Math.min(3, Math.ceil(options.minutes / backupMinutes))) found.add(`only ${backups} backups are kept`);
+  await balsactl('status').catch((error: Error) => found.add(error.message));
   await checkPods();
   if (!/^oom_kill 0$/m.test(await machine.sh('cat /proc/vmstat'))) found.add('the kernel has killed a process');
-  log(`${counts.requests} requests, ${counts.backups} backups; at least ${counts.leastAvailable} MiB were available`);
+  log(`${counts.requests} requests; ${counts.leastAvailable} MiB were available at least, with these anonymous MiB:`);
+  log(counts.processes);
   return found;
 });
 
