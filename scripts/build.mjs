@@ -73,7 +73,7 @@ async function bundles() {
   inputs.push(...(await bundleConsolePage('dist')));
   copyFileSync(join(root, 'daemon/api/openapi', descriptions), join(root, 'dist', descriptions));
   inputs.push(...(await bundleAsScript('sdk/test-cluster/process/main.ts', 'dist/test-cluster-main.js', define)));
-  await bundleAsScript('ctl/quick-start/script.ts', 'dist/balsactl-script.cjs', define);
+  await bundleAsScript('ctl/main-script.ts', 'dist/balsactl-script.cjs', define);
   await bundleAsCommonJs('ctl/quick-start/main.ts', 'dist/balsactl-quick.cjs');
   (await importTypeScript('bundled-licences.ts')).writeBundledLicences(root, inputs);
   // The first test cluster writes V8's code cache for the next ones. Should it fail, as without loopback, they start more slowly.

@@ -76,7 +76,7 @@ export interface Containerd {
 
 const maxSocketPathBytes = 107;
 /** Go lets a heap grow by GOGC percent before it collects. Its default of 100 makes containerd much larger. */
-const ownEnvironment = (): NodeJS.ProcessEnv => ({
+const ownEnvironment = (): Record<string, string> => ({
   ...pullEnvironment(process.env),
   GOGC: process.env['GOGC'] ?? '40',
 });

@@ -25,7 +25,8 @@ class WalReader : public rocksdb::FSSequentialFileOwnerWrapper {
                          rocksdb::IODebugContext* debug) override {
     *result = {};
     if (has_ended_) return rocksdb::IOStatus::OK();
-    if (bytes != kWalBlockBytes) return rocksdb::IOStatus::NotSupported("a write-ahead log is read in blocks of 32 KiB");
+    if (bytes != kWalBlockBytes)
+      return rocksdb::IOStatus::NotSupported("a write-ahead log is read in blocks of 32 KiB");
     rocksdb::IOStatus status = target()->Read(bytes, options, result, scratch, debug);
     if (!status.ok()) return status;
 
@@ -56,7 +57,8 @@ bool OverwritesInPlace(int fd) {
 uint64_t FillWalTail(int fd, uint64_t from) {
   const std::string zeros(kWalTailBytes, '\0');
   // The zeros only save writes. If the disk has failed, the next record reports that.
-  return from + static_cast<uint64_t>(std::max<ssize_t>(0, ::pwrite(fd, zeros.data(), zeros.size(), static_cast<off_t>(from))));
+  return from + static_cast<uint64_t>(
+                    std::max<ssize_t>(0, ::pwrite(fd, zeros.data(), zeros.size(), static_cast<off_t>(from))));
 }
 
 rocksdb::IOStatus WalTailFileSystem::NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,

@@ -80,7 +80,8 @@ const belowFeatures = [
 const ctlLayers: Layers = {
   'main.ts': 'anything',
   'run.ts': 'anything',
-  'quick-start': ['run.ts', 'daemon/lib'],
+  'main-script.ts': 'anything',
+  'quick-start': ['daemon/lib'],
   'program.ts': 'anything',
   commands: 'anything',
 

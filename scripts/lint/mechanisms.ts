@@ -49,7 +49,7 @@ const mechanisms: readonly Mechanism[] = [
       'daemon/haproxy/haproxy.ts',
       'daemon/kubelet/log-rotation.ts',
       // These renames are repeated at the next start if a power cut undoes them.
-      ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload-files.ts'),
+      ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload-files.ts', 'shipped-crun.ts'),
       'daemon/local-path/node/disk/directories.ts',
     ],
   },
