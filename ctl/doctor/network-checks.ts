@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { tcpPortsToOpen } from '../../daemon/config/open-ports.ts';
 import { optionRows } from '../../daemon/config/options.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
 import { inheritedDns } from '../../daemon/kubelet/container/dns.ts';
@@ -12,12 +13,13 @@ import { differingSysctls, forwardingSysctls } from '../../daemon/netlink/sysctl
 import { acceptChainOf, builtInChains, deniesByDefault } from '../../daemon/network/firewall/accept-rules.ts';
 import { findFilterTables } from '../../daemon/network/firewall/filter-tables.ts';
 import { readFilterTable } from '../../daemon/network/firewall/firewall.ts';
-import { findBlockingFirewalls } from '../../daemon/network/firewall/nftables-firewalls.ts';
+import { findBlockingFirewalls, findClosedInputs } from '../../daemon/network/firewall/nftables-firewalls.ts';
 import { podsWithoutHostPorts } from '../../daemon/network/host-ports.ts';
 import { type NetworkRecord, readNetworkRecord } from '../../daemon/network/network-record.ts';
 import { type ClusterRanges, describeOverlaps, findOverlaps } from '../../daemon/network/overlap.ts';
 import { readPodAttachments } from '../../daemon/network/pod-attachments.ts';
 import type { Finding } from './checks.ts';
+import { judgeIptablesPorts, judgeNftablesPorts } from './closed-ports.ts';
 import { checkDns } from './dns-check.ts';
 import { checkWireguard, encryptsHere } from './wireguard-check.ts';
 
@@ -74,6 +76,7 @@ export function judgeOtherNetwork(name: string, table: SavedTable, podCidr: stri
 
 async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): Promise<Judgement[]> {
   const judgements: Judgement[] = [];
+  const ports = running?.tcpPorts ?? tcpPortsToOpen(server ? ['server', 'agent'] : ['agent']);
   for (const { family, variant, name, commands } of await findFilterTables(loadNetlink())) {
     const cidr = podCidrs.find((one) => isIpv6(one) === (family === 'ip6'));
     if (cidr === undefined) continue;
@@ -93,20 +96,9 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
     else if (running === undefined) judgements.push(ok(`${found}; balsad will add accept rules for pods`));
     else judgements.push({ verdict: 'failure', found: `${found}; no rule accepts pods`, advice: restoreAdvice });
 
-    const rules = [...table.chains.values()].flat().join('\n');
-    const ports = (server ? ['apiPort', 'controlPort', 'joinPort', 'storePeerPort', 'kubeletPort'] : ['kubeletPort'])
-      .map(defaultOf)
-      .filter((port) => !new RegExp(`--dports? \\S*\\b${port}\\b`).test(rules));
-    if (family !== 'ip' || !denying.includes('INPUT') || ports.length === 0) continue;
-    const command = table.chains.has('ufw-user-input')
-      ? `ufw allow ${ports.join(',')}/tcp`
-      : `${name} -I INPUT -p tcp -m multiport --dports ${ports.join(',')} -j ACCEPT`;
-    judgements.push({
-      verdict: 'warning',
-      found: `${name} has no rule for TCP ports ${ports.join(', ')}`,
-      advice: `if other nodes or clients are to connect, run: ${command}`,
-    });
+    if (family === 'ip' && denying.includes('INPUT')) judgements.push(...judgeIptablesPorts(name, table, ports));
   }
+  for (const input of await findClosedInputs()) judgements.push(...judgeNftablesPorts(input, ports));
   const tunnel = encryptsHere(dataDir) ? tunnels.wireguard : tunnels.vxlan;
   for (const { name, commands } of await findBlockingFirewalls(podCidrs, tunnel)) {
     judgements.push({

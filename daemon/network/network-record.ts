@@ -12,6 +12,8 @@ export interface NetworkRecord extends ClusterRanges {
   readonly proxyMode?: 'nftables' | 'iptables' | 'ipvs';
   readonly disable?: readonly string[];
   readonly ipamDir: string;
+  /** What the host's firewall must pass. Absent in the record of an earlier release. */
+  readonly tcpPorts?: readonly number[];
 }
 
 const fileIn = (runDir: string): string => path.join(runDir, 'network.json');

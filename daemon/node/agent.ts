@@ -11,6 +11,7 @@ import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from '../config/node-options.ts';
+import { tcpPortsToOpen } from '../config/open-ports.ts';
 import { isDisabled } from '../config/parts.ts';
 import { dockerSocketOf } from '../config/runtime-options.ts';
 import { type Dns, startDns } from '../dns/dns.ts';
@@ -275,7 +276,7 @@ export function startServiceProxy(
       onChange,
       client: access.clients.kubelet,
       nodeName: config.nodeName,
-      addresses: [...nodeIps, ...config.nodeExternalIp],
+      addresses: [...nodeIps, ...config.nodeExternalIp, ...config.loadBalancerExtraIp],
       clusterPorts: [...reserved.nodePorts, ...reserved.serverPorts],
       ingressPorts: servesIngress(config) ? [`${config.ingressHttpPort}/TCP`, `${config.ingressHttpsPort}/TCP`] : [],
       logger,
@@ -325,6 +326,7 @@ export function recordNetwork({ proxy }: NodeNeeds<'proxy'>, { config }: Context
     proxyMode: proxy?.mode,
     disable: config.disable,
     ipamDir: ipamDirOf(config.dataDir),
+    tcpPorts: tcpPortsToOpen(config.role, config),
   });
 }
 

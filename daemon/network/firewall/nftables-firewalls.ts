@@ -2,7 +2,7 @@ import { cidrCovers, isIpv6 } from '../../lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../lib/run-program.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
-import { mayAcceptPods, type Rule } from './nftables-rules.ts';
+import { mayAcceptPods, type Rule, tcpPortsOf } from './nftables-rules.ts';
 
 /** A firewall that Balsa does not write to, and that denies pod traffic as far as its rules show. */
 export interface BlockingFirewall {
@@ -33,27 +33,58 @@ const acceptedByHook: Readonly<Record<string, (ip: string, cidr: string, port: n
   forward: (ip, cidr) => [`${ip} saddr ${cidr}`, `${ip} daddr ${cidr}`, 'ct status dnat'],
 };
 
-/** Chains of native nftables tables, firewalld's included, that deny by default and have no rule about the pod CIDRs. */
+/** A chain of a native nftables table, firewalld's included, that denies by default. */
+interface DenyingChain extends Chain {
+  /** All of its table. */
+  readonly rules: readonly Rule[];
+}
+
+async function findDenyingChains(): Promise<DenyingChain[]> {
+  const denying: DenyingChain[] = [];
+  const listings = new Map<string, Entry[]>();
+  for (const chain of (await list('chains')).flatMap((entry) => entry.chain ?? [])) {
+    const { family, table, name, hook = '' } = chain;
+    const ofIptables = family !== 'inet' && table === 'filter' && name === hook.toUpperCase();
+    const isOfIp = ['inet', 'ip', 'ip6'].includes(family);
+    if (acceptedByHook[hook] === undefined || !isOfIp || ofIptables || table.startsWith('balsa-')) continue;
+    const listed = listings.get(`${family} ${table}`) ?? (await list('table', family, table));
+    listings.set(`${family} ${table}`, listed);
+    const rules = listed.flatMap(({ rule }) => rule ?? []);
+    // A firewall that is being reloaded has no table for a moment.
+    if (!listed.some((entry) => entry.chain?.name === name)) continue;
+    if (chain.policy === 'drop' || rules.some((rule) => rule.chain === name && deniesAll(rule)))
+      denying.push({ ...chain, rules });
+  }
+  return denying;
+}
+
+/** An input chain that denies IPv4 by default. */
+export interface ClosedInput {
+  /** Its family, table and name, as words of a shell. */
+  readonly chain: string;
+  readonly isFirewalld: boolean;
+  readonly openTcpPorts: readonly (readonly [first: number, last: number])[];
+}
+
+export async function findClosedInputs(): Promise<ClosedInput[]> {
+  const inputs = (await findDenyingChains()).filter(({ family, hook }) => hook === 'input' && family !== 'ip6');
+  return inputs.map(({ family, table, name, rules }) => ({
+    chain: [family, table, name].map(shellWord).join(' '),
+    isFirewalld: table === 'firewalld',
+    openTcpPorts: reachableRules(rules, name).flatMap(tcpPortsOf),
+  }));
+}
+
+/** The chains that deny by default and have no rule about the pod CIDRs. */
 export async function findBlockingFirewalls(
   podCidrs: readonly string[],
   { port }: Tunnel = tunnels.vxlan,
 ): Promise<BlockingFirewall[]> {
   const found = new Map<string, Set<string>>();
   const certain = new Set<string>();
-  const chains = (await list('chains')).flatMap(({ chain }) => chain ?? []);
-  const listings = new Map<string, Entry[]>();
-  for (const chain of chains) {
-    const { family, table, name, hook = '' } = chain;
-    const accepted = acceptedByHook[hook];
+  for (const { family, table, name, hook = '', rules } of await findDenyingChains()) {
+    const accepted = acceptedByHook[hook]!;
     const cidrs = podCidrs.filter((cidr) => family === 'inet' || family === familyOf(cidr));
-    const ofIptables = family !== 'inet' && table === 'filter' && name === hook.toUpperCase();
-    if (accepted === undefined || cidrs.length === 0 || ofIptables || table.startsWith('balsa-')) continue;
-    const listed = listings.get(`${family} ${table}`) ?? (await list('table', family, table));
-    listings.set(`${family} ${table}`, listed);
-    const rules = listed.flatMap(({ rule }) => rule ?? []);
-    // A firewall that is being reloaded has no table for a moment.
-    if (!listed.some((entry) => entry.chain?.name === name)) continue;
-    if (chain.policy !== 'drop' && !rules.some((rule) => rule.chain === name && deniesAll(rule))) continue;
     const prefixes = reachablePrefixes(rules, name);
     for (const cidr of cidrs.filter((each) => !prefixes.some((prefix) => cidrCovers(prefix, each)))) {
       const where = [family, table, name].map(shellWord).join(' ');
@@ -89,21 +120,31 @@ function deniesAll({ expr }: Rule): boolean {
   );
 }
 
+function visitObjects(value: unknown, visit: (object: object) => void): void {
+  if (typeof value !== 'object' || value === null) return;
+  visit(value);
+  for (const inner of Object.values(value)) visitObjects(inner, visit);
+}
+
+/** The rules of the chain and of those that it jumps to, except the rules that deny. */
+function reachableRules(rules: readonly Rule[], first: string): Rule[] {
+  const reachable: Rule[] = [];
+  const chains = new Set([first]);
+  for (const chain of chains)
+    for (const rule of rules) {
+      if (rule.chain !== chain || rule.expr.some((each) => 'drop' in each || 'reject' in each)) continue;
+      reachable.push(rule);
+      visitObjects(rule.expr, (object) => 'target' in object && chains.add(String(object.target)));
+    }
+  return reachable;
+}
+
 /** The prefixes that the chain, and those it jumps to, match addresses against. */
 function reachablePrefixes(rules: readonly Rule[], first: string): string[] {
   const prefixes: string[] = [];
-  const chains = new Set([first]);
-  const visit = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null) return;
-    if ('target' in value) chains.add(String(value.target));
-    if ('addr' in value && 'len' in value) prefixes.push(`${value.addr}/${value.len}`);
-    for (const inner of Object.values(value)) visit(inner);
-  };
-  for (const chain of chains) {
-    for (const rule of rules) {
-      if (rule.chain === chain && !rule.expr.some((each) => 'drop' in each || 'reject' in each)) visit(rule.expr);
-    }
-  }
+  visitObjects(reachableRules(rules, first), (object) => {
+    if ('addr' in object && 'len' in object) prefixes.push(`${object.addr}/${object.len}`);
+  });
   return prefixes;
 }
 

@@ -37,3 +37,25 @@ export function mayAcceptPods(rules: readonly Rule[], first: string): boolean {
   }
   return false;
 }
+
+/** A port, a range, an anonymous set of both, or the name of a set. */
+type Ports = number | string | { readonly range: [number, number] } | { readonly set: readonly Ports[] };
+
+function rangesOf(ports: Ports): [number, number][] {
+  if (typeof ports === 'number') return [[ports, ports]];
+  // The elements of a named set are not listed, so it may have any port.
+  if (typeof ports === 'string') return [[1, 65_535]];
+  if ('range' in ports) return [ports.range];
+  return 'set' in ports ? ports.set.flatMap(rangesOf) : [];
+}
+
+/** The TCP destination ports that a rule names. */
+export function tcpPortsOf({ expr }: Rule): [first: number, last: number][] {
+  return expr.flatMap(({ match }) => {
+    const { op, left, right } = (match ?? {}) as Statement;
+    const { protocol, field } = ((left as Statement | undefined)?.['payload'] ?? {}) as Statement;
+    return op !== '!=' && field === 'dport' && (protocol === 'tcp' || protocol === 'th')
+      ? rangesOf(right as Ports)
+      : [];
+  });
+}
