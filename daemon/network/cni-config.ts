@@ -13,8 +13,10 @@ export interface CniConfigOptions {
   readonly podCidrs: readonly string[];
   readonly mtu: number;
   /** Without it, portmap runs iptables twice for every pod to choose one. */
-  readonly portmapBackend?: 'iptables' | undefined;
+  readonly portmapBackend?: PortmapBackend | undefined;
 }
+
+export type PortmapBackend = 'iptables' | 'nftables';
 
 export const cniVersion = '1.0.0';
 export const networkName = 'balsa';

@@ -1,14 +1,14 @@
 import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
-import { isMissingProgram, runProgram } from '../lib/run-program.ts';
+import { isMissingProgram, type ProgramError, runProgram } from '../lib/run-program.ts';
 import { SyncLoop } from '../lib/sync-loop.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 import { IptablesCommands } from '../netlink/iptables/commands.ts';
 import { pollLegacyTables } from '../netlink/iptables/legacy-tables.ts';
 import { hasJump, parseRule, parseSavedTable, type SavedTable } from '../netlink/iptables/saved-table.ts';
 import { touchesTable, watchKernel } from '../netlink/kernel-watch.ts';
-import type { Netlink } from '../netlink/netlink.ts';
-import { portmapPlugin } from './cni-config.ts';
+import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
+import { type PortmapBackend, portmapPlugin } from './cni-config.ts';
 import { runCniPlugin } from './cni-plugin.ts';
 import { type PodAttachment, readPodAttachments } from './pod-attachments.ts';
 
@@ -79,16 +79,29 @@ export function keepHostPorts(options: HostPortsOptions): { stop(): Promise<void
   };
 }
 
-/** Makes portmap's own check. If that fails, portmap chooses for each pod, and reports what is wrong. */
-export const detectPortmapBackend = (): Promise<'iptables' | undefined> =>
-  runProgram('iptables', ['-t', 'filter', '-S', 'INPUT', '1', '--wait'], { timeoutMs: 5000 }).then(
-    () => 'iptables',
-    () => undefined,
-  );
+/** A rule with the extensions that portmap uses. The kernel of RHEL 10 has iptables' tables, but not these modules. */
+const portmapRule =
+  '-t nat -A OUTPUT -p tcp -m multiport --dports 1 -m addrtype --dst-type LOCAL -m comment --comment probe -j DNAT --to-destination 10.0.0.1';
 
-/** Returns the pods that lack some of portmap's rules. None on a host without iptables. */
+/** Undefined if it is not clear: portmap then chooses for each pod, and reports what is wrong. */
+export async function detectPortmapBackend(): Promise<PortmapBackend | undefined> {
+  const options = { timeoutMs: 5000, env: { ...process.env, LC_ALL: 'C' } };
+  try {
+    await runProgram('iptables', ['-t', 'filter', '-S', 'INPUT', '1', '--wait'], options);
+  } catch {
+    return undefined;
+  }
+  // The rule ends with its network namespace.
+  return runProgram('unshare', ['--net', 'iptables', '--wait', ...portmapRule.split(' ')], options).then(
+    () => 'iptables',
+    ({ stderr = '' }: ProgramError) => (/missing kernel module|Couldn't load/.test(stderr) ? 'nftables' : 'iptables'),
+  );
+}
+
+/** Returns the pods that lack some of portmap's rules. None on a host without iptables, or where portmap uses nftables. */
 export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Promise<PodAttachment[]> {
   const missing = new Set<PodAttachment>();
+  if (pods.length > 0 && (await loadNetlink().nftablesTable('ip', 'cni_hostport')) !== null) return [];
   for (const family of ['ip', 'ip6'] as const) {
     const served = pods.filter((pod) => mappingCount(pod, family) > 0);
     if (served.length === 0) continue;

@@ -17,8 +17,9 @@ import { tunnels } from '../netlink/pod-tunnels.ts';
 import { removeServiceLink } from '../netlink/service-address.ts';
 import { applySysctls, differingSysctls, forwardingSysctls, type Sysctls } from '../netlink/sysctls.ts';
 import { isOnLink, subnetsOf, type Uplink, uplinkOf } from '../netlink/uplink.ts';
+import { wayOutMtu } from '../netlink/way-out.ts';
 import { removeUnusedShapers, shaperPrefix } from './bandwidth.ts';
-import { ipamDirOf, writeCniConfig } from './cni-config.ts';
+import { ipamDirOf, type PortmapBackend, writeCniConfig } from './cni-config.ts';
 import { type Firewall, removeFirewallRules, startFirewall } from './firewall/firewall.ts';
 import { removeUnusedHostPortChains } from './host-port-chains.ts';
 import { detectPortmapBackend, keepHostPorts } from './host-ports.ts';
@@ -119,7 +120,7 @@ class PodNetwork implements Network {
   readonly #ipamDir: string;
   readonly #masquerade: MasqueradeTable;
   readonly #firewall: Firewall;
-  readonly #portmapBackend: Promise<'iptables' | undefined>;
+  readonly #portmapBackend: Promise<PortmapBackend | undefined>;
   readonly #hostPorts: { stop(): Promise<void> };
   readonly #encryption: Encryption;
   readonly #paths: PathMonitor;
@@ -261,7 +262,7 @@ class PodNetwork implements Network {
       this.#paths.update({ own, peers, subnets: subnetsOf(uplink), isEncrypted, mtu, failure, blocked });
       if (isEncrypted) this.#firewall.setTunnelPeers(this.#wireguardPeers, tunnel);
       // A failed route to another node does not keep pods from starting here.
-      await this.#configureCni(podCidrs, mtu);
+      await this.#configureCni(podCidrs, Math.min(mtu, Math.max(await wayOutMtu(netlink, podCidrs), minIpv6Mtu)));
     }
   }
 

@@ -25,6 +25,7 @@ import {
   undelegatedCgroups,
   vethProblem,
 } from './host-probes.ts';
+import { kernelOptionAdvice, missingNftablesOption } from './nftables-probe.ts';
 
 export interface HostProblem {
   readonly found: string;
@@ -90,6 +91,11 @@ function diskProblem({ dataDir }: Config): HostProblem | undefined {
   return found ? { found, advice: diskAdvice } : undefined;
 }
 
+export async function nftablesProblem(): Promise<HostProblem | undefined> {
+  const missing = await missingNftablesOption();
+  return missing && { found: `the kernel lacks ${missing.option}`, advice: kernelOptionAdvice(missing) };
+}
+
 const hostChecks: readonly HostCheck[] = [
   { name: 'disk', run: diskProblem },
   { name: 'cgroups', once: true, run: () => cgroupProblem(cgroupFacts()) },
@@ -113,6 +119,7 @@ const hostChecks: readonly HostCheck[] = [
     applies: ownsNetwork,
     run: async () => ifRefused(await vethProblem(), messagePatterns.hostRefuses.veth, remedies.veth),
   },
+  { name: 'nftables', once: true, applies: ownsNetwork, run: nftablesProblem },
   {
     name: 'CNI plugins',
     // Another runtime has its own setting for their directory.
