@@ -1,5 +1,5 @@
 import t from 'tap';
-import { successorOf } from './address-watch.ts';
+import { successorOf, watchNodeIpv6 } from './address-watch.ts';
 
 const on = (link: string, address: string, prefixLength = 24) => ({ link, address, prefixLength });
 const own = on('eth0', '10.0.0.5');
@@ -14,3 +14,24 @@ for (const [what, addresses, uplink, expected] of [
   ['no lease', [on('eth0', '169.254.3.4', 16), on('docker0', '172.17.0.1')], undefined, undefined],
 ] as const)
   t.test(what, async (t) => t.equal(successorOf(own, addresses, uplink)?.address, expected));
+
+t.test("a new IPv6 prefix is followed once the node's own address has gone", async (t) => {
+  let addresses = ['2001:db8:1::5'];
+  let polls = 0;
+  const isHeld = (address) => {
+    if (++polls === 1) addresses = ['2001:db8:2::5', '2001:db8:1::5'];
+    if (polls === 2) addresses = ['2001:db8:2::5'];
+    return addresses.includes(address);
+  };
+  const keepAlive = setInterval(() => {}, 1000);
+  t.teardown(() => clearInterval(keepAlive));
+  const change = await new Promise((resolve) =>
+    watchNodeIpv6(
+      '10.0.0.5',
+      (from, to) => resolve([from, to, polls]),
+      () => addresses[0],
+      isHeld,
+    ),
+  );
+  t.strictSame(change, ['2001:db8:1::5', '2001:db8:2::5', 3]);
+});

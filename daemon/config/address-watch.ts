@@ -1,8 +1,17 @@
 import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 import { every } from '../lib/periodic.ts';
-import { defaultNodeIp, defaultRouteLink, type HostAddress, hostAddresses, isLocalAddress } from './host-facts.ts';
+import {
+  defaultNodeIp,
+  defaultRouteLink,
+  type HostAddress,
+  hasIpv6Address,
+  hostAddresses,
+  ipv6Beside,
+  isLocalAddress,
+} from './host-facts.ts';
 
 const pollMs = 1000;
+const ipv6PollMs = 2000;
 /** Polls for which a new address must have been there. Another link takes longer: a cable may be pulled for a moment. */
 const settledAfter = { sameLink: 2, otherLink: 30, none: 10 };
 
@@ -75,4 +84,27 @@ export function watchNodeIp({ nodeIp, held, mayFallBack, onChange }: AddressWatc
     return next === undefined || polls < next.polls ? undefined : moveTo(next.address);
   });
   return end;
+}
+
+/** Calls `onChange` once, when the host has lost the IPv6 address beside `nodeIp` and has had another for some seconds. */
+export function watchNodeIpv6(
+  nodeIp: string,
+  onChange: (from: string, to: string) => void,
+  find = ipv6Beside,
+  isHeld = hasIpv6Address,
+): () => void {
+  const own = find(nodeIp);
+  if (own === undefined) return () => {};
+
+  let last: string | undefined;
+  const timer = every(ipv6PollMs, { isAligned: true }, () => {
+    // A provider's old prefix stays for a while beside the new one, and the node keeps it for as long.
+    const next = isHeld(own) ? undefined : find(nodeIp);
+    if (next !== undefined && next === last) {
+      void timer.stop();
+      onChange(own, next);
+    }
+    last = next;
+  });
+  return () => void timer.stop();
 }

@@ -60,6 +60,9 @@ export function defaultNodeIp(): string {
 export const defaultPodLogsDir = (dataDir: string): string =>
   dataDir === defaultDataDir ? '/var/log/pods' : join(dataDir, 'logs/pods');
 
+export const hasIpv6Address = (wanted: string): boolean =>
+  Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === wanted));
+
 /** An IPv6 address that others can reach, of the link that has `nodeIp`; undefined when it has none. */
 export function ipv6Beside(nodeIp: string): string | undefined {
   const link = Object.values(networkInterfaces()).find((addresses) =>

@@ -1,6 +1,6 @@
 import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
 import { readMembership } from '../cluster/join/membership-file.ts';
-import { watchNodeIp } from '../config/address-watch.ts';
+import { watchNodeIp, watchNodeIpv6 } from '../config/address-watch.ts';
 import type { Config } from '../config/config.ts';
 import { type HostAddress, hostAddresses } from '../config/host-facts.ts';
 import type { Stoppable } from '../lib/components/component.ts';
@@ -57,7 +57,10 @@ export function startFollowingAddress({ config, start, onFatal, logger }: Follow
   let running: StartedNode | undefined;
   let held: HostAddress | undefined;
   let stopping: Promise<void> = Promise.resolve();
-  let unwatch = (): void => {};
+  const watches: (() => void)[] = [];
+  const unwatch = (): void => {
+    for (const end of watches.splice(0)) end();
+  };
   let stopped = false;
   let starting: Promise<unknown> = Promise.resolve();
   let abortStart = (): void => {};
@@ -77,30 +80,28 @@ export function startFollowingAddress({ config, start, onFatal, logger }: Follow
   };
   const startAtCurrentAddress = async (): Promise<void> => {
     const [givenUp, stop] = [new AbortController(), new AbortController()];
-    const onMoved = (next: string): void => {
-      logger.warn(
-        { from: nodeIp, to: next },
-        "this host's address has changed: restarting the node; pods keep running",
-      );
-      nodeIp = next;
+    const onMoved = (from: string, to: string): void => {
+      logger.warn({ from, to }, "this host's address has changed: restarting the node; pods keep running");
+      unwatch();
+      if (from === nodeIp) nodeIp = to;
       givenUp.abort();
       if (running !== undefined) restart().catch(onFatal);
     };
     if (config.nodeIpIsDetected) {
       held = hostAddresses().find(({ address }) => address === nodeIp) ?? held;
-      unwatch = watchNodeIp({
-        nodeIp,
-        held,
-        mayFallBack: async () => running?.mayFallBack() ?? false,
-        onChange: onMoved,
-      });
+      const mayFallBack = async (): Promise<boolean> => running?.mayFallBack() ?? false;
+      watches.push(watchNodeIp({ nodeIp, held, mayFallBack, onChange: (next) => onMoved(nodeIp, next) }));
     }
     abortStart = () => {
       givenUp.abort();
       stop.abort();
     };
-    starting = start({ ...config, nodeIp }, givenUp.signal, stop.signal).then((node) => {
+    const current = { ...config, nodeIp };
+    starting = start(current, givenUp.signal, stop.signal).then((node) => {
       running = node;
+      // The start has put the cluster's settings into `current`.
+      const detectsIpv6 = current.podCidr.includes(',') && current.nodeIpv6 === undefined;
+      if (detectsIpv6 && !givenUp.signal.aborted) watches.push(watchNodeIpv6(nodeIp, onMoved));
     });
     try {
       await starting;
