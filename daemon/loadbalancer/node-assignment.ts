@@ -46,6 +46,8 @@ export interface Assignment {
 const enableLabel = 'svccontroller.k3s.cattle.io/enablelb';
 /** As in k3s: among those nodes, a Service with this label gets the ones with the same value. */
 const poolLabel = 'svccontroller.k3s.cattle.io/lbpool';
+/** As in k3s 1.37: a node is also in each pool for which it has this label, ending in the pool's name, with the value `true`. */
+const poolLabelPrefix = 'lbpool.svccontroller.k3s.cattle.io/';
 /** A Service with one of these reasons keeps its ports, even while it has no address. */
 const holdingReasons = ['Served', 'Waiting', 'HostPortConflict'];
 const conflictsShown = 3;
@@ -85,13 +87,20 @@ function takenPorts({ services, nodes }: ClusterView): Map<string, Service> {
 }
 
 interface Candidate {
-  readonly pool: string | undefined;
+  readonly pools: readonly string[];
   readonly addresses: readonly string[];
   readonly ports: ReadonlyMap<string, string>;
   readonly isReachable: boolean;
 }
 
 const hasEnableLabel = ({ metadata }: Node): boolean => metadata.labels?.[enableLabel] !== undefined;
+
+function poolsOf({ metadata: { labels = {} } }: Node): string[] {
+  return Object.entries(labels).flatMap(([key, value]) => {
+    if (key === poolLabel) return [value];
+    return key.startsWith(poolLabelPrefix) && value === 'true' ? [key.slice(poolLabelPrefix.length)] : [];
+  });
+}
 
 function candidateNodes(nodes: readonly Node[]): Map<string, Candidate> {
   const isLimited = nodes.some(hasEnableLabel);
@@ -104,7 +113,7 @@ function candidateNodes(nodes: readonly Node[]): Map<string, Candidate> {
       .map((node) => [
         node.metadata.name ?? '',
         {
-          pool: node.metadata.labels?.[poolLabel],
+          pools: poolsOf(node),
           addresses: publicIpsOf(node),
           ports: portStatesOf(node),
           isReachable: !isDeclaredUnreachable(node),
@@ -163,6 +172,8 @@ export function assignNodes(view: ClusterView): Map<Service, Assignment> {
   const nodes = candidateNodes(view.nodes);
   const hasPools = view.hasNodePools === true && view.nodes.some(hasEnableLabel);
   const poolOf = ({ metadata }: Service): string => (hasPools && metadata.labels?.[poolLabel]) || '';
+  const shareNode = (first: string, second: string): boolean =>
+    first === second || view.nodes.map(poolsOf).some((pools) => pools.includes(first) && pools.includes(second));
   /** By port, the Services that have it within a pool. */
   const takenInPools = new Map<string, Service[]>();
   const assign = (service: Service): Assignment => {
@@ -178,14 +189,15 @@ export function assignNodes(view: ClusterView): Map<Service, Assignment> {
       );
     const pool = poolOf(service);
     for (const port of portsOf(service)) {
-      const owner = taken.get(port) ?? takenInPools.get(port)?.find((one) => !pool || poolOf(one) === pool) ?? service;
+      const owner =
+        taken.get(port) ?? takenInPools.get(port)?.find((one) => !pool || shareNode(poolOf(one), pool)) ?? service;
       if (owner !== service)
         return refused(
           'PortConflict',
           `port ${port} of the nodes is used by the Service ${keyOf(owner)}: choose another port, or set --load-balancer-pool`,
         );
     }
-    const ofPool = pool ? new Map([...nodes].filter(([, node]) => node.pool === pool)) : nodes;
+    const ofPool = pool ? new Map([...nodes].filter(([, node]) => node.pools.includes(pool))) : nodes;
     const assignment =
       pool && ofPool.size === 0
         ? refused('Waiting', `no Ready node has the labels ${enableLabel}=true and ${poolLabel}=${pool}`)

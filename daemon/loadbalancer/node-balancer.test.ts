@@ -91,6 +91,10 @@ t.test("k3s's pools of nodes, each with its own ports", async (t) => {
     /no Ready node has .*lbpool=3/,
     /used by the Service default\/a/,
   ]);
+  const inBoth = { [enable]: 'true', [pool]: '1', 'lbpool.svccontroller.k3s.cattle.io/2': 'true' };
+  const overlapping = { nodes: [node('1', '192.0.2.1', { labels: inBoth }), pooled[1]], hasNodePools: true };
+  t.same(assign([all[1]], overlapping), [['192.0.2.1', '192.0.2.2']], 'a node may be in several pools');
+  t.match(assign(all.slice(0, 2), overlapping)[1], /used by the Service default\/a/, 'which then share their ports');
   t.same(assign([all[0]], { nodes: pooled }), [['192.0.2.1', '192.0.2.2']], "not without k3s's names");
   t.same(assign([all[0]], { hasNodePools: true }), [both], 'not until a node has enablelb, as in k3s');
 });

@@ -24,7 +24,7 @@ export interface NodeBalancerOptions {
   /** Acts as the node. */
   readonly client: Pick<ApiClient, 'patch'>;
   readonly nodeName: string;
-  /** Internal and external. Behind NAT, packets for the external address arrive at the internal one. */
+  /** Internal, external and further ones. Behind NAT, packets for the external address arrive at the internal one. */
   readonly addresses: readonly string[];
   /** The cluster's own ports, such as `6443/TCP`, which no Service gets. */
   readonly clusterPorts: readonly string[];

@@ -1,11 +1,15 @@
 import { helmGroup } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
+import { DecodeError, decodeObject } from '../../../daemon/apimachinery/codec/decode.ts';
+import { schemaNameOfKind } from '../../../daemon/apimachinery/codec/schema.ts';
 import { gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
 import { classNameOf } from '../../../daemon/apimachinery/ingress-class.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import * as builtIn from '../../../daemon/apimachinery/types/resources.ts';
 import { customRules } from '../../../daemon/dns/custom-rules.ts';
 import { annotationsOf, readAsTraefik } from '../../../daemon/ingress/annotations.ts';
+import { kubernetesVersion } from '../../../daemon/lib/version.ts';
 import { isServer } from '../export/settings.ts';
-import { objectsOf, resourceName } from '../export-file.ts';
+import { objectsOf, type ResourceType, resourceName } from '../export-file.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { agentsInCertificate } from './certificate-names.ts';
 import { describeObject, type Rule, type Survey } from './finding.ts';
@@ -34,6 +38,19 @@ function annotationWarnings(survey: Survey, closed: boolean): string[] {
     );
 }
 
+/** A status is left out, because Balsa's controllers write their own. */
+function droppedFields({ group, version, kind }: ResourceType, object: KubernetesObject): string[] {
+  const schema = schemaNameOfKind(group, version, kind);
+  if (schema === undefined) return [];
+  try {
+    const { unknownFields } = decodeObject(schema, { ...object, status: undefined }, true);
+    return unknownFields.map((text) => `${describeObject(object)}: ${text}`);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return [`${describeObject(object)}: ${error.message}`];
+  }
+}
+
 export const clusterRules: readonly Rule[] = [
   {
     id: 'unserved-resource',
@@ -47,6 +64,14 @@ export const clusterRules: readonly Rule[] = [
         .map(({ type }) => resourceName(type))
         .filter((name) => !servedResources.has(name) && !custom.has(name));
     },
+  },
+  {
+    id: 'newer-field',
+    severity: 'attention',
+    what: `Balsa has the API of Kubernetes ${kubernetesVersion}, and drops these fields of a later version`,
+    wayOut: 'check that the workloads do without them',
+    find: ({ moving }) =>
+      moving.resources.flatMap(({ type, objects }) => objects.flatMap((one) => droppedFields(type, one))),
   },
   {
     id: 'closed-ingress',

@@ -26,7 +26,7 @@ const ofServers = `advertise-address advertise-port agent-token agent-token-file
   kine-tls kube-apiserver-arg kube-cloud-controller-arg kube-cloud-controller-manager-arg kube-controller-arg
   kube-controller-manager-arg kube-scheduler-arg no-deploy secrets-encryption secrets-encryption-provider service-cidr
   service-node-port-range servicelb-namespace supervisor-metrics supervisor-port system-default-registry tls-san tls-san-security
-  write-kubeconfig write-kubeconfig-group write-kubeconfig-mode`;
+  write-kubeconfig write-kubeconfig-group write-kubeconfig-mode write-kubeconfig-name`;
 
 function errorOf(...args: string[]): string {
   const written: string[] = [];

@@ -120,6 +120,7 @@ export const serverFlags: Readonly<Record<string, K3sFlag>> = {
   },
   'write-kubeconfig': { alias: 'o', variable: 'K3S_KUBECONFIG_OUTPUT', use: 'run sudo balsactl kubeconfig' },
   'write-kubeconfig-mode': { variable: 'K3S_KUBECONFIG_MODE', use: 'run sudo balsactl kubeconfig' },
+  'write-kubeconfig-name': { ignored: 'the names in k3s.yaml are always default: use kubectl config rename-context' },
   'write-kubeconfig-group': { variable: 'K3S_KUBECONFIG_GROUP', use: 'run sudo balsactl kubeconfig' },
 
   'cluster-cidr': { kind: 'list', option: 'podCidr', isVital: true },
