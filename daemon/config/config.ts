@@ -141,6 +141,9 @@ export function validateConfig(config: Config): Config {
   for (const cidr of config.nodeportAddresses)
     if (cidr !== 'primary' && (parsePrefix(cidr) === undefined || parseCidr(cidr) === undefined))
       throw new ConfigError(`--nodeport-addresses: "${cidr}" is neither a CIDR, such as 10.0.0.0/8, nor primary`);
+  for (const address of config.loadBalancerExtraIp)
+    if (parseIp(address) === undefined || /^(127\.|0\.0\.0\.0$|::1?$)/.test(address))
+      throw new ConfigError(`--load-balancer-extra-ip: "${address}" is not an address that other hosts can reach`);
   for (const address of config.ingressBindAddress)
     if (parseIp(address) === undefined)
       throw new ConfigError(`--ingress-bind-address: "${address}" is not an IP address`);

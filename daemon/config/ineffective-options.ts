@@ -79,7 +79,7 @@ const dependencies: readonly Dependency[] = [
   },
   {
     options:
-      /^(nodeLabel|nodeTaint|proxyMode|nodeportAddresses|resolvConf|ingress(BindAddress|TrustedProxies|ProxyProtocol|AccessLog))$/,
+      /^(nodeLabel|nodeTaint|proxyMode|nodeportAddresses|loadBalancerExtraIp|resolvConf|ingress(BindAddress|TrustedProxies|ProxyProtocol|AccessLog))$/,
     needs: '--role agent',
     isMet: (config) => config.role.includes('agent'),
   },
@@ -129,12 +129,12 @@ const dependencies: readonly Dependency[] = [
   },
   { options: /^nodeIpv6$/, needs: 'an IPv6 range in --pod-cidr', isMet: (config) => config.podCidr.includes(',') },
   {
-    options: /^(proxyMode|nodeportAddresses)$/,
+    options: /^(proxyMode|nodeportAddresses|loadBalancerExtraIp)$/,
     needs: 'the part proxy, which is disabled',
     isMet: (config) => !isDisabled(config, 'proxy'),
   },
   {
-    options: /^loadBalancerPool$/,
+    options: /^loadBalancer(Pool|ExtraIp)$/,
     needs: 'the part load-balancer, which is disabled',
     isMet: (config) => !isDisabled(config, 'load-balancer'),
   },

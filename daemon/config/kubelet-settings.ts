@@ -80,6 +80,7 @@ export interface KubeletSettings {
   /** 0: no limit. */
   readonly podPidsLimit: number;
   readonly cgroupDriver: Config['cgroupDriver'];
+  readonly swapBehavior: Config['swapBehavior'];
   readonly eviction: EvictionPolicy;
   readonly imageGc: ImageGcPolicy;
   readonly logs: LogLimits;
@@ -204,6 +205,7 @@ const configz = (config: Config): object => ({
   systemReserved: config.systemReserved,
   kubeReserved: config.kubeReserved,
   podPidsLimit: podPidsLimit(config) || -1,
+  memorySwap: { swapBehavior: config.swapBehavior },
   evictionHard: config.evictionHard,
   evictionSoft: config.evictionSoft,
   evictionSoftGracePeriod: config.evictionSoftGracePeriod,
@@ -234,6 +236,7 @@ export function kubeletSettings(config: Config): KubeletSettings {
     reserved: reserved(config),
     podPidsLimit: podPidsLimit(config),
     cgroupDriver: config.cgroupDriver,
+    swapBehavior: config.swapBehavior,
     eviction: {
       thresholds: thresholds(config),
       maxPodGraceSeconds: config.evictionMaxPodGracePeriod,

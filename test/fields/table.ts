@@ -545,7 +545,8 @@ const optionRows: readonly Row[] = [
     allowedUnsafeSysctls maxRequestsInflight maxMutatingRequestsInflight shutdownDelayDuration auditPolicyFile auditLogPath
     anonymousAuth tokenAuthFile oidcIssuerUrl oidcClientId oidcCaFile oidcUsernameClaim oidcUsernamePrefix oidcGroupsClaim
     oidcGroupsPrefix oidcRequiredClaim oidcSigningAlgs authenticationTokenWebhookConfigFile authorizationMode
-    authorizationWebhookConfigFile nodeStartupGracePeriod logLevel encryptionProviderConfig ingressBindAddress nodeportAddresses`,
+    authorizationWebhookConfigFile nodeStartupGracePeriod logLevel encryptionProviderConfig ingressBindAddress nodeportAddresses
+    loadBalancerExtraIp`,
   ),
   options(integration('installation/upgrade-guard'), 'remoteUpgrade'),
   options(
@@ -591,6 +592,7 @@ const optionRows: readonly Row[] = [
     `systemReserved kubeReserved podMaxPids evictionHard evictionSoft evictionSoftGracePeriod evictionMaxPodGracePeriod
     evictionPressureTransitionPeriod containerLogMaxSize containerLogMaxFiles`,
   ),
+  options(unit('kubelet/components/node-resources'), 'swapBehavior'),
   options(unit('node/components'), 'role'),
   options(unit('api/registry/storage-limit'), 'maxStoredBytes'),
   options(unit('api/history/history'), 'historyRetention historyMaxBytes'),

@@ -145,16 +145,27 @@ export const hostChecks: readonly OptionCheck[] = [
         `this host does not have ${address}: give one of its addresses (ip address), or leave the option out; an address of a NAT goes in --node-external-ip`,
     }),
   ),
+  ...(['ingressBindAddress', 'loadBalancerExtraIp'] as const).map(
+    (name): OptionCheck => ({
+      options: [name],
+      role: 'agent',
+      severity: 'warn',
+      problem: (config) =>
+        firstBad(
+          config[name],
+          hasAddress,
+          'is not an address of this host, so no request arrives there: see ip address',
+        ),
+    }),
+  ),
   {
-    options: ['ingressBindAddress'],
+    options: ['swapBehavior'],
     role: 'agent',
     severity: 'warn',
-    problem: ({ ingressBindAddress }) =>
-      firstBad(
-        ingressBindAddress,
-        hasAddress,
-        'is not an address of this host, so no request arrives there: see ip address',
-      ),
+    problem: ({ swapBehavior }) =>
+      swapBehavior === 'LimitedSwap' &&
+      statOf('/sys/fs/cgroup/cgroup.controllers') === undefined &&
+      'no container gets swap on cgroup v1: boot with systemd.unified_cgroup_hierarchy=1',
   },
   {
     options: ['nodeportAddresses'],

@@ -129,6 +129,7 @@ export const kubeletFieldFlags: Readonly<Record<string, string>> = {
   serverTLSBootstrap: 'rotate-server-certificates',
   'authentication.anonymous.enabled': 'anonymous-auth',
   'authentication.webhook.enabled': 'authentication-token-webhook',
+  'memorySwap.swapBehavior': 'swap-behavior',
   'authorization.mode': 'authorization-mode',
 };
 

@@ -124,6 +124,14 @@ export const kubeletOptions = {
       help: 'maximum number of processes and threads in a pod; 0 is no limit, or 4096 with --profile cis',
     },
     {
+      name: 'swapBehavior',
+      scope: 'node',
+      kind: 'choice',
+      fallback: 'NoSwap',
+      choices: ['NoSwap', 'LimitedSwap'],
+      help: "LimitedSwap gives containers of Burstable pods a share of the host's swap, in proportion to their memory request; it needs cgroup v2",
+    },
+    {
       name: 'evictionHard',
       scope: 'node',
       kind: 'map',

@@ -55,6 +55,13 @@ export const listenerOptions = {
       help: "CIDRs of this host's addresses that have the node ports, or primary for the node's own (default: all)",
     },
     {
+      name: 'loadBalancerExtraIp',
+      scope: 'node',
+      kind: 'list',
+      fallback: [],
+      help: "further addresses of this host, as of a second interface, at which it serves LoadBalancer Services that use the nodes' addresses",
+    },
+    {
       name: 'ingressBindAddress',
       scope: 'node',
       kind: 'list',

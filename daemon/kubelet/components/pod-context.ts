@@ -51,6 +51,7 @@ import { confirmSoleWriter } from '../volumes/shared-storage.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
 import { WatchedObjects } from '../watched-objects.ts';
 import { shareImages } from './image-sharing.ts';
+import { nodeResources } from './node-resources.ts';
 import { preferringLocalImages } from './offline.ts';
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
@@ -246,7 +247,6 @@ export function createPodParts(
   const machine = options.simulation?.machine ?? readMachine(options.dataDir);
   const resources = allocate(machine, options.maxPods ?? defaultMaxPods, settings);
   const health = new NodeHealth(runtime, socket, () => podSources().lifecycle.age(), runtimeError);
-  const { cgroup2, hasSwapController } = cgroups;
   const hostIps = [options.nodeIp, options.secondNodeIp ?? []].flat();
   const freezes = new PodFreezes();
   const probes = new ProbeManager({ runtime, events, freezes, hostIps, logger, onChange: (uid) => workers.wake(uid) });
@@ -290,7 +290,7 @@ export function createPodParts(
     probes,
     status: new StatusManager(client, logger, (pod) => (isStatic(pod) ? podSources().staticPods?.mirrorOf(pod) : pod)),
     hostIps,
-    node: { memoryBytes: resources.memoryBytes, cgroup2, hasSwapController },
+    node: nodeResources(resources, cgroups, settings),
     runtimeFeatures,
     services: () => serviceInformer.lister.list(),
     endpointRemoval: createEndpointRemoval(runtime, () => context.services(), component),

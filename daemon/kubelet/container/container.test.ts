@@ -192,6 +192,17 @@ t.test('resources', async (t) => {
     linuxResources(one, one.spec.containers[0], { memoryBytes: 1, cgroup2, hasSwapController: () => true });
   for (const one of [guaranteed, burstable, webPod()])
     t.equal(withSwap(one, true).unified['memory.swap.max'], '0', 'no container swaps');
+  const limitedSwap = (resources, spec = {}) => {
+    const pod = webPod({ containers: [{ name: 'c', resources }], ...spec });
+    const node = { memoryBytes: 4 * 2 ** 30, cgroup2: true, hasSwapController: () => true, swapBytes: () => 2 ** 30 };
+    return linuxResources(pod, pod.spec.containers[0], node).unified['memory.swap.max'];
+  };
+  const requests = { memory: '1Gi' };
+  t.equal(limitedSwap({ requests }), `${2 ** 28}`, 'LimitedSwap: a quarter of the memory gets a quarter of the swap');
+  t.strictSame(
+    [limitedSwap({}), limitedSwap({ requests, limits: requests }), limitedSwap({ requests }, { priority: 2e9 })],
+    ['0', '0', '0'],
+  );
   t.equal(withSwap(guaranteed, false).memorySwapLimitInBytes, 1_073_741_824n);
   const shared = webPod({
     containers: [{ name: 'c', resources: { requests: list('1', '1Gi') } }, { name: 'd' }],

@@ -4,6 +4,7 @@ import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import { containerAmounts, specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from './qos.ts';
+import { limitedSwapBytes } from './swap.ts';
 
 const minShares = 2;
 const maxShares = 262_144;
@@ -16,6 +17,8 @@ export interface NodeResources {
   readonly memoryBytes: number;
   readonly cgroup2: boolean;
   readonly hasSwapController?: (() => boolean) | undefined;
+  /** The swap that pods share. Absent with NoSwap. */
+  readonly swapBytes?: (() => number) | undefined;
 }
 
 export function milliCpuToShares(milli: number): number {
@@ -73,11 +76,12 @@ function withLimitsOfPod(pod: Pod, { resources }: Container): ResourceRequiremen
 
 export function linuxResources(pod: Pod, container: Container, node: NodeResources): LinuxContainerResources {
   const limits = cpuAndMemory(withLimitsOfPod(pod, container));
-  // Upstream's NoSwap. cgroup v1 limits only the sum of memory and swap.
-  const noSwap = node.hasSwapController?.() === true;
+  const limitsSwap = node.hasSwapController?.() === true;
+  const swapBytes = limitedSwapBytes(pod, container, node.memoryBytes, node.swapBytes?.() ?? 0);
   return LinuxContainerResources.fromPartial({
     ...limits,
-    ...(noSwap && !node.cgroup2 && { memorySwapLimitInBytes: limits.memoryLimitInBytes ?? 0n }),
+    // cgroup v1 limits only the sum of memory and swap, and containers get no swap there.
+    ...(limitsSwap && !node.cgroup2 && { memorySwapLimitInBytes: limits.memoryLimitInBytes ?? 0n }),
     oomScoreAdj: BigInt(oomScoreAdjust(pod, container, node.memoryBytes)),
     hugepageLimits: Object.entries(container.resources?.limits ?? {})
       .filter(([name]) => name.startsWith('hugepages-'))
@@ -87,7 +91,7 @@ export function linuxResources(pod: Pod, container: Container, node: NodeResourc
         limit: BigInt(unitsOf(value)),
       })),
     // One process out of memory ends its container, not a random part of it.
-    unified: node.cgroup2 ? { 'memory.oom.group': '1', ...(noSwap && { 'memory.swap.max': '0' }) } : {},
+    unified: node.cgroup2 ? { 'memory.oom.group': '1', ...(limitsSwap && { 'memory.swap.max': `${swapBytes}` }) } : {},
   });
 }
 

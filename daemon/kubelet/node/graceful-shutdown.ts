@@ -5,9 +5,9 @@ import { pollUntil } from '../../lib/retry.ts';
 import type { Logind } from '../../lib/systemd/logind.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
 import type { KubeletContext } from '../context.ts';
+import { isCritical } from '../pods/critical-pod.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
-import { isCritical } from '../pods/preemption.ts';
 import type { NodeHealth } from './node-health.ts';
 import type { ShutdownHandover } from './shutdown-handover.ts';
 

@@ -8,10 +8,10 @@ import { errorMessage } from '../../lib/errors.ts';
 import type { KubeletContext } from '../context.ts';
 import { type KubeletPaths, podLogDirectory } from '../paths.ts';
 import { withLinkedLogs } from '../pod-logs.ts';
+import { isCritical } from '../pods/critical-pod.ts';
 import { newestContainer } from '../pods/pod-runtime.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
-import { isCritical } from '../pods/preemption.ts';
 import { mountedFiles, type PodStorage, scratchVolumes } from './pod-storage.ts';
 
 const resource = 'ephemeral-storage';

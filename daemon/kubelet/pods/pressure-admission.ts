@@ -3,7 +3,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from '../container/qos.ts';
 import type { Pressures } from '../node/node-status.ts';
 import type { Refusal } from './admission.ts';
-import { isCritical } from './preemption.ts';
+import { isCritical } from './critical-pod.ts';
 
 const conditionNames = { memory: 'MemoryPressure', disk: 'DiskPressure', pid: 'PIDPressure' } as const;
 const memoryTaint = { key: 'node.kubernetes.io/memory-pressure', effect: 'NoSchedule' } as const;

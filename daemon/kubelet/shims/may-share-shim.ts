@@ -2,7 +2,7 @@
 // for that lock. So a pod gets a shim of its own if its start can be slow, or if it cannot afford to wait for another's.
 import { milliOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
-import { isCritical } from '../pods/preemption.ts';
+import { isCritical } from '../pods/critical-pod.ts';
 
 /** The kubelet makes these on the node's own disk. Any other source may hang, or be frozen for a backup. */
 const ownVolumeSources: readonly string[] = ['configMap', 'downwardAPI', 'emptyDir', 'projected', 'secret'];

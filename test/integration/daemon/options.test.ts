@@ -74,6 +74,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     '--node-cidr-mask-size=26',
     '--node-port-range=20000-20000',
     '--nodeport-addresses=primary',
+    '--load-balancer-extra-ip=192.0.2.2',
     `--ingress-bind-address=${node.namespace.address}`,
     '--cluster-domain=example.test',
     '--cluster-dns=10.96.0.53',
@@ -218,6 +219,13 @@ if (inPrivateNetwork(t, import.meta.url)) {
       /BandwidthNotLimited.*bandwidth is not installed in/,
     );
     t.notOk(existsSync(join(node.dataDir, 'checkpoint')));
+  });
+
+  await t.test('a LoadBalancer Service answers at the second interface', async (t) => {
+    const spec = { type: 'LoadBalancer', allocateLoadBalancerNodePorts: false, selector: { app: 'p' } };
+    await create('v1', 'Service', { name: 'lb' }, { ...spec, ports: [{ port: 8099, targetPort: 8080 }] });
+    const answer = async () => (await fetch('http://192.0.2.2:8099', { signal: AbortSignal.timeout(5000) })).text();
+    await eventuallyMatches(t, answer, /hello from p/);
   });
 
   await t.test('a new node gets little time for its first heartbeat', async (t) => {
