@@ -130,6 +130,6 @@ t.test("Kubernetes 1.37: its own trust bundle stays behind, and a user's bundle 
   const spec = { template: { spec: { containers: [{ name: 'app', image: 'app', later: true }] } } };
   const deployment = object('apps/v1', 'Deployment', 'shop/web', { spec, status: { later: 1 } });
   t.strictSame(subjectsOf([deployment])['newer-field'], [
-    'Deployment shop/web: unknown field "spec.template.spec.containers[0].later"',
+    'Deployment shop/web: spec.template.spec.containers[0].later',
   ]);
 });

@@ -10,7 +10,8 @@ const withoutCredentials = `
   evictionMinimumReclaim imageCredentialProviderBinDir containerLogMaxSize etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3Region
   etcdS3EndpointCa maxStoredBytes historyMaxBytes admissionControlConfigFile auditPolicyFile auditLogPath serviceAccountIssuer
   authenticationConfig oidcIssuerUrl oidcClientId oidcCaFile oidcUsernameClaim oidcUsernamePrefix oidcGroupsClaim oidcGroupsPrefix
-  oidcRequiredClaim oidcSigningAlgs authorizationConfig pluginDir nodeportAddresses ingressBindAddress`;
+  oidcRequiredClaim oidcSigningAlgs authorizationConfig pluginDir nodeportAddresses ingressBindAddress
+  loadBalancerExtraIp`;
 
 t.test('each option that takes any text is marked `secret` in cluster-settings.ts, or listed here', async (t) => {
   const unmarked = rowsWithTraits.filter(

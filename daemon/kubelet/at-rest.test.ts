@@ -81,5 +81,5 @@ t.test('a kubelet at rest sends only its Lease, and volumes follow their sources
   }
   // The Node's status follows the room on a shared disk, and a file system call that the clock outruns causes an event.
   const checked = requests.filter((request) => !/^(patch nodes|\w+ events) /.test(request));
-  t.same([...new Set(checked)], ['update leases kube-node-lease/n1']);
+  t.same([...new Set(checked)], ['patch leases kube-node-lease/n1']);
 });

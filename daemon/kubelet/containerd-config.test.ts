@@ -57,6 +57,7 @@ t.test('runtimes that are installed become handlers of containerd', (t) => {
     config,
     `containerd.runtimes."crun"]
       runtime_type = "io.containerd.runc.v2"
+      pod_annotations = ["io.containerd.runc.v2.group"]
 
       [plugins."io.containerd.grpc.v1.cri".containerd.runtimes."crun".options]
         SystemdCgroup = true

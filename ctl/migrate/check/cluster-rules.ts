@@ -43,8 +43,9 @@ function droppedFields({ group, version, kind }: ResourceType, object: Kubernete
   const schema = schemaNameOfKind(group, version, kind);
   if (schema === undefined) return [];
   try {
-    const { unknownFields } = decodeObject(schema, { ...object, status: undefined }, true);
-    return unknownFields.map((text) => `${describeObject(object)}: ${text}`);
+    const withoutStatus = Object.fromEntries(Object.entries(object).filter(([field]) => field !== 'status'));
+    const { unknownFields } = decodeObject(schema, withoutStatus, true);
+    return unknownFields.map((path) => `${describeObject(object)}: ${path}`);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return [`${describeObject(object)}: ${error.message}`];

@@ -175,7 +175,7 @@ t.test('a lasting fault is reported, and stays so across a restart', async (t) =
   t.ok(await until(async () => (await problem()) === undefined));
 });
 
-t.test('every path gets a full-size probe again after half a minute', async (t) => {
+t.test('every path gets a full-size probe again after three minutes', async (t) => {
   const [clock, probed, own] = [new ManualClock(), new Set(), reportingNode(1)];
   const send = async ({ to, bytes }) => bytes === undefined || probed.add(to).has(to);
   const watch = t.captureFn(() => ({ follow() {}, stop() {} }));
@@ -187,7 +187,7 @@ t.test('every path gets a full-size probe again after half a minute', async (t) 
   await until(() => probed.size === 2);
 
   probed.clear();
-  clock.advance(30_000);
+  clock.advance(180_000);
   const [requestRound] = watch.calls[0].args;
   requestRound();
   t.equal(await until(() => probed.size), 2);
