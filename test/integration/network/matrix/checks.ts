@@ -14,8 +14,8 @@ export function expectFields(what: string, read: () => Promise<object>, wanted: 
   return eventually(what, check, 60_000, 500);
 }
 
-export function expectText(read: () => Promise<string>, wanted: RegExp): Promise<boolean> {
-  return eventually(String(wanted), async () => assert.match(await read(), wanted) ?? true, 90_000, 1000);
+export function expectText(read: () => Promise<string>, wanted: RegExp, timeoutMs = 90_000): Promise<boolean> {
+  return eventually(String(wanted), async () => assert.match(await read(), wanted) ?? true, timeoutMs, 1000);
 }
 
 const expectAnswer = (from: EchoPod, action: string, input: object, wanted: object) =>

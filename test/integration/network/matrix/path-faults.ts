@@ -63,7 +63,8 @@ export async function lowerMtuAsAdvised(cluster: Cluster): Promise<void> {
   // A veth pair passes TCP segments in batches, which the filter would take for large packets.
   for (const { namespace } of cluster.nodes) sh(namespace, 'ip link set eth0 gso_max_segs 1');
   filterFrames(cluster.topology.subnets[0], 'udp dport 8472 ip length > 1340 drop');
-  await expectText(async () => (await cluster.server.balsactl('status')).stdout, /are lost: lower the MTU/);
+  // The path has carried a large packet before, so only the next recheck finds the fault.
+  await expectText(async () => (await cluster.server.balsactl('status')).stdout, /are lost: lower the MTU/, 240_000);
   for (const { namespace } of cluster.nodes) sh(namespace, 'ip link set eth0 mtu 1340');
   await expectHealthy(cluster);
   await checks['pod to pod'](cluster);
