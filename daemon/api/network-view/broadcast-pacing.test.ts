@@ -26,7 +26,7 @@ t.test('a burst is batched, and the changes after it are not', async (t) => {
   t.strictSame(play(3, 1), [0, 0, 0]);
 });
 
-t.test('no change waits for over a second', async (t) => {
+t.test('no change waits for over 600 ms', async (t) => {
   const play = cluster(5000);
-  t.strictSame([...play(2, 1), ...play(2, 50)], [1000, 1000, 1000, 1000]);
+  t.strictSame([...play(2, 1), ...play(2, 50)], [600, 600, 600, 600]);
 });

@@ -8,7 +8,8 @@ const msPerWrite = 1;
  * can then be sent without a pause.
  */
 const maxCreditMs = 1000;
-const maxPauseMs = 1000;
+/** A change may wait out one pause and one broadcast on a saturated thread, and is to arrive within three seconds. */
+const maxPauseMs = 600;
 /** A broadcast with more changed objects than this counts as part of a burst, such as a rollout. */
 const maxLoneObjects = 4;
 
