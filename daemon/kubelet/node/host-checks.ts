@@ -91,7 +91,7 @@ function diskProblem({ dataDir }: Config): HostProblem | undefined {
   return found ? { found, advice: diskAdvice } : undefined;
 }
 
-export async function nftablesProblem(): Promise<HostProblem | undefined> {
+async function nftablesProblem(): Promise<HostProblem | undefined> {
   const missing = await missingNftablesOption();
   return missing && { found: `the kernel lacks ${missing.option}`, advice: kernelOptionAdvice(missing) };
 }

@@ -28,17 +28,8 @@ const isRefusal = (result: ProbeResult): boolean => messagePatterns.hostRefuses.
 export async function missingNftablesOption(
   probe = (commands: string): Promise<ProbeResult> => probeNetwork(['nft', commands]),
 ): Promise<MissingOption | undefined> {
-  if (
-    !isRefusal(
-      await probe(
-        probes
-          .map(({ commands }) => commands)
-          .slice(1)
-          .join('; '),
-      ),
-    )
-  )
-    return undefined;
+  const allCommands = probes.slice(1).map(({ commands }) => commands);
+  if (!isRefusal(await probe(allCommands.join('; ')))) return undefined;
   for (const { commands, ...missing } of probes) if (isRefusal(await probe(commands))) return missing;
   return undefined;
 }
