@@ -22,7 +22,8 @@ export async function startPods(client: ApiClient, load: PodLoad, uids: Set<stri
   const { count } = load;
   const names = Array.from({ length: Math.min(load.namespaces, count) }, (_, index) => `${name}-${index}`);
   for (const namespace of names) {
-    await client.patch(namespaces, { name: namespace }, { apiVersion: 'v1', kind: 'Namespace' }, applying);
+    const object = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
+    await client.patch(namespaces, { name: namespace }, object, applying);
     await eventually(`${namespace} takes pods`, () => client.get(serviceaccounts, { namespace, name: 'default' }));
   }
   const { metadata } = await client.list(pods);
