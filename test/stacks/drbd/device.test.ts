@@ -42,7 +42,12 @@ const connect = (guest: Guest, more = {}) =>
 const stateOf = async (guest: Guest) => (await guest.status())?.state;
 const mount = async (guest: Guest) => guest.sh(`mount -t xfs ${await guest.path()} /volume`);
 const until = (what: string, check: () => Promise<boolean>) => eventually(what, check, 180_000, 500);
-const written = (guest: Guest) => until('the write is done', async () => (await guest.lastWrite()) === 'done');
+const written = (guest: Guest) =>
+  until('the write is done', async () => {
+    const write = await guest.lastWrite();
+    if (write === 'done') return true;
+    throw new Error(`it is ${write}: ${JSON.stringify(await stateOf(guest))}\n${await guest.sh('dmesg | tail -30')}`);
+  });
 const generationOf = async (guest: Guest) => (await guest.sh(`drbdsetup get-gi ${await guest.path()}`)).slice(0, 15);
 
 const reaches = (guest: Guest, wanted: Partial<DeviceState>) =>
