@@ -101,7 +101,9 @@ export async function detectPortmapBackend(): Promise<PortmapBackend | undefined
 /** Returns the pods that lack some of portmap's rules. None on a host without iptables, or where portmap uses nftables. */
 export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Promise<PodAttachment[]> {
   const missing = new Set<PodAttachment>();
-  if (pods.length > 0 && (await loadNetlink().nftablesTable('ip', 'cni_hostport')) !== null) return [];
+  // Another user of portmap on this host may have made the table.
+  const hasNftablesPorts = pods.length > 0 && (await loadNetlink().nftablesTable('ip', 'cni_hostport')) !== null;
+  if (hasNftablesPorts && (await detectPortmapBackend()) === 'nftables') return [];
   for (const family of ['ip', 'ip6'] as const) {
     const served = pods.filter((pod) => mappingCount(pod, family) > 0);
     if (served.length === 0) continue;
