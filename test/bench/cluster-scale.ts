@@ -1,6 +1,7 @@
 // Large clusters of simulated nodes that have a real one's connections, watches and requests: Balsa's, and Kubernetes'.
 import { execFileSync } from 'node:child_process';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
+import { previousRelease } from '../stacks/release.ts';
 import { checkAgent } from './cluster/check-agent.ts';
 import { clusterScaleOptions } from './cluster/options.ts';
 import { type AgentLoad, podsPerNode, replicas, runAgents } from './cluster/run-agents.ts';
@@ -8,9 +9,10 @@ import { buildLoadProgram } from './cluster/run-load.ts';
 import * as tables from './cluster/scale-tables.ts';
 import { apiserverEtcd } from './common/apiserver-etcd.ts';
 import { withCleanUp } from './common/clean-up.ts';
-import { kubernetesVersions, nodeAddress } from './common/control-planes.ts';
+import { kubernetesVersions, nodeAddress, programsOf } from './common/control-planes.ts';
 import { printNote } from './common/markdown.ts';
 import { versionOf } from './common/processes.ts';
+import { releasePrograms, releaseSources, withOwnAddons } from './common/release.ts';
 
 const { parts, sizes, restSeconds, setUp, ...options } = clusterScaleOptions();
 
@@ -18,6 +20,10 @@ const { parts, sizes, restSeconds, setUp, ...options } = clusterScaleOptions();
 const program = buildLoadProgram();
 const etcd = parts.has('etcd') ? versionOf(apiserverEtcd()) : '';
 const peer = parts.has('kubernetes') ? kubernetesVersions() : '';
+const release = parts.has('release') && {
+  tree: releaseSources(previousRelease),
+  programs: releasePrograms(previousRelease),
+};
 enterPrivateNetwork(import.meta.url);
 execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
 
@@ -27,11 +33,12 @@ async function run(
   servers: AgentLoad['servers'],
   sizes: readonly number[],
   restSeconds = 0,
+  build: Partial<Pick<AgentLoad, 'tree' | 'programs'>> = {},
 ): Promise<tables.Step[]> {
   const steps: tables.Step[] = [];
   const phasesOfSizes = new Map<number, tables.Step['phases']>([[0, {}]]);
   let last = { nodes: 0, pods: 0 };
-  await runAgents(program, { scenario, servers, sizes, restSeconds, ...setUp }, (phase) => {
+  await runAgents(program, { scenario, servers, sizes, restSeconds, ...setUp, ...build }, (phase) => {
     const { nodes, pods } = phase;
     if (!phasesOfSizes.has(nodes)) {
       const phases = { ...phasesOfSizes.get(0) };
@@ -68,6 +75,13 @@ if (parts.has('rollout')) {
 if (parts.has('rest')) tables.printRest(await run('rest', 'one', [options.restNodes], restSeconds));
 if (parts.has('memory'))
   (await run('memory', 'one', [Math.ceil(options.memoryPods / podsPerNode)], restSeconds)).forEach(tables.printMemory);
+
+if (release) {
+  // The release is built with the host's RocksDB, so both sides use that.
+  const ours = await run('ladder', 'one', sizes, 0, { programs: withOwnAddons(programsOf(setUp.tree)) });
+  const theirs = await run('ladder', 'one', sizes, 0, release);
+  tables.printLadder([...tables.columnsOf(ours), ...tables.columnsOf(theirs, `, ${previousRelease.version}`)]);
+}
 
 const onEtcd = parts.has('etcd') ? await run('ladder', 'etcd', sizes.slice(0, 1)) : [];
 // `policy` is the ladder's first size.

@@ -73,7 +73,7 @@ export function clusterScaleOptions(args?: readonly string[]) {
     (a, b) => a - b,
   );
   return {
-    parts: options.choices('only', [...usual, 'policy'], usual),
+    parts: options.choices('only', [...usual, 'policy', 'release'], usual),
     sizes,
     failoverNodes: options.count('failover-nodes', sizes[0]!),
     rolloutNodes: options.count('rollout-nodes', sizes[0]!),

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { eventually, type TestNode } from '../../harness/test-node.ts';
+import { eventually, type Programs, type TestNode } from '../../harness/test-node.ts';
 import { apiserverEtcd } from '../common/apiserver-etcd.ts';
 import { type Scope, withCleanUp } from '../common/clean-up.ts';
 import { ControlPlane, programsOf } from '../common/control-planes.ts';
@@ -23,6 +23,8 @@ export interface AgentLoad extends SetUp {
   readonly sizes: readonly number[];
   /** 0: the ladder ends without a rest. */
   readonly restSeconds: number;
+  /** Default: those of `tree`. */
+  readonly programs?: Programs;
   /** The mean time between two changes of each of the prober's objects. */
   readonly probeMs: number;
 }
@@ -94,7 +96,7 @@ const processOf = ({ name, namespace, pid }: TestNode): object => ({ name, host:
 
 async function startBalsaCluster(scope: Scope, plane: ControlPlane, load: AgentLoad): Promise<Cluster> {
   if (load.scenario === 'memory') shieldHost(scope);
-  const testbed = new Testbed(scope, programsOf(load.tree));
+  const testbed = new Testbed(scope, load.programs ?? programsOf(load.tree));
   const servers = Array.from({ length: load.servers === 'three' ? 3 : 1 }, (_, i) => testbed.host(`server${i + 1}`));
   await startServers(plane, servers, load.servers === 'etcd');
   const realAgent = load.scenario === 'memory' ? await startRealAgent(testbed, servers[0]!) : undefined;

@@ -1,5 +1,8 @@
 import { join } from 'node:path';
+import { cached } from '../../../scripts/lib/cache.ts';
+import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
+import { sh } from '../../harness/commands.ts';
 import type { Programs } from '../../harness/test-node.ts';
 import { nodeDirectory } from '../../stacks/programs.ts';
 import { programsOf, type Release } from '../../stacks/release.ts';
@@ -18,3 +21,13 @@ export function releasePrograms(release: Release): Programs {
     balsactl: [process.execPath, ...balsactl.slice(1)],
   });
 }
+
+/** Returns a cached directory with a release's sources, and this checkout's packages and generated types. */
+export const releaseSources = ({ commit }: Release): string =>
+  cached(`sources-${commit}`, projectRoot, (draft) =>
+    sh(
+      `git archive ${commit} daemon test/bench package.json tsconfig.json | tar -xC ${draft}
+      ln -s $PWD/node_modules $PWD/proto ${draft}; cp -rn daemon/apimachinery/types ${draft}/daemon/apimachinery`,
+      projectRoot,
+    ),
+  );
