@@ -32,15 +32,33 @@ printf '127.0.0.1 localhost\\n127.0.1.1 bookworm\\n' > /etc/hosts
 rm -f /var/lib/dbus/machine-id
 systemctl --quiet mask getty.target timers.target containerd haproxy nfs-server nfs-client.target rpcbind rpcbind.socket`;
 
-/** Returns a cached disk with Debian 12. A machine reaches no mirror, so `packages` are installed here. */
-export function umlImage(packages: readonly string[] = ['drbd-utils', 'secilc']): Image {
-  installOnHost(['e2fsprogs', 'openssh-client']);
-  const pristine = debianRoot('bookworm', [...boxPackages, ...packages]);
+export interface ImageOptions {
+  readonly suite?: string;
+  /** A machine reaches no mirror, so its packages are installed here. */
+  readonly packages?: readonly string[];
+  readonly fileSystem?: 'ext4' | 'xfs';
+  /** A directory of the host whose files are added to the root directory. */
+  readonly files?: string | undefined;
+  /** A script that runs last, as root of the image. */
+  readonly customize?: string;
+}
 
-  const directory = cached('uml-image', [pristine, setUp], (cwd) => {
-    const script = `cp -a "$0" root; chroot root sh -ec "$1"; mv root/home/vagrant/.ssh/key .; chown 0 key
-      ssh-keygen -y -f key > key.pub; mkfs.ext4 -q -d root disk 16G; rm -r root`;
-    execFileSync('sh', ['-ec', script, pristine, setUp], { cwd });
+const fillDisk = `truncate -s 16G disk; mkfs.$0 -q disk; mkdir root; mount -o loop disk root
+cp -a "$1/." root; [ -z "$2" ] || cp -a "$2/." root
+mount -t proc none root/proc; mount --bind /dev root/dev
+chroot root sh -ec "$3"
+mv root/home/vagrant/.ssh/key .; chown 0 key; ssh-keygen -y -f key > key.pub
+umount -R root; rmdir root`;
+
+/** Returns a cached disk with Debian, by default Debian 12. */
+export function umlImage(options: ImageOptions = {}): Image {
+  const { suite = 'bookworm', packages = ['drbd-utils', 'secilc'], fileSystem = 'ext4', files = '' } = options;
+  installOnHost(['e2fsprogs', 'xfsprogs', 'openssh-client']);
+  const pristine = debianRoot(suite, [...boxPackages, ...packages]);
+
+  const inputs = [fileSystem, pristine, files, `${setUp}\n${options.customize ?? ''}`];
+  const directory = cached('uml-image', inputs, (cwd) => {
+    execFileSync('unshare', ['--mount', 'sh', '-ec', fillDisk, ...inputs], { cwd });
   });
   return { disk: join(directory, 'disk'), privateKey: join(directory, 'key') };
 }

@@ -54,10 +54,7 @@ export class UmlMachine extends Machine {
 
   /** Boots its disk as it is. The security module is AppArmor, unless the options have `lsm=selinux`. */
   async powerOn(...moreKernelOptions: string[]): Promise<void> {
-    const port = Number(this.namespace.address.split('.')[3]).toString(16);
-    const cards = ['control', 'eth0'].map(
-      (card, i) => `vec${i}:transport=raw,ifname=${card},gro=1,mac=52:54:00:00:0${i}:${port.padStart(2, '0')}`,
-    );
+    const cards = ['control', 'eth0'].map((card, i) => `vec${i}:transport=raw,ifname=${card},gro=1,mac=${this.mac(i)}`);
     // In a PID namespace, all of the kernel's processes end at once, and with this one. Its memory is a file in TMPDIR.
     const isolate = ['setpriv', '--pdeathsig=KILL', 'unshare', '--pid', '--mount-proc', '--kill-child', 'setsid'];
     // Descriptor 3 keeps a pipe open until the kernel has gone.
@@ -68,6 +65,12 @@ export class UmlMachine extends Machine {
     child.stderr.pipe(process.stderr);
     this.#running = { child, ended: once(child, 'close') };
     await this.booted();
+  }
+
+  /** The address of `eth0` or `eth1`. */
+  mac(card: number): string {
+    const port = Number(this.namespace.address.split('.')[3]).toString(16);
+    return `52:54:00:00:0${card}:${port.padStart(2, '0')}`;
   }
 
   /** Waits until it answers, with another boot ID than `previousBootId`. */
