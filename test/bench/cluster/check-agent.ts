@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { userOfCertificate } from '../../../daemon/apimachinery/balsa/agent-identity.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { sized } from '../common/size.ts';
@@ -30,8 +31,13 @@ const methods: Readonly<Record<string, string>> = { list: 'GET', create: 'POST',
 const names: Readonly<Record<string, string>> = { node: 'agent', namespace: 'default', pod: 'web' };
 const fill = (text: string): string => text.replace(/\{(\w+)\}/g, (_, name: string) => names[name] ?? name);
 
-const keyOfRow = ({ as, method, path }: AgentRequest): string =>
-  fill(`${identities.find(({ name }) => name === as)?.user} ${method} ${path}`);
+/** The audit log has the user to which the server maps a certificate. */
+function userOf(identity: string): string {
+  const { user, groups } = identities.find(({ name }) => name === identity)!;
+  return userOfCertificate({ name: user, groups }, ['{node}']).name;
+}
+
+const keyOfRow = ({ as, method, path }: AgentRequest): string => fill(`${userOf(as)} ${method} ${path}`);
 
 /** Returns a request's path with its selectors, as the table has it. */
 function pathOf(uri: string): string {
