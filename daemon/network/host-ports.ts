@@ -1,3 +1,4 @@
+import { argv } from '../lib/argv.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { isMissingProgram, type ProgramError, runProgram } from '../lib/run-program.ts';
@@ -21,8 +22,10 @@ export interface HostPortsOptions {
 
 /** A pod that is being removed loses its rules before its address: rules must be missing this long to count as lost. */
 const confirmMs = 1000;
+/** Where portmap's backend `nftables` keeps its rules. */
+const nftablesTable = 'cni_hostport';
 
-/** Runs the CNI portmap plugin again for pods whose host-port rules have been removed from iptables. */
+/** Runs the CNI portmap plugin again for pods whose host-port rules have been removed. */
 export function keepHostPorts(options: HostPortsOptions): { stop(): Promise<void> } {
   const { netlink, ipamDir, cniBinDir, logger } = options;
   let missingSince = new Map<string, number>();
@@ -64,7 +67,9 @@ export function keepHostPorts(options: HostPortsOptions): { stop(): Promise<void
   });
   const watch = watchKernel({
     netlink,
-    concerns: (event) => touchesTable(event, 'nat') || (event.kind === 'link' && restored.size > 0),
+    concerns: (event) =>
+      ['nat', nftablesTable].some((table) => touchesTable(event, table)) ||
+      (event.kind === 'link' && restored.size > 0),
     poll: () => pollLegacyTables(netlink, ['nat']),
     onChange: () => loop.request(),
     logger,
@@ -98,18 +103,29 @@ export async function detectPortmapBackend(): Promise<PortmapBackend | undefined
   );
 }
 
-/** Returns the pods that lack some of portmap's rules. None on a host without iptables, or where portmap uses nftables. */
+async function lackingIptablesRules(pods: readonly PodAttachment[], family: IpFamily): Promise<PodAttachment[]> {
+  const nat = parseSavedTable(await new IptablesCommands(family, '').save('nat'));
+  return pods.filter((pod) => !hasSharedRules(nat) || !hasPodRules(nat, pod, family));
+}
+
+/** portmap writes a pod's rules in one transaction, with its sandbox's ID as their comment. */
+async function lackingNftablesRules(pods: readonly PodAttachment[], family: IpFamily): Promise<PodAttachment[]> {
+  if ((await loadNetlink().nftablesTable(family, nftablesTable)) === null) return [...pods];
+  const { stdout } = await runProgram('nft', argv`list table ${family} ${nftablesTable}`);
+  return pods.filter(({ containerId }) => !stdout.includes(containerId));
+}
+
+/** Returns the pods that lack some of portmap's rules. None on a host without the backend's program. */
 export async function podsWithoutHostPorts(pods: readonly PodAttachment[]): Promise<PodAttachment[]> {
   const missing = new Set<PodAttachment>();
-  // Another user of portmap on this host may have made the table.
-  const hasNftablesPorts = pods.length > 0 && (await loadNetlink().nftablesTable('ip', 'cni_hostport')) !== null;
-  if (hasNftablesPorts && (await detectPortmapBackend()) === 'nftables') return [];
   for (const family of ['ip', 'ip6'] as const) {
     const served = pods.filter((pod) => mappingCount(pod, family) > 0);
     if (served.length === 0) continue;
     try {
-      const nat = parseSavedTable(await new IptablesCommands(family, '').save('nat'));
-      for (const pod of served) if (!hasSharedRules(nat) || !hasPodRules(nat, pod, family)) missing.add(pod);
+      let lacking = await lackingIptablesRules(served, family);
+      if (lacking.length > 0 && (await detectPortmapBackend()) === 'nftables')
+        lacking = await lackingNftablesRules(lacking, family);
+      for (const pod of lacking) missing.add(pod);
     } catch (error) {
       if (!isMissingProgram(error)) throw error;
     }
@@ -142,5 +158,7 @@ function hasPodRules(nat: SavedTable, pod: PodAttachment, family: IpFamily): boo
 
 /** Both commands are idempotent. */
 async function runPortmap(cniBinDir: string, command: 'ADD' | 'DEL', pod: PodAttachment): Promise<void> {
-  await runCniPlugin(cniBinDir, command, { ...portmapPlugin, runtimeConfig: { portMappings: pod.portMappings } }, pod);
+  const backend = await detectPortmapBackend();
+  const config = { ...portmapPlugin, ...(backend && { backend }), runtimeConfig: { portMappings: pod.portMappings } };
+  await runCniPlugin(cniBinDir, command, config, pod);
 }
