@@ -15,6 +15,7 @@ import {
 import { join } from 'node:path';
 import { replaceFile } from '../../daemon/lib/replace-file.ts';
 import { serviceOptionsFile } from './service-options.ts';
+import { isHiddenFromSudo } from './sudo-path.ts';
 
 /** Where `deploy/install.sh` unpacks archives, each as `release-<id>`, with the link `current` to the one in use. */
 const home = '/opt/balsa';
@@ -31,6 +32,8 @@ const upgradeFiles = [
 const commands = ['balsad', 'balsactl'];
 /** The second is for hosts whose /usr is read-only. */
 const commandDirectories = ['/usr/local/bin', '/opt/bin'] as const;
+/** Gets the commands too where `sudo` does not find them otherwise. */
+const sudoDirectory = '/usr/sbin';
 
 export const archiveCommand = (name: string): string => join(current, 'bin', name);
 
@@ -75,6 +78,12 @@ function linkKubectl(directory: string): void {
   if (!hostHasOne && entryAt(link) === undefined) symlinkSync(join(current, 'fallback/kubectl'), link);
 }
 
+function linkForSudo(): void {
+  for (const name of commands)
+    if (entryAt(join(sudoDirectory, name)) === undefined) symlinkSync(archiveCommand(name), join(sudoDirectory, name));
+  linkKubectl(sudoDirectory);
+}
+
 /** Installs the unit, the commands and the options file. Writes nothing when somebody else's file is in the way. */
 export function linkArchive(): void {
   const directory = isWritable(commandDirectories[0]) ? commandDirectories[0] : commandDirectories[1];
@@ -86,6 +95,7 @@ export function linkArchive(): void {
   mkdirSync(directory, { recursive: true });
   for (const { name, path } of links) symlinkSync(archiveCommand(name), path);
   linkKubectl(directory);
+  if (isHiddenFromSudo(directory) && isWritable(sudoDirectory)) linkForSudo();
   if (existsSync(serviceOptionsFile)) return;
   replaceFile(serviceOptionsFile, readFileSync(join(current, 'share/default')), 0o644, { directoryMode: 0o755 });
 }
@@ -105,7 +115,7 @@ export function removeArchive(root: string): void {
   // A second attempt needs the unit, balsactl and its release, so those go last.
   if (entryAt(inUse)?.isSymbolicLink()) removeReleases(installed, readlinkSync(inUse));
   for (const name of ['kubectl', ...commands])
-    for (const path of commandDirectories.map((directory) => join(root, directory, name)))
+    for (const path of [...commandDirectories, sudoDirectory].map((directory) => join(root, directory, name)))
       if (isOurLink(path)) rmSync(path);
   if (isOurUnit(unit)) rmSync(unit);
   for (const link of ['nodejs', 'current']) rmSync(join(installed, link), { force: true });
