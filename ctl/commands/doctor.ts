@@ -12,6 +12,7 @@ import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineOptions } from '../doctor/option-checks.ts';
 import { examineReplication } from '../doctor/replication-check.ts';
 import { examineRuntime } from '../doctor/runtime-checks.ts';
+import { examineSeLinux } from '../doctor/selinux-check.ts';
 import { type Colour, paint } from '../output/colours.ts';
 import { outputOption, serialize } from '../output/output.ts';
 
@@ -80,6 +81,7 @@ export function addDoctor(program: Command): void {
       const findings = [
         ...examine(await gatherHostFacts(target), usesOwnContainerd(runtime)),
         ...(await examineRuntime(runtime, ownCniConfDir(flags.dataDir))),
+        ...examineSeLinux(),
         ...(await examineNetwork(target)),
         ...(await examineReplication(program.opts(), flags.dataDir)),
         ...examineK3sConfig(flags.k3sConfig),

@@ -18,6 +18,8 @@ import { environmentWarnings } from '../../daemon/config/sources.ts';
 import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/customary-link.ts';
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { examineNetwork } from '../doctor/network-checks.ts';
+import { examineSeLinux, isConfinedByDefault } from '../doctor/selinux-check.ts';
 import {
   archiveCommand,
   isInArchive,
@@ -97,6 +99,14 @@ async function requireUsableHost(optionsFile: string): Promise<void> {
     );
 }
 
+/** A node is Ready also if a firewall closes its ports, or SELinux does not confine its pods. */
+async function warnOfHost(optionsFile: string): Promise<void> {
+  const { dataDir, runDir, role } = loadConfig({}, readOptions(optionsFile));
+  const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') }, ['firewall']);
+  for (const { check, verdict, found, advice } of [...network, ...examineSeLinux()])
+    if (verdict === 'warning') warnOnStderr(`${check}: ${found} -> ${advice}`);
+}
+
 const ownPath = fileURLToPath(import.meta.url);
 
 /** Puts in place what this kind of installation still lacks: nothing for a package, all for a source tree. */
@@ -148,6 +158,7 @@ function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: 
   checkK3sNotes(host ?? config.k3s, warnOnStderr);
   const copies = host?.copies ?? new K3sCopies(config.k3s?.dataDir);
   const variables = {
+    ...(root !== undefined && isConfinedByDefault(config) && { [environmentName('selinux')]: 'true' }),
     ...host?.variables,
     ...withCopiedFiles(given, copies),
     ...(isK3sGiven && k3sVariablesOf(config, k3s, copies, flags.start && flags.root === '/')),
@@ -165,6 +176,8 @@ export function addInstall(program: Command): void {
     .addOption(outputOption())
     .action(async (k3sWords: string[], flags: InstallFlags) => {
       requireRoot();
+      // The service does not inherit this shell's variables.
+      if (flags['join'] !== undefined) flags['token'] ??= process.env[environmentName('token')] || undefined;
       const options = join(flags.root, serviceOptionsFile);
       const { variables, copies } = planOptions(k3sWords, flags, options);
       warnOfLosses(serviceOptionLosses(readOptions(options), variables));
@@ -184,6 +197,7 @@ export function addInstall(program: Command): void {
       // The node has joined, so the token is removed from its options.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });
       if (isInArchive(ownPath)) removeOldReleases();
+      await warnOfHost(options);
       tell(flags, 'balsad runs, and starts with this host: see balsactl status on a server', {
         options,
         running: true,

@@ -77,6 +77,12 @@ function judgeOverlay(facts: HostFacts): Judgement {
   return kernelCheck('overlay', 'overlayfs on the data directory', 'failure', remedies.overlay).judge(facts);
 }
 
+function judgeNftables(facts: HostFacts): Judgement {
+  if (facts.nftables !== undefined) return failure(facts.nftables.found, facts.nftables.advice);
+  const advice = 'load it: modprobe nf_tables; install nftables';
+  return kernelCheck('nftables', 'making tables', 'failure', advice).judge(facts);
+}
+
 function judgeSystemdBus({ systemdBus }: HostFacts): Judgement {
   if (systemdBus === undefined) return ok('not needed: balsad manages cgroups without systemd here');
   if (systemdBus.problem === undefined) return ok('systemd answers');
@@ -183,7 +189,7 @@ export const checks: readonly Check[] = [
   { name: 'overlay', judge: judgeOverlay },
   kernelCheck('inotify', 'watching files', 'failure', inotifyRemedy),
   kernelCheck('veth', 'making veth pairs', 'failure', remedies.veth),
-  kernelCheck('nftables', 'making tables', 'failure', 'load it: modprobe nf_tables; install nftables'),
+  { name: 'nftables', judge: judgeNftables },
   kernelCheck(
     'bridge',
     'making bridges',

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
 import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
-import { type HostProblem, userNamespaceProblem } from '../../daemon/kubelet/node/host-checks.ts';
+import { type HostProblem, nftablesProblem, userNamespaceProblem } from '../../daemon/kubelet/node/host-checks.ts';
 import {
   type CgroupFacts,
   cgroupFacts,
@@ -51,6 +51,8 @@ export interface HostFacts {
   readonly memoryBytes: number;
   /** By making one in namespaces of its own, thrown away at once: `nftables`, `veth`, `bridge`, `vxlan`, `overlay`, `inotify`. */
   readonly probes: Readonly<Record<string, ProbeResult>>;
+  /** The part of nftables that the kernel lacks. */
+  readonly nftables?: HostProblem | undefined;
   readonly cgroups: CgroupFacts;
   /** Only if this host is a container with a user namespace. */
   readonly userNamespace?: { readonly problem: HostProblem | undefined } | undefined;
@@ -201,6 +203,7 @@ export async function gatherHostFacts(target: DoctorTarget): Promise<HostFacts> 
       inotify: inotifyProblem(),
     },
     snapshotter: target.snapshotter,
+    nftables: await nftablesProblem(),
     cgroups: cgroupFacts(),
     userNamespace: isInUserNamespace() ? { problem: await userNamespaceProblem() } : undefined,
     systemdBus: usesSystemdCgroups() ? { problem: await systemdBusProblem() } : undefined,

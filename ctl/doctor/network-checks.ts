@@ -164,7 +164,7 @@ const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judge
 };
 
 /** Firewalls, overlapping routes, and what a running node should have in the kernel. Changes nothing. */
-export async function examineNetwork(target: NetworkTarget): Promise<Finding[]> {
+export async function examineNetwork(target: NetworkTarget, only = Object.keys(networkChecks)): Promise<Finding[]> {
   const record = await readNetworkRecord(target.runDir);
   const subject: Subject = {
     dataDir: target.dataDir,
@@ -175,6 +175,7 @@ export async function examineNetwork(target: NetworkTarget): Promise<Finding[]> 
   };
   const findings: Finding[] = [];
   for (const [check, judge] of Object.entries(networkChecks)) {
+    if (!only.includes(check)) continue;
     const judgements = await judge(subject).catch((error: Error): Judgement[] => [
       {
         verdict: 'warning',

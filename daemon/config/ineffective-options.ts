@@ -49,7 +49,7 @@ const dependencies: readonly Dependency[] = [
   },
   { options: /^oidc/, needs: '--oidc-issuer-url', isMet: (config) => config.oidcIssuerUrl !== '' },
   {
-    options: /^(snapshotter|defaultRuntime|sharedShims)$/,
+    options: /^(snapshotter|defaultRuntime|sharedShims|selinux)$/,
     needs: "balsad's own containerd",
     isMet: usesOwnContainerd,
   },

@@ -28,6 +28,7 @@ export interface ContainerdConfig {
   readonly restrictOomScoreAdj: boolean;
   /** Root of a user namespace cannot load profiles. */
   readonly disableAppArmor?: boolean;
+  readonly enableSeLinux?: boolean;
   /** Directories of `hosts.toml` files, one folder per registry; the first that has one for a registry counts. */
   readonly registryConfigDirs: readonly string[];
   /** The registries, whose credentials are written into containerd's configuration. */
@@ -105,7 +106,7 @@ oom_score = ${config.restrictOomScoreAdj ? 0 : -999}
 
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = ${text(config.sandboxImage)}
-  restrict_oom_score_adj = ${config.restrictOomScoreAdj}${config.disableAppArmor ? '\n  disable_apparmor = true' : ''}
+  restrict_oom_score_adj = ${config.restrictOomScoreAdj}${config.disableAppArmor ? '\n  disable_apparmor = true' : ''}${config.enableSeLinux ? '\n  enable_selinux = true' : ''}
   max_container_log_line_size = 16384
   stream_server_address = "127.0.0.1"
   stream_server_port = "0"

@@ -37,6 +37,8 @@ import { retryStop } from './pods/retry-stop.ts';
 import { pullEnvironment, pullVariables } from './pull-environment.ts';
 import { type RegistrySettings, writeHostsFiles } from './registries/containerd-registries.ts';
 import { usersHostsDirectories } from './registries/private-registry.ts';
+import { loadProfileForStackedLabels } from './security-modules/apparmor-profile.ts';
+import { labelShippedContainerd } from './security-modules/selinux-host.ts';
 import { leaveLauncher } from './shipped-crun.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -52,6 +54,8 @@ export interface ContainerdOptions {
   readonly binary?: string;
   readonly snapshotter?: string;
   readonly defaultRuntime?: string;
+  /** Whether pods get SELinux labels, if the host has SELinux. */
+  readonly selinux?: boolean;
   /** From --private-registry. */
   readonly registrySettings?: RegistrySettings | undefined;
   /** Runs before each start, restart or adoption, and prevents it by rejecting. */
@@ -140,6 +144,7 @@ async function writeConfig(
     systemdCgroup: usesSystemdCgroups(),
     restrictOomScoreAdj: lacksCapSysResource(),
     disableAppArmor: isInUserNamespace(),
+    enableSeLinux: options.selinux === true,
     registryConfigDirs: [...usersHostsDirectories(options.dataDir), ...(registrySettings ? [writtenHostsDir] : [])],
     registries: takesLogins(await version) ? registrySettings?.registries : undefined,
     runtimeHandlers,
@@ -185,6 +190,17 @@ async function shareNetnsDirectory({ dataDir, runDir, logger }: ContainerdOption
   mkdirSync(hostNetnsDirectory, { recursive: true });
   await shareMounts(hostNetnsDirectory, '.').catch((err: unknown) =>
     logger.warn({ err }, `no mount propagation: pods that mount ${hostNetnsDirectory} will not see later pods there`),
+  );
+}
+
+async function prepareSecurityModules({ selinux, logger }: ContainerdOptions): Promise<void> {
+  if (selinux) await labelShippedContainerd();
+  if (isInUserNamespace()) return;
+  await loadProfileForStackedLabels().catch((err: unknown) =>
+    logger.warn(
+      { err },
+      "cannot load the pods' AppArmor profile: commands that run in containers may be denied signals",
+    ),
   );
 }
 
@@ -257,7 +273,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     };
     problem = (await startWithDropIns(directory, launchWith, logger)) ?? unknownKeys;
   };
-  await shareNetnsDirectory(options);
+  await Promise.all([shareNetnsDirectory(options), prepareSecurityModules(options)]);
   await configure(adoptOrStart);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);

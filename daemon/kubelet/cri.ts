@@ -12,7 +12,8 @@ import { isRuntimeError, RuntimeError } from '../host/runtime-error.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../lib/bounded-cache.ts';
 import { despiteTornCniCache } from './cni-cache.ts';
 import type { ContainerRuntime, ImageConfig } from './runtime.ts';
-import { featuresOf, hostHasSeLinux } from './runtime-features.ts';
+import { featuresOf } from './runtime-features.ts';
+import { hostHasSeLinux } from './security-modules/selinux-host.ts';
 import { connectUnary, type Method } from './unary-client.ts';
 
 const defaultTimeoutMs = 120_000;

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import type { StatusResponse } from '../../proto/generated/cri/runtime/v1/api.ts';
 import type { NodeStatus } from '../apimachinery/types/core-v1.ts';
 
@@ -16,8 +15,6 @@ export interface RuntimeFeatures {
 }
 
 export const noFeatures: RuntimeFeatures = { node: {}, seLinux: false };
-
-export const hostHasSeLinux = (): boolean => existsSync('/sys/fs/selinux/enforce');
 
 /** `hostSeLinux` needs a verbose response: containerd applies labels only with `enable_selinux`. */
 export function featuresOf({ runtimeHandlers, features, info }: StatusResponse, hostSeLinux: boolean): RuntimeFeatures {

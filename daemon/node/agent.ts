@@ -90,6 +90,7 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
     ...cni,
     snapshotter,
     defaultRuntime,
+    selinux: config.selinux,
     registrySettings,
     beforeStart: () => refuseLostRootUnderPods(config),
     pauseImage,

@@ -33,6 +33,7 @@ export function resumeContainerd(config: Config, logger: Logger): Promise<Contai
     runDir,
     pauseImage,
     snapshotter: config.snapshotter,
+    selinux: config.selinux,
     ...cniDirectoriesInUse(config),
     logger: logger.child({ component: 'containerd' }),
   });

@@ -239,7 +239,7 @@ const podRows: readonly Row[] = [
   refused('the hook fails with an event, as upstream', unit('kubelet/container-fields'), {
     LifecycleHandler: 'tcpSocket',
   }),
-  reported('the event `FieldIgnored`, unless an external runtime [applies labels](kubelet.md#pods)', runtimeFeatures, {
+  reported('the event `FieldIgnored`, unless the node [applies labels](kubelet.md#pods)', runtimeFeatures, {
     PodSecurityContext: 'seLinuxOptions',
     SecurityContext: 'seLinuxOptions',
   }),
@@ -561,6 +561,7 @@ const optionRows: readonly Row[] = [
   options(integration('cluster/cluster'), 'join token podManifestPath nodeMonitorGracePeriod nodeMonitorPeriod'),
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
   options(integration('cluster/cluster-servers'), 'certificateLifetime'),
+  options('test/rigs/hosts/selinux.ts', 'selinux'),
   options(integration('kubelet/shared-shims'), 'sharedShims'),
   options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion snapshotter defaultRuntime'),
   options(integration('daemon/defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),

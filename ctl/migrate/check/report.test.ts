@@ -115,7 +115,7 @@ t.test('each finding names its objects and the way out', async (t) => {
     '--datastore-endpoint',
     '********',
     '--embedded-registry',
-    '--selinux',
+    '--enable-pprof',
     '--tls-san',
     'a.test',
   ];
@@ -137,7 +137,7 @@ t.test('each finding names its objects and the way out', async (t) => {
     'closed-ingress': /konghq/,
     'edited-corefile': /^home.test:53 \| forward . 10.0.0.1$/,
     'refused-k3s-option': /^old: --vpn-auth: [^|]*$/,
-    'ignored-k3s-option': /^(old: --(selinux|datastore-endpoint): [^|]*(\| |$)){2}$/,
+    'ignored-k3s-option': /^(old: --(enable-pprof|datastore-endpoint): [^|]*(\| |$)){2}$/,
     'in-tree-volume': /^Deployment shop.web: iscsi$/,
     'distribution-path': /^Deployment shop.web: .var.lib.rancher.k3s.storage.x$/,
     'host-path': /^Deployment shop.web: .srv.media$/,

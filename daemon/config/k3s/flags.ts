@@ -80,8 +80,8 @@ export const agentFlags: Readonly<Record<string, K3sFlag>> = {
     kind: 'switch',
     ignored: 'set device_ownership_from_security_context in a file of containerd/config.toml.d in the data directory',
   },
-  selinux: { kind: 'switch', variable: 'K3S_SELINUX', ignored: 'containers get no SELinux labels' },
-  'disable-selinux': { kind: 'switch', needless: 'containers get no SELinux labels' },
+  selinux: { kind: 'switch', variable: 'K3S_SELINUX', option: 'selinux' },
+  'disable-selinux': { kind: 'switch', needless: 'use selinux: false' },
   'protect-kernel-defaults': {
     kind: 'switch',
     ignored: 'balsad does not compare kernel settings with the kubelet defaults',

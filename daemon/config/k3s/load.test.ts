@@ -234,12 +234,13 @@ t.test("a Node's annotation gives flags, without tokens", async (t) => {
     '--disable',
     'traefik',
     '--selinux',
+    '--enable-pprof',
     '--kubelet-arg',
     'max-pods=9',
   ];
   t.same(translateK3sArguments(words), {
-    flags: ['--max-pods=9', '--disable=ingress,gateway'],
-    notes: [{ source: '--selinux', reason: 'containers get no SELinux labels' }],
+    flags: ['--selinux=true', '--max-pods=9', '--disable=ingress,gateway'],
+    notes: [{ source: '--enable-pprof', reason: 'balsad is not a Go program' }],
   });
 });
 

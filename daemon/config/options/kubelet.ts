@@ -79,6 +79,13 @@ export const kubeletOptions = {
       help: "let up to 16 pods of one namespace share a shim of balsad's containerd, which saves about 4 MiB for each pod",
     },
     {
+      name: 'selinux',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: false,
+      help: 'confine pods with SELinux, if the host has it; balsactl install turns this on for a new node with a container policy',
+    },
+    {
       name: 'cgroupDriver',
       scope: 'node',
       kind: 'choice',

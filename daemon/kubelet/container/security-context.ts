@@ -19,6 +19,7 @@ import type {
 } from '../../apimachinery/types/core-v1.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import type { Image } from '../runtime.ts';
+import { containerSeLinuxOptions } from '../security-modules/selinux-level.ts';
 import { formatPod } from './labels.ts';
 
 /** Hidden from containers, or shown read-only, unless `procMount` is Unmasked. Runtimes leave privileged ones alone. */
@@ -179,7 +180,8 @@ export interface SecurityOptions {
 export function containerSecurityContext(options: SecurityOptions): LinuxContainerSecurityContext {
   const { pod, container, image } = options;
   const context = effectiveSecurityContext(pod, container);
-  const { capabilities, privileged = false, seLinuxOptions } = context;
+  const { capabilities, privileged = false } = context;
+  const selinuxOptions = containerSeLinuxOptions(pod, context);
   const unmasked = context.procMount === 'Unmasked';
   // Without a user in the spec, that of the image. Root is named too: the runtime refuses a group without a user.
   const user =
@@ -199,9 +201,7 @@ export function containerSecurityContext(options: SecurityOptions): LinuxContain
       dropCapabilities: capabilities?.drop ?? [],
       addAmbientCapabilities: [],
     },
-    ...(seLinuxOptions === undefined
-      ? {}
-      : { selinuxOptions: { user: '', role: '', type: '', level: '', ...seLinuxOptions } }),
+    ...(selinuxOptions && { selinuxOptions }),
     namespaceOptions: namespaceOptions(pod, options.userNamespace, options.targetId),
     readonlyRootfs: context.readOnlyRootFilesystem ?? false,
     supplementalGroups: supplementalGroups(pod),

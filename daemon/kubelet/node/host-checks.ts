@@ -14,6 +14,7 @@ import { isInstalled } from '../../lib/program-path.ts';
 import { usesSystemdCgroups } from '../containerd-config.ts';
 import { dockerProblem } from '../docker/docker-api.ts';
 import { messagePatterns } from '../message-patterns.ts';
+import { containerPolicyCommand, hasContainerPolicy, hostHasSeLinux } from '../security-modules/selinux-host.ts';
 import { diskFault } from './disk-writable.ts';
 import {
   type CgroupFacts,
@@ -91,9 +92,17 @@ function diskProblem({ dataDir }: Config): HostProblem | undefined {
   return found ? { found, advice: diskAdvice } : undefined;
 }
 
-async function nftablesProblem(): Promise<HostProblem | undefined> {
+export async function nftablesProblem(): Promise<HostProblem | undefined> {
   const missing = await missingNftablesOption();
   return missing && { found: `the kernel lacks ${missing.option}`, advice: kernelOptionAdvice(missing) };
+}
+
+function seLinuxProblem(): HostProblem | undefined {
+  if (!hostHasSeLinux() || hasContainerPolicy()) return undefined;
+  return {
+    found: '--selinux is set, and the policy has no rules for containers',
+    advice: `run: ${containerPolicyCommand()}`,
+  };
 }
 
 const hostChecks: readonly HostCheck[] = [
@@ -118,6 +127,12 @@ const hostChecks: readonly HostCheck[] = [
     once: true,
     applies: ownsNetwork,
     run: async () => ifRefused(await vethProblem(), messagePatterns.hostRefuses.veth, remedies.veth),
+  },
+  {
+    name: 'SELinux',
+    once: true,
+    applies: (config) => config.selinux && usesOwnContainerd(config),
+    run: seLinuxProblem,
   },
   { name: 'nftables', once: true, applies: ownsNetwork, run: nftablesProblem },
   {

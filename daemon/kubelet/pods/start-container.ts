@@ -23,6 +23,7 @@ import { architectureWarning } from '../images/image-advice.ts';
 import { type EnsuredImage, ImageError } from '../images/image-manager.ts';
 import { linkContainerLog, runOfLog } from '../pod-logs.ts';
 import type { ContainerConfig, PodSandboxConfig } from '../runtime.ts';
+import { withNamespaceLevel } from '../security-modules/selinux-level.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
 import { killContainer } from './kill.ts';
@@ -126,7 +127,7 @@ async function buildConfig(
   const { targetContainerName } = container as EphemeralContainer;
   const target = targetContainerName === undefined ? undefined : newestContainer(runtime, targetContainerName);
   return containerConfig({
-    pod: withVolumeGroups(pod, volumes),
+    pod: withVolumeGroups(mountOptions.features.seLinux ? withNamespaceLevel(pod) : pod, volumes),
     container,
     restartCount,
     image,

@@ -22,6 +22,7 @@ import { waitFor } from '../events.ts';
 import { ImageError } from '../images/image-manager.ts';
 import { podLogDirectory, volumesDirectory } from '../paths.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
+import { withNamespaceLevel } from '../security-modules/selinux-level.ts';
 import { mayShareShim } from '../shims/may-share-shim.ts';
 import { type MountedVolume, VolumePending } from '../volumes/plugin.ts';
 import { withVolumeGroups } from '../volumes/volume-groups.ts';
@@ -183,15 +184,16 @@ async function prepareClaims(context: KubeletContext, { pod, ending }: PodState)
 
 async function sandboxConfigOf(context: KubeletContext, state: PodState, attempt: number): Promise<PodSandboxConfig> {
   const { pod } = state;
-  const [host, userNamespace] = await Promise.all([
+  const [host, userNamespace, { seLinux }] = await Promise.all([
     inheritedDns(context.clusterDns),
     userNamespaceOf(context.paths, pod),
+    context.runtimeFeatures(),
   ]).catch((error: Error) => {
     context.events.pod(pod, 'Warning', 'FailedCreatePodSandBox', `Failed to create pod sandbox: ${error.message}`);
     throw new SyncError(error.message);
   });
   return sandboxConfig({
-    pod: withVolumeGroups(pod, state.volumes ?? new Map()),
+    pod: withVolumeGroups(seLinux ? withNamespaceLevel(pod) : pod, state.volumes ?? new Map()),
     attempt,
     dns: podDns(pod, context.clusterDns, host, (message) =>
       context.events.pod(pod, 'Warning', 'DNSConfigForming', message),

@@ -20,7 +20,7 @@ write-kubeconfig: /etc/rancher/k3s/k3s.yaml
 write-kubeconfig-mode: 0644
 default-local-storage-path: /var/lib/volumes
 etcd-snapshot-retention: 9
-selinux: true
+enable-pprof: true
 kubelet-arg: config=/etc/rancher/k3s/kubelet.yaml`,
   'config.yaml.d/psa.yaml': 'kube-apiserver-arg+: admission-control-config-file=/etc/rancher/k3s/admission.yaml',
   'kubelet.yaml': 'kind: KubeletConfiguration\nmaxPods: 77',
@@ -41,7 +41,7 @@ if (onOwnHost(t, import.meta.url, 600_000)) {
     const args = [balsactl, 'install', '--root=/var/lib/image', 'server', '--disable', 'traefik'];
     const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
     t.equal(status, 0, stderr);
-    t.match(stderr, 'config.yaml:7: selinux: not honoured: containers get no SELinux labels');
+    t.match(stderr, 'config.yaml:7: enable-pprof: not honoured: balsad is not a Go program');
     t.notMatch(stderr, token);
     t.match(
       readFileSync('/var/lib/image/etc/default/balsad', 'utf8'),
@@ -75,8 +75,8 @@ if (onOwnHost(t, import.meta.url, 600_000)) {
     t.equal(await get('.data.keep', '-n', 'kube-system', 'configmap', 'balsa-snapshot-schedule'), '9');
     t.equal(await get('.items[*].metadata.name', 'ingressclasses'), '');
     t.match((await first.tryKubectl(['run', 'a', '--image=a', '--dry-run=server'])).stderr, /violates PodSecurity/);
-    t.match(readFileSync(first.log, 'utf8'), 'selinux: not honoured');
-    t.match((await first.balsactl('status')).stdout, /k3s-config +running +0 +not honoured: .*selinux/);
+    t.match(readFileSync(first.log, 'utf8'), 'enable-pprof: not honoured');
+    t.match((await first.balsactl('status')).stdout, /k3s-config +running +0 +not honoured: .*enable-pprof/);
     t.equal(statSync('/etc/rancher/k3s/k3s.yaml').mode & 0o777, 0o644);
     const kubeconfig = ['--kubeconfig=/etc/rancher/k3s/k3s.yaml', '--context=default'];
     t.equal(await first.kubectl([...kubeconfig, 'get', '--raw=/livez']), 'ok');
