@@ -17,6 +17,7 @@ import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { environmentWarnings } from '../../daemon/config/sources.ts';
 import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/customary-link.ts';
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
+import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubelet/security-modules/selinux-host.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineSeLinux, isConfinedByDefault } from '../doctor/selinux-check.ts';
@@ -41,6 +42,7 @@ import {
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import {
   inheritedProxy,
+  installerEnvironment,
   readOptions,
   serviceOptionsFile,
   variablesOf,
@@ -87,6 +89,10 @@ function restart(): void {
 
 /** Throws if the node could not become Ready, which the start of the service would wait for without end. */
 async function requireUsableHost(optionsFile: string): Promise<void> {
+  if (policyBlocksService())
+    throw new Error(
+      `SELinux: this host's policy needs a module for balsad -> run: ${containerPolicyCommand()} && balsactl install`,
+    );
   const given = loadConfig({}, readOptions(optionsFile));
   const config = withMembership(given, readMembership(given.dataDir));
   if (!config.role.includes('agent')) return;
@@ -139,7 +145,7 @@ type InstallFlags = OutputFlags & Record<string, unknown> & { root: string; star
 function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: string) {
   const k3s = k3sCommandOf(k3sWords);
   // An image is for another network than this shell's, and its options may name files that only exist there.
-  const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), process.env) : {};
+  const proxy = flags.root === '/' ? inheritedProxy(readOptions(options), installerEnvironment(options)) : {};
   const given = { ...proxy, ...variablesOf(flags) };
   const installed = flags.root === '/' ? readOptions(options) : {};
   const isK3sGiven = k3s !== undefined || Boolean(flags['k3sConfig']);

@@ -34,3 +34,13 @@ export function variablesOf(flags: Readonly<Record<string, unknown>>): Record<st
 /** The proxy variables of `env`, which systemd would not pass on. None if `options` has its own, even an empty one. */
 export const inheritedProxy = (options: Record<string, string>, env: NodeJS.ProcessEnv): Record<string, string> =>
   Object.keys(options).some((name) => /^(https?|no)_proxy$/i.test(name)) ? {} : proxyVariables(env);
+
+/** sudo drops a proxy that the host sets for all logins. Only a first installation takes it up, so an upgrade changes nothing. */
+export function installerEnvironment(
+  optionsFile: string,
+  env: NodeJS.ProcessEnv = process.env,
+  ofLogins = '/etc/environment',
+): NodeJS.ProcessEnv {
+  const isComplete = existsSync(optionsFile) || Object.keys(proxyVariables(env)).length > 0;
+  return isComplete ? env : { ...readOptions(ofLogins), ...env };
+}

@@ -1,5 +1,5 @@
 // What a host with SELinux needs before balsad's containerd can confine pods.
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
@@ -21,10 +21,14 @@ const loadedPolicy = () => containerPolicies.find(({ boolean }) => existsSync(jo
 
 export const hasContainerPolicy = (): boolean => loadedPolicy() !== undefined;
 
+const isDebian = (): boolean => existsSync('/etc/debian_version');
+
+/** Without our module, Debian's policy keeps balsad from telling systemd that it has started. */
+export const policyBlocksService = (): boolean =>
+  hostHasSeLinux() && readFileSync(join(selinuxFs, 'enforce'), 'utf8') === '1' && isDebian() && !hasContainerPolicy();
+
 export const containerPolicyCommand = (): string =>
-  existsSync('/etc/debian_version')
-    ? 'semodule -i /opt/balsa/current/app/balsa-containers.cil'
-    : 'dnf install container-selinux';
+  isDebian() ? 'semodule -i /opt/balsa/current/app/balsa-containers.cil' : 'dnf install container-selinux';
 
 /**
  * Makes the archive's containerd, and so its shims and runtimes, run in the policy's domain for container runtimes.
