@@ -48,6 +48,7 @@ export function addApplication(stage: string): void {
   writeFileSync(join(stage, 'app/package.json'), '{ "type": "module" }\n');
   for (const name of ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md'])
     cpSync(join(projectRoot, name), join(stage, name), { recursive: true });
+  cpSync(join(projectRoot, 'deploy/ansible'), join(stage, 'share/ansible'), { recursive: true });
   addTemplates(stage);
 }
 
