@@ -34,6 +34,7 @@ export interface Rig {
 }
 
 const activities = list('only these activities');
+const archive = path('the result of npm run archive (default: a new one)');
 const series = { seed, seeds, minutes: minutes(0) };
 const trace = flag('print every event');
 const simulation = { ...series, 'keep-going': keepGoing, trace, variant: text('a broken variant, which should fail') };
@@ -63,6 +64,12 @@ const rows = {
     subjects: ['daemon'],
     fullRun: [['--minutes=20']],
     options: { seed, minutes: minutes(5), dist, out: out('ageing'), activities },
+  },
+  ansible: {
+    summary: "the playbooks with the real Ansible over ssh, under a client's requests",
+    subjects: ['installation'],
+    fullRun: [[]],
+    options: { archive, hold, out: out('ansible') },
   },
   arbiter: {
     summary: "every order of events for a replicated volume's arbiter, on a model of DRBD",
@@ -177,6 +184,15 @@ const rows = {
     fullRun: [[]],
     options: { days: positive("of one node's heartbeats", 30), nodes: positive('that share them', 8) },
   },
+  hosts: {
+    summary: "a cluster's life on imitations of Ubuntu, RHEL and Raspberry Pi OS",
+    subjects: ['installation'],
+    fullRun: [[]],
+    options: {
+      ...{ archive, only, hold, out: out('hosts') },
+      'selinux-policy': path("a directory with another policy's etc/selinux, such as Fedora's"),
+    },
+  },
   isolation: {
     summary: 'the trust model, against tenants, a stolen agent and outsiders',
     file: 'isolation/rounds.ts',
@@ -210,7 +226,7 @@ const rows = {
     fullRun: [[]],
     options: {
       ...{ seed, hold, out: out('migration') },
-      archive: path('the result of npm run archive (default: a new one)'),
+      archive,
       edits: count("of the source's defaults", 20),
       'kube-vip': flag("a DaemonSet holds the API's address instead of HAProxy"),
       nodes: path('move your own nodes, without the application, the edits and the way back'),
@@ -311,6 +327,13 @@ const rows = {
     subjects: ['storage'],
     fullRun: [[]],
     options: { dist, only, out: out('replication-tasks'), timeout: positive('seconds for each step', 300) },
+  },
+  'vendor-kernels': {
+    summary: 'the installation on a kernel that lacks one option',
+    file: 'hosts/vendor-kernels.ts',
+    subjects: ['installation'],
+    fullRun: [[]],
+    options: { archive, only, hold, out: out('vendor-kernels') },
   },
   volumes: {
     summary: 'faults in each step of a volume operation, under PostgreSQL',

@@ -2,6 +2,7 @@ import type { Namespace } from '../../../harness/namespace.ts';
 import type { Programs } from '../../../harness/test-node.ts';
 import { cloudProvider } from './cloud-provider.ts';
 import type { Cluster } from './cluster.ts';
+import { homeNetworks } from './home-networks.ts';
 import { natNetworks } from './nat-networks.ts';
 import { noAddress } from './no-address.ts';
 import {
@@ -57,6 +58,7 @@ function twoSites(topology: Topology, mtu?: number): Namespace[] {
 
 export const networks: readonly Network[] = [
   ...natNetworks,
+  ...homeNetworks,
   noAddress,
   cloudProvider,
   slowLink,
