@@ -5,7 +5,12 @@ import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { findOption, flagOf } from '../../daemon/config/cluster-settings.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { ListSettingsResponse, SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
+import type {
+  ListSettingsResponse,
+  ReceiverAnswer,
+  SettingChange,
+  TestNotificationsResponse,
+} from '../../proto/generated/balsa/control/v1/settings.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { withSettings } from '../client/settings-client.ts';
@@ -104,4 +109,19 @@ export async function changeSettings(
   const flags = changes.flatMap(({ name }) => findOption(name) ?? []).map(flagOf);
   const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
   return waitUntilApplied(program, [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])], flags);
+}
+
+const notificationOptions = ['notifyUrl', 'notifyFormat', 'heartbeatUrl'];
+
+/** Has a server try the receivers, if one of the changes concerns them. */
+export async function testNotifications(
+  program: Command,
+  changes: readonly SettingChange[],
+): Promise<ReceiverAnswer[]> {
+  const isSet = ({ name, value }: SettingChange) => value && notificationOptions.includes(findOption(name)?.name ?? '');
+  if (!changes.some(isSet)) return [];
+  const { answers } = await withSettings(program, (client) =>
+    call<TestNotificationsResponse>((done) => client.testNotifications({}, done)),
+  );
+  return answers;
 }

@@ -3,11 +3,12 @@ import { kebab } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import type { SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
 import { readAssignments } from '../cluster/assignments.ts';
-import { changeSettings, listOptions } from '../cluster/settings.ts';
+import { changeSettings, listOptions, testNotifications } from '../cluster/settings.ts';
 import { settingLosses } from '../losses/options.ts';
 import { checkLosses, warnOfLosses } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { escapeControls } from '../output/terminal.ts';
 
 async function list(program: Command, flags: OutputFlags): Promise<void> {
   const reply = await listOptions(program);
@@ -35,7 +36,17 @@ async function change(program: Command, changes: SettingChange[], flags: OutputF
   const warnings = await changeSettings(program, changes, () => warnOfLosses(losses));
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const changed = [...new Set(changes.map(({ name }) => name))];
-  tell(flags, `${changed.join(', ')}: changed for the cluster`, { changed, warnings });
+  const tests = await testNotifications(program, changes);
+  const lines = tests.map(({ option, answer }) => `\n${option}: test: ${escapeControls(answer)}`);
+  tell(flags, `${changed.join(', ')}: changed for the cluster${lines.join('')}`, {
+    changed,
+    warnings,
+    ...(tests.length > 0 && { tests }),
+  });
+  if (tests.some(({ isAccepted }) => !isAccepted))
+    throw new Error(
+      'the setting is stored, but its test has failed: check the URL and notify-format, and set it again',
+    );
 }
 
 /** `balsactl config [list] | get | set | unset`. */

@@ -1,11 +1,14 @@
 import type { Command } from 'commander';
+import type { ControlClient, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
+import { isNotFound } from '../client/errors.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { defaultContainer, podNameIn, selectorOf } from '../objects/pod-choice.ts';
+import { defaultContainer, NoSelectorError, podNameIn, selectorOf } from '../objects/pod-choice.ts';
 import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
 import { coloured } from '../output/colours.ts';
 import { type OutputFlags, outputOption, streamItem } from '../output/output.ts';
+import { printKeptLogs } from './logs-of-deleted-pods.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
 interface LogsFlags extends OutputFlags {
@@ -23,6 +26,37 @@ function wholeNumber(flag: string, value: string | undefined): bigint | undefine
   if (value === undefined) return undefined;
   if (!/^\d+$/.test(value)) throw new Error(`${flag} ${value}: expected a whole number`);
   return BigInt(value);
+}
+
+type Request = Omit<LogsRequest, 'pod'>;
+
+async function printPodLog(client: ControlClient, pod: string, request: Request, flags: LogsFlags): Promise<void> {
+  const container = request.container || (await defaultContainer(client, request.namespace, pod));
+  const chunks = chunksOf(client, { ...request, pod, container });
+  if (!flags.output) for await (const chunk of chunks) process.stdout.write(chunk);
+  else
+    for await (const line of linesOf(chunks))
+      process.stdout.write(streamItem(flags, asFacts({ pod, container, line }, request.timestamps)));
+}
+
+async function printLogs(client: ControlClient, object: string | undefined, request: Request, flags: LogsFlags) {
+  const { namespace } = request;
+  const pod = object === undefined ? undefined : podNameIn(object);
+  const named = pod === undefined ? behindNames(coloured(process.stdout)) : ({ line }: LogLine) => `${line}\n`;
+  const writer = (timestamps: boolean) => (line: LogLine) => {
+    const text = flags.output ? streamItem(flags, asFacts(line, timestamps)) : named(line);
+    process.stdout.write(process.stdout.isTTY ? text : Buffer.from(text));
+  };
+  const printKept = async () => object !== undefined && (await printKeptLogs(client, object, request, writer(false)));
+
+  try {
+    if (pod !== undefined) return await printPodLog(client, pod, request, flags);
+    const labelSelector = flags.selector ?? (await selectorOf(client, object ?? '', namespace));
+    const output = { write: writer(request.timestamps), error: (line: string) => process.stderr.write(line) };
+    await podsLogs(client, { namespace, labelSelector }, request, { ...output, printKept });
+  } catch (error) {
+    if (!(isNotFound(error) || error instanceof NoSelectorError) || !(await printKept())) throw error;
+  }
 }
 
 /** `balsactl logs <pod | workload/name | -l labels>`. */
@@ -59,25 +93,6 @@ export function addLogs(program: Command): void {
             : BigInt(flagSeconds('--since', flags.since)),
       };
       const namespace = flags.namespace ?? '';
-      await withServer(program, async (client) => {
-        const pod = object === undefined ? undefined : podNameIn(object);
-        const forScript = (line: LogLine): string => streamItem(flags, asFacts(line, request.timestamps));
-        if (pod !== undefined) {
-          const container = request.container || (await defaultContainer(client, namespace, pod));
-          const chunks = chunksOf(client, { ...request, namespace, pod, container });
-          if (!flags.output) {
-            for await (const chunk of chunks) process.stdout.write(chunk);
-            return;
-          }
-          for await (const line of linesOf(chunks)) process.stdout.write(forScript({ pod, container, line }));
-          return;
-        }
-        const labelSelector = flags.selector ?? (await selectorOf(client, object ?? '', namespace));
-        const show = flags.output ? forScript : behindNames(coloured(process.stdout));
-        await podsLogs(client, { namespace, labelSelector }, request, {
-          write: (line) => process.stdout.write(process.stdout.isTTY ? show(line) : Buffer.from(show(line))),
-          error: (line) => process.stderr.write(line),
-        });
-      });
+      await withServer(program, (client) => printLogs(client, object, { ...request, namespace }, flags));
     });
 }

@@ -3,6 +3,7 @@ import type {
   CompactResponse,
   DaemonLogsResponse,
   ListCertificatesResponse,
+  RawResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { serverTime } from '../client/server-clock.ts';
@@ -85,18 +86,26 @@ export function addServer(program: Command): void {
     .command('daemon')
     .description('inspect the balsad process')
     .command('logs')
-    .description("print the server's log; it keeps the last 2000 lines, older ones are in its journal")
+    .description(
+      'print the log of the server, or of a node; it keeps the last 2000 lines, older ones are in its journal',
+    )
+    .option('--node <name>', 'the log of this node, which may be an agent')
     .option('-f, --follow', 'stream new lines')
     .option('--tail <lines>', 'number of recent lines to show', '200')
     .addOption(outputOption())
-    .action((flags: { follow?: boolean; tail: string; output?: string }) => {
+    .action((flags: { follow?: boolean; tail: string; node?: string; output?: string }) => {
       if (!/^\d+$/.test(flags.tail)) throw new Error(`--tail ${flags.tail}: expected a whole number`);
       return withServer(program, async (client) => {
         const request = { follow: flags.follow ?? false, tailLines: Number(flags.tail) };
-        const replies = client.daemonLogs(request) as unknown as AsyncIterable<DaemonLogsResponse>;
         const withColour = coloured(process.stdout);
         async function* bytes(): AsyncGenerator<Buffer> {
-          for await (const { lines } of replies) yield lines;
+          if (flags.node === undefined)
+            for await (const { lines } of client.daemonLogs(request) as AsyncIterable<DaemonLogsResponse>) yield lines;
+          else {
+            const query = `follow=${request.follow}&tailLines=${request.tailLines}`;
+            const path = `/api/v1/nodes/${encodeURIComponent(flags.node)}/proxy/daemon-logs?${query}`;
+            for await (const { chunk } of client.raw({ path }) as AsyncIterable<RawResponse>) yield chunk;
+          }
         }
         for await (const line of linesOf(bytes()))
           if (flags.output === 'yaml') tell(flags, line, parseLogLine(line) ?? { msg: line });

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { readinessWord } from '../../daemon/apimachinery/balsa/node-problems.ts';
-import { lacksProtection } from '../../daemon/local-path/rules/replication/health.ts';
 import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -14,8 +13,9 @@ import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { outputOption, serialize } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { askCluster } from '../status/ask-cluster.ts';
-import { causesText, findCauses } from '../status/causes.ts';
+import { causesText, findCauses, noCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
+import { lacksQuorum, noQuorumHint, problemsOf } from '../status/problems.ts';
 import { openDecisions, printDecisions } from '../volumes/decisions.ts';
 import { findReplicatedVolumes, replicationText } from '../volumes/replication.ts';
 
@@ -42,9 +42,6 @@ function printComponents({ components, total, notReporting }: ClusterComponents)
   const table = rows.length === 0 ? '' : formatColumns(['node', 'component', 'state', 'restarts', 'message'], rows);
   return `\nComponents: ${running} of ${total} running\n${table}${silent.slice(0, maxNotCounted).join('')}${more}`;
 }
-
-const noQuorumHint =
-  'start the other servers; if a majority is lost for good, stop balsad on this one and run balsad --cluster-reset';
 
 /** How many entries of the log a member has not applied, and the space it takes. */
 const storeCells = (store: StoreStatus | undefined, newest: bigint): string[] =>
@@ -96,7 +93,7 @@ function printWorkloads({ unhealthyWorkloads, unhealthyWorkloadsLeftOut: leftOut
   ]);
   if (rows.length === 0) return '';
   const more = leftOut > 0 ? `... and ${leftOut} more\n` : '';
-  return `\nWorkloads that lack pods:\n${formatColumns(['namespace', 'workload', 'message'], rows)}${more}`;
+  return `\nUnhealthy workloads:\n${formatColumns(['namespace', 'workload', 'message'], rows)}${more}`;
 }
 
 function print(
@@ -183,12 +180,18 @@ export function addStatus(program: Command): void {
         const decisions = reply.apiError === '' ? await openDecisions(client) : [];
         const replicatedVolumes = await findReplicatedVolumes(client, reply);
         const failover = await findFailover(program, client, reply);
-        const causes = flags.causes ? await findCauses(client, reply) : { causes: [], notExplained: [] };
+        const causes = flags.causes ? await findCauses(client, reply) : noCauses;
+        const problems = problemsOf({
+          ...{ reply, answering: new Set(answers.keys()), failingChecks, components, pluginDifferences: differences },
+          ...{ missingVolumes: missing, decisions, replicatedVolumes, causes },
+        });
         process.stdout.write(
           flags.output
             ? serialize(flags, {
                 ...reply,
-                ...causes,
+                problems,
+                causes: causes.causes,
+                notExplained: causes.notExplained,
                 failover,
                 failingChecks,
                 components: components.components,
@@ -207,24 +210,11 @@ export function addStatus(program: Command): void {
                 replicationText(replicatedVolumes, reply) +
                 causesText(causes),
         );
-        if (reply.store?.leaderId === 0n && !reply.store.isExternal && reply.members.length > 1)
+        if (lacksQuorum(reply))
           process.stderr.write(
             `Without a quorum, pods keep running, but none moves to another node.\nhint: ${noQuorumHint}\n`,
           );
-        const well =
-          failingChecks.length === 0 &&
-          components.failing.length === 0 &&
-          differences.length === 0 &&
-          missing.length === 0 &&
-          !replicatedVolumes.some(lacksProtection) &&
-          !decisions.some(({ isFault }) => isFault) &&
-          reply.apiError === '' &&
-          (reply.store?.errors.length ?? 0) === 0 &&
-          reply.members.every(({ id }) => stores.has(id)) &&
-          reply.nodes.every((node) => node.ready && node.reason === '') &&
-          reply.unhealthyPods.length === 0 &&
-          reply.unhealthyWorkloads.length === 0;
-        process.exitCode = well ? exitCodes.ok : exitCodes.refused;
+        process.exitCode = problems.length === 0 ? exitCodes.ok : exitCodes.refused;
       });
     });
 }

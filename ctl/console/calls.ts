@@ -16,6 +16,7 @@ import {
 } from './backups.ts';
 import { changesOf } from './changes.ts';
 import { deleteObject } from './delete.ts';
+import { certificatesOf, keptLogsOf, recentWarnings, runsOf, usageHistoryOf } from './details.ts';
 import { diagnose } from './diagnosis.ts';
 import { listKinds } from './discovery.ts';
 import { reviewEdit, saveEdit } from './edit.ts';
@@ -69,6 +70,11 @@ export function callsOf(clients: ConsoleClients & { readonly nodes: NodesClient 
   return {
     kinds: () => listKinds(client),
     why: onObject((object) => diagnose(client, object.reference)),
+    runs: onKind('CronJob')((cronJob) => runsOf(client, cronJob)),
+    certificates: onKind('Ingress')((ingress) => certificatesOf(client, ingress)),
+    keptLogs: onObject((object) => keptLogsOf(client, object)),
+    usageHistory: onNode((node) => usageHistoryOf(client, node)),
+    warnings: () => recentWarnings(client),
     history: onObject((object, { reveal, withStatus }) =>
       changesOf(client, object, { showSecrets: reveal === true, withoutStatus: withStatus !== true }),
     ),

@@ -10,7 +10,7 @@ import { type LogUpdate, maxLogLines } from './protocol.ts';
 export const maxLineLength = 4000;
 const batchMs = 200;
 
-function shown(line: string): string {
+export function shownLine(line: string): string {
   const text = stripVTControlCharacters(line.slice(0, maxLineLength).replace(/\r$/, ''));
   return escapeControls(text) + (line.length > maxLineLength ? ' […]' : '');
 }
@@ -33,7 +33,7 @@ export class LogTail {
     const lines = (this.#unfinished + this.#decoder.write(chunk)).split('\n');
     this.#unfinished = lines.pop()!.slice(0, maxLineLength + 1);
     const all = this.#lines.concat(
-      this.#search === '' ? lines : lines.filter((line) => shown(line).toLowerCase().includes(this.#search)),
+      this.#search === '' ? lines : lines.filter((line) => shownLine(line).toLowerCase().includes(this.#search)),
     );
     this.#lines = all.slice(-maxLogLines);
     this.#skipped += all.length - this.#lines.length;
@@ -44,7 +44,7 @@ export class LogTail {
   }
 
   take(): LogUpdate {
-    const update = { lines: this.#lines.map(shown), skipped: this.#skipped };
+    const update = { lines: this.#lines.map(shownLine), skipped: this.#skipped };
     this.#lines = [];
     this.#skipped = 0;
     return update;

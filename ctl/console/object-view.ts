@@ -4,20 +4,25 @@ import { isObject } from '../../daemon/apimachinery/json-value.ts';
 import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
+import type { CronJob } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type {
   ConfigMap,
   Container,
   ContainerStatus,
+  Event,
   Node,
   PersistentVolume,
   PersistentVolumeClaim,
   Pod,
+  PodTemplateSpec,
   Secret,
   Service,
 } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress, IngressBackend } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { stateText, summarize } from '../objects/summaries.ts';
+import { objectOfEvent } from './details.ts';
 import { findResource, qualifiedKind } from './kinds.ts';
 import {
   type Amount,
@@ -124,6 +129,22 @@ function volumeView(volume: PersistentVolume): Partial<ObjectView> {
   };
 }
 
+const imageFacts = (template: PodTemplateSpec | undefined): Pairs => [
+  ['Images', template?.spec?.containers.map(({ image }) => image).join(', ') ?? ''],
+];
+
+const cronJobFacts = ({ spec, status }: CronJob): Pairs => [
+  ['Schedule', [spec.schedule, spec.timeZone, spec.suspend && 'suspended'].filter(Boolean).join(', ')],
+  ['Last run', status?.lastScheduleTime ?? 'never'],
+  ['Last success', status?.lastSuccessfulTime ?? 'never'],
+  ...imageFacts(spec.jobTemplate.spec?.template),
+];
+
+const ingressFacts = ({ spec, status }: Ingress): Pairs => [
+  ['Address', status?.loadBalancer?.ingress?.map(({ ip, hostname }) => ip ?? hostname).join(', ') || 'none yet'],
+  ['Class', spec.ingressClassName ?? ''],
+];
+
 function rulesOf({ spec }: Ingress): TextTable {
   const backendText = ({ service, resource }: IngressBackend): string =>
     service ? `${service.name}:${service.port?.name ?? service.port?.number}` : `${resource?.kind} ${resource?.name}`;
@@ -169,7 +190,15 @@ const additions: Readonly<Record<string, (object: never) => Partial<ObjectView>>
   'v1/PersistentVolumeClaim': claimView,
   'v1/PersistentVolume': volumeView,
   'v1/Service': (service: Service) => ({ facts: serviceFacts(service) }),
-  'networking.k8s.io/v1/Ingress': (ingress: Ingress) => ({ tables: [rulesOf(ingress)] }),
+  'networking.k8s.io/v1/Ingress': (ingress: Ingress) => ({ facts: ingressFacts(ingress), tables: [rulesOf(ingress)] }),
+  ...Object.fromEntries(
+    ['apps/v1/Deployment', 'apps/v1/StatefulSet', 'apps/v1/DaemonSet', 'batch/v1/Job'].map((kind) => [
+      kind,
+      ({ spec }: Deployment) => ({ facts: imageFacts(spec.template) }),
+    ]),
+  ),
+  'batch/v1/CronJob': (cronJob: CronJob) => ({ facts: cronJobFacts(cronJob) }),
+  'v1/Event': (event: Event) => ({ related: [objectOfEvent(event)] }),
   'v1/ConfigMap': ({ data = {} }: ConfigMap) => ({ data: Object.entries(data) }),
   'v1/Secret': ({ type = '', data = {} }: Secret) => ({
     facts: [['Type', type]],

@@ -355,6 +355,21 @@ export interface Calls {
     request: Target & { reveal: boolean; withStatus: boolean };
     reply: { changes: readonly Change[]; note: string };
   };
+  runs: { request: Target; reply: { runs: readonly { id: string; health: Health; state: string; created: number }[] } };
+  /** Each row has the hosts, the Secret, and what is known of its certificate. */
+  certificates: { request: Target; reply: { rows: readonly (readonly string[])[] } };
+  keptLogs: { request: Target; reply: { logs: readonly { heading: string; lines: readonly string[] }[] } };
+  usageHistory: {
+    request: Target;
+    reply: {
+      samples: readonly (readonly [time: number, cpu: number, memory: number, disk: number])[];
+      diskBytes: number;
+    };
+  };
+  warnings: {
+    request: object;
+    reply: { warnings: readonly { id: string; reason: string; message: string; time: number }[] };
+  };
   kinds: { request: object; reply: { kinds: readonly KindView[]; failures: readonly string[] } };
   reviewEdit: { request: Target & Edit & { reveal: boolean }; reply: Review };
   edit: { request: Target & Edit & { precondition: string }; reply: { done: string } };

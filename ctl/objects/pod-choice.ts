@@ -12,13 +12,15 @@ import { get, list, parseReference } from './objects.ts';
 export const podNameIn = (reference: string): string | undefined =>
   /^(?:(?:po|pods?)\/)?([^/]*)$/i.exec(reference)?.[1];
 
+export class NoSelectorError extends Error {}
+
 /** Returns the label selector by which a workload or a Service finds its pods. */
 export async function selectorOf(client: ControlClient, reference: string, namespace: string): Promise<string> {
   const object = parseReference(reference, undefined, namespace);
   const { kind, spec } = await get<{ kind: string; spec?: { selector?: Labels & LabelSelector } }>(client, object);
   const isPlainMap = kind === 'Service' || kind === 'ReplicationController';
   const selector = (isPlainMap ? matchLabels(spec?.selector) : labelSelectorMatcher(spec?.selector)).toString();
-  if (selector === '') throw new Error(`${reference} selects no pods by labels: name a pod`);
+  if (selector === '') throw new NoSelectorError(`${reference} selects no pods by labels: name a pod`);
   return selector;
 }
 

@@ -69,7 +69,7 @@ export async function podsLogs(
   client: ControlClient,
   selection: PodSelection,
   request: Omit<LogsRequest, 'pod' | 'namespace'>,
-  output: { write(line: LogLine): void; error(line: string): void },
+  output: { write(line: LogLine): void; error(line: string): void; printKept?(): Promise<boolean> },
 ): Promise<void> {
   const begun = new Map<string, Promise<void>>();
   const show = async (pod: string, container: string): Promise<void> => {
@@ -89,7 +89,7 @@ export async function podsLogs(
   };
   const pods = { resource: 'pods', ...selection };
   const present = await list<Pod>(client, pods);
-  if (present.length === 0) output.error(noneFound(selection));
+  if (present.length === 0 && !(await output.printKept?.())) output.error(noneFound(selection));
   for (const pod of present) {
     if (startedContainers(pod, request.container).length === 0) output.error(whyNoLog(pod, request.container));
     begin(pod);

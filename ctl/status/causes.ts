@@ -22,8 +22,12 @@ type Cause = Explanation['causes'][number];
 export interface Causes {
   /** The first cause of each object, without repetitions. */
   readonly causes: readonly Cause[];
+  /** The same causes, by `<namespace>/<kind>/<name>` of the workload. */
+  readonly byWorkload: ReadonlyMap<string, Cause>;
   readonly notExplained: readonly (Name & { readonly reason: string })[];
 }
+
+export const noCauses: Causes = { causes: [], byWorkload: new Map(), notExplained: [] };
 
 const nameText = ({ kind, namespace, name }: Name): string =>
   `${kind.toLowerCase()}/${name}${namespace ? ` in ${namespace}` : ''}`;
@@ -40,22 +44,29 @@ export async function findCauses(
   timeoutMs = defaultTimeoutMs,
 ): Promise<Causes> {
   const objects = [
-    ...unhealthyWorkloads.map((workload) => ({ ...workload, reason: '' })),
+    ...unhealthyWorkloads.map((workload) => ({
+      ...workload,
+      reason: '',
+      workload: `${workload.kind}/${workload.name}`,
+    })),
     ...unhealthyPods.map((pod) => ({ ...pod, kind: 'Pod' })),
   ];
-  if (objects.length === 0) return { causes: [], notExplained: [] };
+  if (objects.length === 0) return noCauses;
   const { why } = await import('../why/index.ts');
   const causes = new Map<string, Cause>();
+  const byWorkload = new Map<string, Cause>();
   const asked = new Set<string>();
-  const explain = async ({ kind, namespace, name, reason }: (typeof objects)[number]): Promise<void> => {
-    const reference = { resource: `${kind.toLowerCase()}s`, namespace, name };
+  const explain = async ({ kind, namespace, name, reason, workload }: (typeof objects)[number]): Promise<void> => {
+    const reference = { resource: kind.toLowerCase().replace(/s?$/, (end) => (end ? 'ses' : 's')), namespace, name };
     const object = await get<KubernetesObject>(client, reference);
     // Of a controller's pods that fail for the same reason, only the first is diagnosed.
     const group = `${controllerOf(object)?.uid ?? object.metadata?.uid} ${reason}`;
     if (asked.has(group)) return;
     asked.add(group);
     const [cause] = (await why(client, reference, { passive: true })).causes;
-    if (cause !== undefined) causes.set(headline(cause), cause);
+    if (cause === undefined) return;
+    causes.set(headline(cause), cause);
+    if (!byWorkload.has(`${namespace}/${workload}`)) byWorkload.set(`${namespace}/${workload}`, cause);
   };
 
   const notExplained: Causes['notExplained'][number][] = [];
@@ -71,7 +82,7 @@ export async function findCauses(
       if (!isNotFound(error)) notExplained.push({ kind, namespace, name, reason: messageOf(error) });
     }
   }
-  return { causes: [...causes.values()], notExplained };
+  return { causes: [...causes.values()], byWorkload, notExplained };
 }
 
 export function causesText({ causes, notExplained: [first, ...others] }: Causes): string {

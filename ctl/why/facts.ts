@@ -95,6 +95,8 @@ export interface Facts {
   /** Records what was checked. */
   record(what: string): void;
   logTail(pod: Pod, container: string, previous: boolean, range?: LogRange): readonly string[] | undefined;
+  /** The last lines of a workload's deleted pod that had failed, below a heading. */
+  keptLog?(workload: KubernetesObject): readonly string[] | undefined;
   listeningPorts(pod: Pod): readonly ListeningPort[] | undefined;
   /** Whether a TCP port accepts a connection at the pod's loopback address. */
   acceptsConnection(pod: Pod, port: number): boolean | undefined;

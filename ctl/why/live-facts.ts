@@ -18,6 +18,7 @@ import type { ConnectionFlags } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { readServerComponents, type ServerComponents } from '../cluster/components.ts';
 import { inOrder } from '../objects/event-rows.ts';
+import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
 import { inNamespace, list } from '../objects/objects.ts';
 import { acceptsConnection, listeningPorts } from './active/pod-ports.ts';
 import type { NotChecked } from './explanation.ts';
@@ -285,6 +286,20 @@ export class LiveFacts implements Facts {
     const read = async (): Promise<string[]> =>
       (await this.#text(key, logTimeoutMs)).split(/\r?\n/).filter((line) => line.trim() !== '');
     return this.#ask({ key, what: `the log of pod/${name}`, optional: true, read });
+  }
+
+  keptLog(workload: KubernetesObject): readonly string[] | undefined {
+    const key = `the logs of deleted pods${inNamespace(workload.metadata?.namespace)}`;
+    const read = () => readKeptLogs(this.#client, workload.metadata?.namespace ?? '');
+    const log = this.#ask({ key, what: key, optional: true, read })?.logs.find((one) => isLogOf(workload, one));
+    return (
+      log && [
+        `${describeKeptLog(log)}:`,
+        ...linesOfKeptLog(log)
+          .slice(-5)
+          .map((line) => `  ${line}`),
+      ]
+    );
   }
 
   serverComponents(): ServerComponents | undefined {

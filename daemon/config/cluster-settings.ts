@@ -38,6 +38,7 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   profile: { onEveryNode: true },
   tlsMinVersion: { onEveryNode: true },
   certificateLifetime: { onEveryNode: true },
+  historyRetention: { onEveryNode: true },
   strictNamespaces: { onEveryNode: true },
   ingressNodes: { onEveryNode: true },
   ingressTraefikClass: { inNewCluster: true },
@@ -59,6 +60,8 @@ const traits: Partial<Record<keyof Config, Traits>> = {
   oidcCaFile: { file: 'stored' },
   acmeCaFile: { file: 'stored' },
   backupConfig: { file: 'stored', secret: true },
+  notifyUrl: { secret: true },
+  heartbeatUrl: { secret: true },
   tokenAuthFile: { file: 'optional', secret: true },
   authenticationTokenWebhookConfigFile: { file: 'optional', secret: true },
   encryptionProviderConfig: { flagOnly: 'stored objects could become unreadable', secret: true },
@@ -130,5 +133,6 @@ export const digestOf = (text: string): string => createHash('sha256').update(te
 export function fingerprint(row: SettingRow, { value, text }: SettingValue): string {
   if (text !== undefined) return `a file with the digest ${digestOf(text)}`;
   if (row.kind === 'path' && value) return 'a file';
+  if (row.secret && value) return `a value with the digest ${digestOf(String(value))}`;
   return formatValue(row, row.unordered ? [...new Set(value as string[])].sort() : value) || "''";
 }

@@ -7,6 +7,7 @@ import { kubeletOptions } from './options/kubelet.ts';
 import { listenerOptions } from './options/listeners.ts';
 import { networkOptions } from './options/network.ts';
 import { nodeOptions } from './options/node.ts';
+import { notificationOptions } from './options/notifications.ts';
 import { pluginOptions } from './options/plugins.ts';
 import type { OptionRow } from './options/row.ts';
 import { snapshotOptions } from './options/snapshots.ts';
@@ -25,6 +26,7 @@ export const optionGroups = {
   ...networkOptions,
   ...kubeletOptions,
   ...snapshotOptions,
+  ...notificationOptions,
   ...apiServerOptions,
   ...authOptions,
   ...controllerOptions,

@@ -44,6 +44,8 @@ export interface KubeletContext {
   readonly logger: Logger;
   readonly metrics: KubeletMetrics;
   readonly paths: KubeletPaths;
+  /** Where the logs of failed containers outlive their pods, and for how long. Absent on a simulated node. */
+  readonly keptLogs?: { readonly directory: string; readonly retentionMs: number } | undefined;
   readonly settings: KubeletSettings;
   readonly config: ConfigSource;
   readonly devices: DeviceManager;

@@ -14,10 +14,12 @@ import type { ContainerdStore } from './images/containerd-store.ts';
 import { diskUsage, ImageGarbageCollector } from './images/image-garbage-collection.ts';
 import { pauseImage } from './images/local-images.ts';
 import { imagesOfPod } from './images/reference.ts';
+import { expireKeptLogs } from './kept-logs.ts';
 import { rotateLogs } from './log-rotation.ts';
 import { EvictionManager } from './node/eviction.ts';
 import type { NodeHealth } from './node/node-health.ts';
 import { PodStorage } from './node/pod-storage.ts';
+import { oomKillReporter } from './oom-kills.ts';
 import { podsDirectory } from './paths.ts';
 import { removeDeadLogLinks, removeLogsOf } from './pod-logs.ts';
 import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
@@ -129,6 +131,8 @@ export class Housekeeping {
       { name: 'CPU shares', everyMs: 10_000, offline: true, run: () => this.#shareCpu() },
       { name: 'logs', everyMs: 10_000, offline: true, run: () => this.#rotateLogs() },
       { name: 'log links', everyMs: 60_000, offline: true, run: () => removeDeadLogLinks(context.paths) },
+      { name: 'kept logs', everyMs: 600_000, run: () => this.#expireKeptLogs() },
+      { name: 'OOM kills', everyMs: 10_000, run: oomKillReporter(context, workers) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, simulated: true, overlaps: true, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
@@ -162,6 +166,11 @@ export class Housekeeping {
   async #rotateLogs(): Promise<void> {
     const { runtime, runtimeName, settings } = this.#options.context;
     if (traitsOf(runtimeName).reopensLogs) await rotateLogs(runtime, settings.logs, new Date(), this.#logPaths);
+  }
+
+  async #expireKeptLogs(): Promise<void> {
+    const { keptLogs } = this.#options.context;
+    if (keptLogs !== undefined) await expireKeptLogs(keptLogs.directory, keptLogs.retentionMs);
   }
 
   async #shareCpu(): Promise<void> {

@@ -31,3 +31,35 @@ export class RecentLines {
 }
 
 export const recentLines = new RecentLines();
+
+/** Lines a slow reader may be behind before the oldest of them are left out: memory is the daemon's, not the reader's. */
+const mostBehind = 10_000;
+
+export async function* readRecentLines(
+  { follow, tailLines }: { readonly follow: boolean; readonly tailLines: number },
+  signal: AbortSignal,
+): AsyncIterable<Buffer> {
+  let waiting = [...recentLines.last(tailLines)];
+  let wake = (): void => {};
+  const unfollow = follow
+    ? recentLines.follow((line) => {
+        if (waiting.length < mostBehind) waiting.push(line);
+        wake();
+      })
+    : () => {};
+  signal.addEventListener('abort', () => wake());
+  try {
+    while (!signal.aborted) {
+      const lines = waiting;
+      waiting = [];
+      if (lines.length > 0) yield Buffer.from(lines.join(''));
+      if (!follow) return;
+      if (waiting.length > 0) continue;
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+    }
+  } finally {
+    unfollow();
+  }
+}

@@ -47,6 +47,7 @@ import { reservedBy } from '../proxy/reserved-addresses.ts';
 import { ReachabilityJudge } from '../reachability/judge.ts';
 import type { AgentAccess } from './agent-access.ts';
 import { refuseLostRootUnderPods } from './copied-data.ts';
+import { keptLogsRoute } from './kept-logs-route.ts';
 import { networkAnnotations } from './network-annotations.ts';
 import type { NodeContext, NodeNeeds, NodeParts } from './node-env.ts';
 import { runsHaproxy, servesIngress } from './routes.ts';
@@ -139,6 +140,7 @@ export async function kubeletOptions(
     podLogsDir: config.podLogsDir,
     privateNetnsDir: containerd?.privateNetnsDir,
     sharesShims: config.sharedShims,
+    keptLogsRetentionMs: config.historyRetention,
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,
@@ -194,6 +196,7 @@ export async function startNodeKubelet(
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
     imageRelay: connectImageRelay(access, config.role.includes('server') ? access.clients['kube-proxy'] : undefined),
     administratorRoutes: {
+      'kept-logs': keptLogsRoute(config),
       witness: witnessRoute(context.later('reachability')),
       // A server takes these requests through its control API.
       ...(!config.role.includes('server') && {

@@ -1,5 +1,6 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { ApiAddressHolder } from '../cluster/api-address.ts';
+import type { Notifier } from '../cluster/notifications/notifier.ts';
 import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { BackupRunWatch } from '../local-path/leader/backups/run-watch.ts';
@@ -162,6 +163,16 @@ export const controlComponents = {
     writes: ['acceptJoin'],
     start: fromServer(({ control }) => control.startJoin),
     health: (join) => join.problem,
+  }),
+  notifications: on('server', {
+    when: (config) => config.notifyUrl !== '' || config.heartbeatUrl !== '',
+    needs: ['store', 'applied-settings'],
+    reads: ['isLeader'],
+    async start({ store: { running } }, { config, state, logger }) {
+      const { Notifier } = await import('../cluster/notifications/notifier.ts');
+      return new Notifier({ config, running, isLeader: () => state.isLeader, logger });
+    },
+    health: (notifier: Notifier) => notifier.problem(),
   }),
   manifests: on('server', {
     needs: ['store', 'api'],

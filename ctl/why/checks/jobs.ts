@@ -3,11 +3,13 @@ import { findCondition, isPodActive } from '../../../daemon/apimachinery/conditi
 import { isControlledBy } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
+import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, isRemark, isTrouble, warning } from '../explanation.ts';
 import { createCommand, patchCommand } from '../remedies.ts';
+import { hideSecretValues } from '../secret-values.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
 import { count } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
@@ -46,24 +48,16 @@ const failed: Check<Job> = (job, walk) => {
   if (failure === undefined) return undefined;
   const known = own(failureTexts, failure.reason ?? '');
   const attempt = failure.reason === 'DeadlineExceeded' ? [] : lastFailedAttempt(job, walk);
-  const lostLogs =
-    failure.reason === 'BackoffLimitExceeded' &&
-    attempt.length === 0 &&
-    job.spec?.template.spec?.restartPolicy === 'OnFailure';
+  const kept = (attempt.length === 0 && walk.facts.keptLog?.(job)) || [];
+  const log = hideSecretValues(kept, { ...job.spec?.template, metadata: job.metadata } as Pod, walk.facts);
   return [
     ...attempt,
     {
       id: 'JobFailed',
       severity: 'fault',
       summary: known?.(job) ?? `it failed: ${failure.reason}`,
-      evidence: known ? [] : [failure.message ?? ''],
+      evidence: known ? log : [failure.message ?? '', ...log],
       next: 'a failed Job does not run again: once the cause is fixed, delete it and create it again',
-      ...(lostLogs && {
-        evidence: [
-          'with restartPolicy OnFailure its pod is deleted at that limit, and the log with it; Never keeps both',
-        ],
-        next: 'to see the error, delete the Job and create it again with restartPolicy: Never',
-      }),
     },
   ];
 };

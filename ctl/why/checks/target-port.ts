@@ -105,6 +105,9 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
         evidence: [`seen in ${shortName(pod)}`, ...portOrigins(pod, '127.0.0.1', facts)],
         ...changeTemplate(pod, walk, 'make it listen on 0.0.0.0 or [::]'),
       };
+    const other = facts.listeningPorts(pod)?.find((socket) => socket.port === target)?.protocol;
+    const step = { next: `set the port's protocol to ${other}`, command: editCommand(service) };
+    if (other) return { ...found, summary: `${leads}, which listens only on ${other}`, ...step };
     // On the host's network, the sockets are those of the whole node.
     const own = pod.spec.hostNetwork ? open.filter((number) => declared.includes(number)) : open;
     const evidence = [`${shortName(pod)} listens on ${own.length > 0 ? some(own, 8) : `no ${protocol} port`}`];

@@ -51,18 +51,21 @@ const readOnly: Rule = (output, walk) => {
 
 const denied: Rule = (output, walk) => {
   const { pod, container, line } = output;
-  const found = /permission denied|AccessDeniedException|not writ[e]?able/i.test(line) ? mountOf(output) : undefined;
-  if (found === undefined || line.startsWith('exec')) return undefined;
-  const { mount, volume } = found;
+  const isDenied = /permission denied|AccessDeniedException|not writ[e]?able/i.test(line) && !line.startsWith('exec');
+  const { mount, volume } = mountOf(output) ?? {};
   const user = container.securityContext?.runAsUser ?? pod.spec.securityContext?.runAsUser;
   const who = user === undefined ? "the image's user" : `user ${user} (runAsUser)`;
+  const step = (reason: string, next: string) => ({ reason, ...changeTemplate(pod, walk, next) });
+  if (/not permitted/i.test(line) && /^\/dev\/|Device$/.test(`${volume?.hostPath?.path} ${volume?.hostPath?.type}`))
+    return step('a hostPath gives no access to a device', 'use a device plugin, or set securityContext.privileged');
+  if (isDenied && user && mount === undefined && /\s['"‘]?\/\w/.test(line))
+    return step(`${who} lacks access to a path of the image`, "mount an emptyDir there, or keep the image's own user");
+  if (!isDenied || mount === undefined || volume === undefined) return undefined;
   const next = readOnlySource(volume)
     ? "set the pod's securityContext.fsGroup, or the volume's defaultMode to 0444"
     : `chown the volume's files to ${who}, on the node or in an init container that runs as root; securityContext.fsGroup also gives access, except on hostPath and NFS`;
-  return {
-    reason: `${who} lacks access in volume ${volume.name} at ${mount.mountPath}${pod.spec.securityContext?.fsGroup === undefined ? ', and the pod has no fsGroup' : ''}`,
-    ...changeTemplate(pod, walk, next),
-  };
+  const noGroup = pod.spec.securityContext?.fsGroup === undefined ? ', and the pod has no fsGroup' : '';
+  return step(`${who} lacks access in volume ${volume.name} at ${mount.mountPath}${noGroup}`, next);
 };
 
 const locked: Rule = ({ pod, line }, walk) =>

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { judgeWorkloads } from './workload-health.ts';
+import { failingWorkloads, judgeWorkloads } from './workload-health.ts';
 
 const now = Date.parse('2030-01-01T12:00:00Z');
 const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
@@ -46,6 +46,11 @@ const cases = {
     [job('job', 'Failed', { owner: 'cron' }), failed('job'), job('next', 'Complete', { owner: 'cron', age: 60 })],
     [],
   ],
+  'a Job has failed, and its pod is gone': [[job('job', 'Failed')], ['job']],
+  "of a CronJob's failed runs, the last counts": [
+    [job('job', 'Failed', { owner: 'cron' }), job('next', 'Failed', { owner: 'cron', age: 60 })],
+    ['next'],
+  ],
   'a pod stops within its grace period': [[running(600, undefined, deleted(-100))], []],
   'a ready pod outlasts it': [[ready(undefined, deleted(100))], ['ready']],
   'a container has started after a reboot': [[running(5, 'Unknown')], []],
@@ -87,4 +92,11 @@ t.test('which pods and workloads are unhealthy', async (t) => {
       name,
     );
   }
+});
+
+t.test("a namespace's failing workloads hide no other's, and quote no pod's message", async (t) => {
+  const podOf = (namespace, workload) => ({ namespace, name: 'p', reason: 'Error', message: 'a log', workload });
+  const loud = Array.from({ length: 100 }, (_, index) => podOf('loud', `Job/j${index}`));
+  const found = failingWorkloads([...loud, podOf('quiet', 'Deployment/web'), podOf('quiet', 'Deployment/web')], []);
+  t.strictSame(found.slice(5), [{ namespace: 'quiet', kind: 'Deployment', name: 'web', message: 'pod p: Error' }]);
 });

@@ -1,6 +1,7 @@
 // Decides which pods and workloads are unhealthy, for `balsactl status`, `balsactl why` and the console's overview.
 // `why` adds the causes, and the faults that no pod's status shows.
 import type { UnhealthyPod, UnhealthyWorkload } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { groupBy } from '../../lib/group-by.ts';
 import { flatMapInTimeSlices, inTimeSlices } from '../../lib/time-slices.ts';
 import {
   type AnyCondition,
@@ -14,6 +15,7 @@ import { controllerOf } from '../owner-reference.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../resource.ts';
 import type { ContainerStatus, Pod } from '../types/core-v1.ts';
 import * as resources from '../types/resources.ts';
+import { maxProblemsPerNamespace } from './status-problem.ts';
 
 export const workloadResources: readonly Resource[] = [
   resources.deployments,
@@ -146,13 +148,25 @@ class Ownership {
     return this.#workloads.get(controllerOf(object)?.uid);
   }
 
+  /** The topmost controller of an object, or else the object itself. */
+  topOf(object: KubernetesObject): { kind: string; name: string } {
+    const { kind = 'Pod', name = object.metadata?.name ?? '' } = controllerOf(this.ownerOf(object) ?? {}) ??
+      controllerOf(object) ?? { kind: object.kind };
+    // A static pod's controller is its Node.
+    return kind === 'Node' ? { kind: 'Pod', name: object.metadata?.name ?? '' } : { kind, name };
+  }
+
+  /** The Jobs that the same CronJob has started later. */
+  laterRunsOf(job: Workload): Workload[] {
+    return this.workloadsOf(controllerOf(job)?.uid).filter((other) => createdAt(other) > createdAt(job));
+  }
+
   /** Whether a failed pod is only left over. A workload that keeps a number of pods is judged by that number instead. */
   isReplaced(pod: Pod): boolean {
     const owner = this.ownerOf(pod);
     if (owner !== undefined && owner.kind !== 'Job') return true;
     if (owner !== undefined) {
-      const laterRuns = this.workloadsOf(controllerOf(owner)?.uid).filter((job) => createdAt(job) > createdAt(owner));
-      if ([owner, ...laterRuns].some(isComplete)) return true;
+      if ([owner, ...this.laterRunsOf(owner)].some(isComplete)) return true;
       if (failureOf(owner)) return false;
     }
     return (this.#newestSound.get(controllerOf(pod)?.uid) ?? -1) >= createdAt(pod);
@@ -168,6 +182,14 @@ function wantedPods(workload: Workload, owned: readonly Pod[]): number {
   return isOver || !isOurs || spec?.suspend || spec?.parallelism === 0 || owned.length > 0 ? 0 : 1;
 }
 
+/** A Job that has failed may have no pod left to show it: with `restartPolicy: OnFailure`, or after its deadline. */
+function podlessFailureOf(job: Workload, ownership: Ownership): Trouble | undefined {
+  const failure = failureOf(job);
+  const isOutdated = ownership.laterRunsOf(job).some((run) => isComplete(run) || failureOf(run));
+  if (failure === undefined || isOutdated || ownership.podsOf(job.metadata?.uid).some(hasFailed)) return undefined;
+  return { reason: 'Failed', message: `the Job ${job.metadata?.name} has failed: ${failure.reason}` };
+}
+
 /** Why a workload has fewer pods than it should, in whatever state; undefined if it has enough, or is about to. */
 function lackOf(workload: Workload, ownership: Ownership, now: number): Trouble | undefined {
   const { kind, metadata, spec, status } = workload;
@@ -181,6 +203,7 @@ function lackOf(workload: Workload, ownership: Ownership, now: number): Trouble 
     const hasNoSet = ownership.workloadsOf(metadata?.uid).length === 0 && spec?.replicas !== 0 && !spec?.paused;
     return hasNoSet && !isRecent ? { reason: 'NoReplicaSet', message: 'it has no ReplicaSet' } : undefined;
   }
+  if (kind === 'Job' && failureOf(workload)) return podlessFailureOf(workload, ownership);
   const owned = ownership.podsOf(metadata?.uid);
   const [wanted, present] = [wantedPods(workload, owned), owned.filter((pod) => !isPodTerminal(pod))];
   // A StatefulSet creates its pods one after the other, and the pod that holds it up is shown.
@@ -247,13 +270,33 @@ export async function judgeWorkloads(
     unhealthyPods: await flatMapInTimeSlices(current, (pod) => {
       const { namespace = '', name = '' } = pod.metadata;
       const trouble = podTrouble(pod, now);
-      return trouble ? [{ namespace, name, node: pod.spec.nodeName ?? '', ...trouble }] : [];
+      if (trouble === undefined) return [];
+      const top = ownership.topOf(pod);
+      return [{ namespace, name, node: pod.spec.nodeName ?? '', ...trouble, workload: `${top.kind}/${top.name}` }];
     }),
     unhealthyWorkloads: await flatMapInTimeSlices(workloads, (workload) => {
       const lack = lackOf(workload, ownership, now);
       const message = lack?.reason === 'Unknown' ? `${lack.message}: balsactl why has the cause` : lack?.message;
+      const isRun = controllerOf(workload)?.kind === 'CronJob';
       const { kind = '', metadata } = ownership.ownerOf(workload) ?? workload;
-      return message ? [{ namespace: metadata?.namespace ?? '', kind, name: metadata?.name ?? '', message }] : [];
+      const named = isRun ? ownership.topOf(workload) : { kind, name: metadata?.name ?? '' };
+      return message ? [{ namespace: metadata?.namespace ?? '', ...named, message }] : [];
     }),
   };
+}
+
+/** One entry for each workload, without a pod's message, which can be the end of its log. */
+export function failingWorkloads(
+  pods: readonly UnhealthyPod[],
+  workloads: readonly UnhealthyWorkload[],
+): UnhealthyWorkload[] {
+  const ofPods = pods.map(({ namespace, name: pod, reason, workload = `Pod/${pod}` }) => {
+    const [kind = '', name = ''] = workload.split('/');
+    return { namespace, kind, name, message: kind === 'Pod' ? reason : `pod ${pod}: ${reason}` };
+  });
+  const byName = groupBy([...workloads, ...ofPods], ({ namespace, kind, name }) => `${namespace}/${kind}/${name}`);
+  const distinct = [...byName.values()].map(([first]) => first!);
+  return [...groupBy(distinct, ({ namespace }) => namespace).values()].flatMap((all) =>
+    all.slice(0, maxProblemsPerNamespace),
+  );
 }

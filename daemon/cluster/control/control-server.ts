@@ -62,6 +62,7 @@ import { dryRun } from './dry-run.ts';
 import type { RunVolumeJob } from './fill-volume.ts';
 import { importImages, listImages, removeImage } from './images.ts';
 import { importHandlers } from './imports.ts';
+import { collectKeptLogs } from './kept-logs.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
 import { demoteMember, promoteMember, removeMember, transferLeader } from './members.ts';
 import { type NodeRemoval, removeNode } from './node-removal.ts';
@@ -171,6 +172,10 @@ function controlHandlers(options: ControlServerOptions): Handlers<ControlService
     delete: unary(async (caller, request) => ({ objects: await deleteObjects(caller, request) })),
     logs: streaming(async function* (caller, request, signal) {
       for await (const chunk of podLogs(caller, request, signal)) yield { chunk };
+    }),
+    keptLogs: unary((caller, request) => {
+      const { kubeletDialer, api } = options;
+      return collectKeptLogs(caller, request, { client: removalOf(options).client, kubeletDialer, tls: api.tls });
     }),
     createToken: unary(async (caller, { role, ttlSeconds, description }) => {
       refuseOnTestCluster(store, 'join port');
@@ -300,6 +305,10 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
         return {};
       },
     ),
+    testNotifications: administrative('test notifications', async () => {
+      const { testReceivers } = await import('../notifications/receiver.ts');
+      return { answers: await testReceivers(options.config, options.store.clusterId, new AbortController().signal) };
+    }),
     removePlugin: administrative('remove plugins', async ({ name }: RemovePluginRequest) => {
       await started(options.sharedPlugins?.()).remove(name);
       return {};

@@ -6,7 +6,7 @@ import type {
   DaemonLogsRequest,
   DaemonLogsResponse,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { recentLines } from '../../lib/recent-log-lines.ts';
+import { readRecentLines } from '../../lib/recent-log-lines.ts';
 
 /** `CN=a\nO=b` as one line. */
 const oneLine = (name: string): string => name.replaceAll('\n', ', ');
@@ -28,34 +28,6 @@ export function certificatesIn(directory: string): readonly Certificate[] {
     .sort((a, b) => Number(a.expiresUnixSeconds - b.expiresUnixSeconds) || (a.name < b.name ? -1 : 1));
 }
 
-/** Lines a slow reader may be behind before the oldest of them are left out: memory is the daemon's, not the reader's. */
-const mostBehind = 10_000;
-
-export async function* daemonLogs(
-  { follow, tailLines }: DaemonLogsRequest,
-  signal: AbortSignal,
-): AsyncIterable<DaemonLogsResponse> {
-  let waiting = [...recentLines.last(tailLines)];
-  let wake = (): void => {};
-  const unfollow = follow
-    ? recentLines.follow((line) => {
-        if (waiting.length < mostBehind) waiting.push(line);
-        wake();
-      })
-    : () => {};
-  signal.addEventListener('abort', () => wake());
-  try {
-    while (!signal.aborted) {
-      const lines = waiting;
-      waiting = [];
-      if (lines.length > 0) yield { lines: Buffer.from(lines.join('')) };
-      if (!follow) return;
-      if (waiting.length > 0) continue;
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-      });
-    }
-  } finally {
-    unfollow();
-  }
+export async function* daemonLogs(request: DaemonLogsRequest, signal: AbortSignal): AsyncIterable<DaemonLogsResponse> {
+  for await (const lines of readRecentLines(request, signal)) yield { lines };
 }

@@ -34,7 +34,8 @@ function describe(
   record: SettingsRecord | undefined,
   config: Config,
 ): Omit<OptionValue, 'name' | 'scope'> {
-  const own = formatValue(row, config[row.name]);
+  const shown = row.secret ? shownValue : formatValue;
+  const own = shown(row, config[row.name]);
   if (row.scope === 'node')
     return { value: shownValue(row, config[row.name]), source: config.sources?.[row.name] ?? 'default' };
   if (row.kind === 'cidrs') return { value: own, source: 'creation of the cluster' };
@@ -46,7 +47,7 @@ function describe(
     return { value: formatValue(row, ofProfile), source: 'profile' };
   if (setting === undefined) return { value: formatValue(row, defaultOf(row, config)), source: 'default' };
   return {
-    value: formatValue(row, setting.value),
+    value: shown(row, setting.value),
     source: `${origins[setting.origin]} ${setting.setBy}`,
     text: row.secret ? undefined : setting.text,
   };

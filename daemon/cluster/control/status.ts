@@ -4,16 +4,24 @@ import type {
   Plugins,
   StatusRequest,
   StatusResponse,
+  UnhealthyWorkload,
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { componentReportOf, componentsCondition } from '../../apimachinery/balsa/component-report.ts';
 import { isSilent, nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
+import { routeJudge, routeKinds } from '../../apimachinery/balsa/route-health.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
-import { judgeWorkloads, type Workload, workloadResources } from '../../apimachinery/balsa/workload-health.ts';
+import {
+  failingWorkloads,
+  judgeWorkloads,
+  type Workload,
+  workloadResources,
+} from '../../apimachinery/balsa/workload-health.ts';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
-import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import { resourcePath } from '../../client/resource-path.ts';
 import { within } from '../../lib/bounded-wait.ts';
@@ -136,34 +144,62 @@ const withDiskFailures = ({ store }: ClusterStore, members: readonly Member[]): 
     }),
   );
 
-/** The workloads of the kinds that the caller may list. */
-async function controllersOf(caller: RestCaller, request: StatusRequest): Promise<Workload[]> {
+/** Undefined for a kind that is not installed, or that the caller may not list. */
+async function listIfReadable<T extends KubernetesObject>(
+  ...args: Parameters<typeof list<T>>
+): Promise<readonly T[] | undefined> {
+  try {
+    return await list<T>(...args);
+  } catch (error) {
+    // The check storage-readable reports what cannot be read.
+    if ((isApiError(error) && [403, 404].includes(error.code)) || isUnreadableError(error)) return undefined;
+    throw error;
+  }
+}
+
+async function objectsOf(caller: RestCaller, request: StatusRequest, kinds: readonly { kind: string; path: string }[]) {
   if (request.withoutWorkloads) return [];
-  const lists = workloadResources.map(async (resource) => {
-    try {
-      const items = await list<Workload>(caller, resourcePath(resource, {}), request);
-      return items.map((item) => ({ ...item, kind: resource.kind }));
-    } catch (error) {
-      // The check storage-readable reports what cannot be read.
-      if (isApiError(error, 'Forbidden') || isUnreadableError(error)) return [];
-      throw error;
-    }
-  });
+  const lists = kinds.map(async ({ kind, path }) =>
+    ((await listIfReadable<Workload>(caller, path, request)) ?? []).map((item) => ({ ...item, kind })),
+  );
   return (await Promise.all(lists)).flat();
 }
 
+const workloadKinds = workloadResources.map((resource) => ({ kind: resource.kind, path: resourcePath(resource, {}) }));
+
+async function brokenRoutes(caller: RestCaller, request: StatusRequest): Promise<UnhealthyWorkload[]> {
+  const routes = await objectsOf(caller, request, routeKinds);
+  if (routes.length === 0) return [];
+
+  const [services, slices] = await Promise.all([
+    listIfReadable<Service>(caller, '/api/v1/services', request),
+    listIfReadable<EndpointSlice>(caller, '/apis/discovery.k8s.io/v1/endpointslices', request, (slice) => ({
+      ...slice,
+      endpoints: slice.endpoints?.slice(0, 1),
+    })),
+  ]);
+  return services && slices ? flatMapInTimeSlices(routes, routeJudge(services, slices, Date.now())) : [];
+}
+
+interface Listed {
+  readonly nodes: readonly Node[];
+  readonly pods: readonly Pod[];
+  readonly controllers: readonly Workload[];
+  readonly routes: readonly UnhealthyWorkload[];
+}
+
+const nothingListed: Listed = { nodes: [], pods: [], controllers: [], routes: [] };
+
 /** Nodes, pods and their controllers, or why the API does not list them. */
-async function workloads(
-  caller: RestCaller,
-  request: StatusRequest,
-): Promise<{ nodes: readonly Node[]; pods: readonly Pod[]; controllers: readonly Workload[] } | ApiError> {
+async function workloads(caller: RestCaller, request: StatusRequest): Promise<Listed | ApiError> {
   try {
-    const [nodes, pods, controllers] = await Promise.all([
+    const [nodes, pods, controllers, routes] = await Promise.all([
       list<Node>(caller, '/api/v1/nodes', request),
       list<Pod>(caller, '/api/v1/pods', request, relevantPartOf),
-      controllersOf(caller, request),
+      objectsOf(caller, request, workloadKinds),
+      brokenRoutes(caller, request),
     ]);
-    return { nodes, pods, controllers };
+    return { nodes, pods, controllers, routes };
   } catch (error) {
     if (isApiError(error) && error.code !== 401 && error.code !== 403) return error;
     throw error;
@@ -199,8 +235,9 @@ export async function clusterStatus(
         failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
       ]);
   if (isApiError(listed) && !isAdministrator) throw listed;
-  const { nodes, pods, controllers } = isApiError(listed) ? { nodes: [], pods: [], controllers: [] } : listed;
-  const { unhealthyPods, unhealthyWorkloads, podsReplaced } = await judgeWorkloads(pods, controllers, Date.now());
+  const { nodes, pods, controllers, routes } = isApiError(listed) ? nothingListed : listed;
+  const { unhealthyPods, podsReplaced, ...judged } = await judgeWorkloads(pods, controllers, Date.now());
+  const unhealthyWorkloads = [...judged.unhealthyWorkloads, ...routes];
   const podsOf = await podsByNode(pods);
   const silent = new Set(nodes.filter(isSilent).map(({ metadata }) => metadata.name));
   const isAsked = ({ metadata }: Node): boolean =>
@@ -220,6 +257,7 @@ export async function clusterStatus(
     unhealthyPodsLeftOut: Math.max(0, unhealthyPods.length - unhealthyShown),
     unhealthyWorkloads: unhealthyWorkloads.slice(0, unhealthyShown),
     unhealthyWorkloadsLeftOut: Math.max(0, unhealthyWorkloads.length - unhealthyShown),
+    failingWorkloads: failingWorkloads(unhealthyPods, unhealthyWorkloads),
     podsReplaced,
     podsTotal: pods.length,
     podsReady: pods.filter((pod) => isPodReady(pod) && !silent.has(pod.spec.nodeName)).length,

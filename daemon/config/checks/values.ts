@@ -67,6 +67,18 @@ export const valueChecks: readonly OptionCheck[] = [
       problem: (config) => tinySize(config[name]),
     }),
   ),
+  ...(['notifyUrl', 'heartbeatUrl'] as const).map(
+    (name): OptionCheck => ({
+      options: [name],
+      role: 'server',
+      severity: 'refuse',
+      // The value is a secret, and is not quoted.
+      problem: ({ [name]: url }) =>
+        url !== '' &&
+        !(/^https?:\/\//i.test(url) && URL.canParse(url)) &&
+        'give a URL that begins with https:// or http://',
+    }),
+  ),
   { options: ['evictionSoft', 'evictionHard'], role: 'agent', severity: 'warn', problem: softBelowHard },
   { options: ['nodeLabel'], role: 'agent', severity: 'warn', problem: ({ nodeLabel }) => repeatedKey(nodeLabel) },
   {

@@ -29,7 +29,7 @@ export const apiServerOptions = {
       scope: 'cluster',
       kind: 'duration',
       fallback: '24h0m0s',
-      help: 'how long changes of objects are kept for balsactl history and trace; 0s keeps none',
+      help: 'how long changes of objects are kept for balsactl history and trace, and the logs of failed containers; 0s keeps none',
     },
     {
       name: 'historyMaxBytes',

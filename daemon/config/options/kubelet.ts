@@ -83,6 +83,7 @@ export const kubeletOptions = {
       scope: 'node',
       kind: 'boolean',
       fallback: false,
+      isSwitch: true,
       help: 'confine pods with SELinux, if the host has it; balsactl install turns this on for a new node with a container policy',
     },
     {

@@ -16,7 +16,7 @@ export type OptionKind =
 
 export interface OptionRow {
   readonly name: string;
-  /** Whether the option describes one machine, or has one value for the whole cluster. The value of a cluster's option is never a secret. */
+  /** Whether the option describes one machine, or has one value for the whole cluster. Secrets are marked in `cluster-settings.ts`. */
   readonly scope: 'node' | 'cluster';
   readonly kind: OptionKind;
   /** The default. Absent: the option is unset, or detected at start (`host-facts.ts`) as `help` describes. */

@@ -27,6 +27,7 @@ import { createImageManager, type ImageManager } from '../images/image-manager.t
 import { ImportedImages, importRecordFile } from '../images/imported-images.ts';
 import { createNodeCredentials } from '../images/node-credentials.ts';
 import { PullRecords } from '../images/pull-records.ts';
+import { keptLogsDirectory } from '../kept-logs.ts';
 import { allocate, type NodeAllocation } from '../node/allocatable.ts';
 import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
@@ -79,6 +80,11 @@ const imageVolumesFor = (
   store === undefined
     ? createRuntimeImageVolumes({ ...options, runtimeName })
     : createImageVolumes({ ...options, store });
+
+const keptLogsOf = (
+  { keptLogsRetentionMs: retentionMs }: KubeletComponentContext['options'],
+  { root }: KubeletPaths,
+) => (retentionMs === undefined ? undefined : { directory: keptLogsDirectory(root), retentionMs });
 
 const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => ({
   root: join(options.dataDir, 'kubelet'),
@@ -269,6 +275,7 @@ export function createPodParts(
     watched,
     events,
     paths,
+    keptLogs: keptLogsOf(options, paths),
     config: sources.config,
     devices,
     claims: new ClaimManager(podObjects, draDrivers, preparedClaims),

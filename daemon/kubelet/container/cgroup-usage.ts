@@ -27,6 +27,7 @@ export interface CgroupUsage {
   readonly mappedFileBytes: number;
   readonly swapBytes: number;
   readonly memoryFailures: number;
+  readonly oomKills: number;
   readonly pageFaults: number;
   readonly majorPageFaults: number;
   readonly processes: number;
@@ -128,6 +129,7 @@ export async function unifiedUsage(at: string): Promise<CgroupUsage> {
     mappedFileBytes: memory('file_mapped'),
     swapBytes: limit(swap),
     memoryFailures: counts(events)('max'),
+    oomKills: counts(events)('oom_kill'),
     pageFaults: memory('pgfault'),
     majorPageFaults: memory('pgmajfault'),
     processes: limit(pids),
@@ -181,6 +183,7 @@ async function splitUsage(at: (controller: string) => string): Promise<CgroupUsa
     mappedFileBytes: memory('total_mapped_file'),
     swapBytes: memory('total_swap'),
     memoryFailures: limit(failures),
+    oomKills: counts(await file('memory', 'memory.oom_control'))('oom_kill'),
     pageFaults: memory('total_pgfault'),
     majorPageFaults: memory('total_pgmajfault'),
     processes: limit(pids),

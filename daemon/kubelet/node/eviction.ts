@@ -20,6 +20,7 @@ import { ThresholdTracker } from './eviction-thresholds.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
 import type { PodStorage } from './pod-storage.ts';
+import { usageRecorder } from './usage-history.ts';
 
 /** Measuring costs; while the disk is short, limits are checked every time. */
 const limitsIntervalMs = 10_000;
@@ -107,6 +108,7 @@ export class EvictionManager {
       (await cgroupUsage(podsCgroupPath(cgroups), cgroups)).workingSetBytes;
     const sources = { ...(await fileSystems()), pods: limitBytes === 0 ? undefined : { limitBytes, workingSetBytes } };
     const readings = await readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
+    await usageRecorder.offer(readings).catch(this.#warn("cannot record the node's usage"));
     return this.#thresholds.update(readings);
   }
 

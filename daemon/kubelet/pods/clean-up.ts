@@ -3,6 +3,7 @@ import { removeTree } from '../../host/files.ts';
 import { podDirectory } from '../../host/pod-directory.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
+import { keepFailedLogs } from '../kept-logs.ts';
 import { podLogDirectory } from '../paths.ts';
 import { unlinkContainerLog } from '../pod-logs.ts';
 import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
@@ -32,8 +33,17 @@ export async function removeContainer(context: KubeletContext, pod: Pod, { name,
   await context.runtime.removeContainer(status.id);
 }
 
+/** A full disk must not keep a pod from being removed. */
+async function keepLogs({ keptLogs, logger }: KubeletContext, pod: Pod, runtime: PodRuntime): Promise<void> {
+  if (keptLogs === undefined || keptLogs.retentionMs === 0) return;
+  await keepFailedLogs(keptLogs.directory, pod, runtime.containers).catch((err: unknown) =>
+    logger.warn({ err, uid: uidOf(pod) }, "cannot keep the end of a failed container's log"),
+  );
+}
+
 /** Removes a finished pod's containers, with their layers and logs. Its status keeps how they ended. */
 export async function removeContainers(context: KubeletContext, state: PodState): Promise<void> {
+  await keepLogs(context, state.pod, state.runtime);
   await removeTree(podLogDirectory(context.paths, state.pod));
   for (const container of state.runtime.containers) await removeContainer(context, state.pod, container);
   state.runtime = { ...state.runtime, containers: [] };
@@ -42,6 +52,7 @@ export async function removeContainers(context: KubeletContext, state: PodState)
 /** Takes away everything a pod has on this node. The pod's containers have ended. */
 export async function removePod(context: KubeletContext, pod: Pod, runtime: PodRuntime): Promise<void> {
   const uid = uidOf(pod);
+  await keepLogs(context, pod, runtime);
   await releasePod(context, pod);
   for (const container of runtime.containers) await removeContainer(context, pod, container);
   for (const { id } of runtime.sandboxes) await context.runtime.removePodSandbox(id);

@@ -40,6 +40,7 @@ const cgroupRows: readonly Row<CgroupUsage>[] = [
   ['container_memory_mapped_file', 'Bytes of files that it has mapped.', (u) => u.mappedFileBytes],
   ['container_memory_swap', 'Bytes that have been swapped out.', (u) => u.swapBytes],
   ['container_memory_failcnt', 'Times that it ran into its memory limit', (u) => u.memoryFailures],
+  ['container_oom_events_total', 'Processes that were killed for lack of memory', (u) => u.oomKills],
   ['container_processes', 'Processes that it has.', (u) => u.processes],
   ['container_spec_cpu_shares', 'Its weight when processors are contended.', (u) => u.cpuShares],
   ['container_spec_cpu_period', 'Microseconds over which its quota counts.', (u) => u.cpuPeriodMicros],

@@ -8,6 +8,7 @@ import { isRuntimeError } from '../../host/runtime-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { healthcheckMetrics } from '../../lib/metrics/healthchecks.ts';
+import { readRecentLines } from '../../lib/recent-log-lines.ts';
 import { tcpKeepalive } from '../../lib/tcp-keepalive.ts';
 import { guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
 import { volumeJobsPath } from '../../local-path/rules/job.ts';
@@ -19,6 +20,7 @@ import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.
 import { trackSockets } from '../../transport/track-sockets.ts';
 import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { KubeletContext } from '../context.ts';
+import { usageRecorder } from '../node/usage-history.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { AccessControl, urlOf } from './access.ts';
 import { cadvisorMetrics } from './cadvisor-metrics.ts';
@@ -117,6 +119,18 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   response.end();
 }
 
+async function sendDaemonLogs({ searchParams }: URL, response: ServerResponse): Promise<void> {
+  const request = {
+    follow: searchParams.get('follow') === 'true',
+    tailLines: Number(searchParams.get('tailLines')) || 0,
+  };
+  const gone = new AbortController();
+  response.on('close', () => gone.abort());
+  response.writeHead(200, { 'Content-Type': 'text/plain; charset=utf-8' }).flushHeaders();
+  for await (const lines of readRecentLines(request, gone.signal)) if (!response.write(lines)) await drained(response);
+  response.end();
+}
+
 function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
   const { context, workers, nodeName, administratorRoutes, volumeJobs } = options;
   const rates = new UsageRates();
@@ -146,7 +160,9 @@ function routes(options: ServerOptions): Readonly<Record<string, Handler>> {
       if (context.simulation !== undefined) throw new HttpError(404, 'a simulated node has no system logs');
       await sendSystemLog(systemLogs, url, response);
     },
+    'daemon-logs': (url, _, response) => sendDaemonLogs(url, response),
     stats: async (url, _, response) => {
+      if (url.pathname === '/stats/history') return sendJson(response, usageRecorder.history);
       if (url.pathname === '/stats/volumes') return sendJson(response, await directoryStats(context));
       const isBrief = url.searchParams.get('only_cpu_and_memory') === 'true';
       sendJson(response, await statsSummary(context, nodeName, rates, isBrief ? undefined : directories));

@@ -64,6 +64,7 @@ export const methodRows: readonly MethodRow[] = [
   },
   { method: 'Control/Delete', admits: writers, request: { ...object, resource: 'secrets' } },
   { method: 'Control/Logs', admits: writers, request: pod },
+  { method: 'Control/KeptLogs', admits: writers, request: pod },
   {
     method: 'Control/Exec',
     admits: writers,
@@ -124,6 +125,7 @@ export const methodRows: readonly MethodRow[] = [
 
   { method: 'Settings/List', admits: administrator },
   { method: 'Settings/Change', admits: administrator },
+  { method: 'Settings/TestNotifications', admits: administrator },
   { method: 'Settings/RemovePlugin', admits: administrator, request: { name: 'absent' } },
 
   { method: 'Imports/Get', admits: administrator },

@@ -1,0 +1,104 @@
+// The parts of an object's page that other objects, or the nodes, hold.
+import { X509Certificate } from 'node:crypto';
+import type { UsageHistory } from '../../daemon/apimachinery/balsa/usage-history.ts';
+import { failureOf, isComplete } from '../../daemon/apimachinery/balsa/workload-health.ts';
+import { isControlledBy } from '../../daemon/apimachinery/owner-reference.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
+import type { Event, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { rawText } from '../client/raw.ts';
+import { lastSeen } from '../objects/event-rows.ts';
+import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
+import { get, list } from '../objects/objects.ts';
+import { failureText, isForbidden } from './failure.ts';
+import { qualifiedKind } from './kinds.ts';
+import { shownLine } from './logs.ts';
+import type { Located } from './parameters.ts';
+import { type Calls, idOf } from './protocol.ts';
+
+type Reply<Name extends keyof Calls> = Promise<Calls[Name]['reply']>;
+
+const maxKeptLogs = 3;
+const maxWarnings = 50;
+
+/** Newest first. */
+export async function runsOf(client: ControlClient, { reference, namespace }: Located): Reply<'runs'> {
+  const cronJob = await get<KubernetesObject>(client, reference);
+  const jobs = (await list<Job>(client, { resource: 'jobs', namespace })).filter((job) => isControlledBy(job, cronJob));
+  const runs = jobs.map((job) => {
+    const failure = failureOf(job);
+    const [health, state] = failure
+      ? (['failing', `Failed: ${failure.reason}`] as const)
+      : isComplete(job)
+        ? (['healthy', 'Complete'] as const)
+        : (['progressing', 'Running'] as const);
+    const id = idOf({ kind: 'Job', namespace, name: job.metadata.name ?? '' });
+    return { id, health, state, created: Date.parse(job.metadata.creationTimestamp ?? '') };
+  });
+  return { runs: runs.sort((a, b) => b.created - a.created) };
+}
+
+function describeCertificate({ data }: Secret): string {
+  const { issuer, validTo } = new X509Certificate(Buffer.from(data?.['tls.crt'] ?? '', 'base64'));
+  const end = new Date(validTo);
+  return `${end < new Date() ? 'expired on' : 'valid until'} ${end.toISOString().slice(0, 10)}, from ${issuer.replaceAll('\n', ', ')}`;
+}
+
+export async function certificatesOf(client: ControlClient, { reference, namespace }: Located): Reply<'certificates'> {
+  const { tls = [] } = (await get<Ingress>(client, reference)).spec;
+  const rows = tls.map(async ({ hosts = ['*'], secretName: name }) => [
+    hosts.join(', '),
+    name ?? '',
+    name
+      ? await get<Secret>(client, { resource: 'secrets', namespace, name }).then(describeCertificate).catch(failureText)
+      : 'the default certificate',
+  ]);
+  return { rows: await Promise.all(rows) };
+}
+
+export async function keptLogsOf(
+  client: ControlClient,
+  { reference, namespace, kind, name }: Located,
+): Reply<'keptLogs'> {
+  const object = kind === 'Pod' ? { kind, metadata: { name } } : await get<KubernetesObject>(client, reference);
+  const { logs } = await readKeptLogs(client, namespace, kind === 'Pod' ? name : '').catch((error: unknown) => {
+    if (isForbidden(error)) return { logs: [] };
+    throw error;
+  });
+  const own = logs.filter((log) => isLogOf(object, log)).slice(0, maxKeptLogs);
+  return { logs: own.map((log) => ({ heading: describeKeptLog(log), lines: linesOfKeptLog(log).map(shownLine) })) };
+}
+
+export async function usageHistoryOf(client: ControlClient, { name }: Located): Reply<'usageHistory'> {
+  const text = await rawText(client, `/api/v1/nodes/${encodeURIComponent(name)}/proxy/stats/history`);
+  // compat(0.4.0): Such a kubelet answers with its summary.
+  const { samples = [], diskBytes = 0 }: Partial<UsageHistory> = JSON.parse(text);
+  return { samples, diskBytes };
+}
+
+export function objectOfEvent({
+  involvedObject: { apiVersion = '', kind = '', namespace = '', name = '' },
+}: Event): string {
+  return idOf({ kind: qualifiedKind(kind, apiVersion.split('/').at(-2) ?? ''), namespace, name });
+}
+
+/** The newest Warning event of each object and reason. */
+export async function recentWarnings(client: ControlClient): Reply<'warnings'> {
+  const text = await rawText(client, '/api/v1/events?fieldSelector=type%3DWarning').catch((error: unknown) => {
+    if (isForbidden(error)) return '{}';
+    throw error;
+  });
+  const { items = [] }: { items?: Event[] } = JSON.parse(text);
+  const all = items
+    .map((event) => ({
+      id: objectOfEvent(event),
+      reason: event.reason ?? '',
+      message: event.message ?? '',
+      time: lastSeen(event),
+    }))
+    .sort((a, b) => a.time - b.time);
+  const newest = new Map(all.map((warning) => [`${warning.id} ${warning.reason}`, warning]));
+  return { warnings: [...newest.values()].sort((a, b) => b.time - a.time).slice(0, maxWarnings) };
+}

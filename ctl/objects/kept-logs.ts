@@ -1,0 +1,36 @@
+// The ends of failed containers' logs, which nodes keep after the pods are gone.
+import { Metadata, status } from '@grpc/grpc-js';
+import { labelSelectorMatcher } from '../../daemon/apimachinery/label-selector.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { LabelSelector } from '../../daemon/apimachinery/types/meta-v1.ts';
+import type { ControlClient, KeptLog, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { call } from '../client/call.ts';
+import { hasCode } from '../client/errors.ts';
+
+const timeoutMs = 30_000;
+
+/** Newest first. `pod`: empty for all of the namespace. */
+export const readKeptLogs = (client: ControlClient, namespace: string, pod = ''): Promise<KeptLogsResponse> =>
+  call<KeptLogsResponse>((done) =>
+    client.keptLogs({ namespace, pod }, new Metadata(), { deadline: Date.now() + timeoutMs }, done),
+  ).catch((error: unknown) => {
+    // compat(0.4.0)
+    if (hasCode(error, status.UNIMPLEMENTED)) return { logs: [], warnings: [] };
+    throw error;
+  });
+
+/** Whether a log is of this workload's pods. A CronJob's Jobs may be gone too, and are known by their names. */
+export function isLogOf(workload: KubernetesObject, { pod, controller, labels }: KeptLog): boolean {
+  const { kind, metadata: { name } = {} } = workload;
+  if (kind === 'Pod') return pod === name;
+  if (kind === 'CronJob') return controller.replace(/-(manual-)?[^-]+$/, '') === `Job/${name}`;
+  const { selector } = (workload as { spec?: { selector?: LabelSelector } }).spec ?? {};
+  return selector === undefined
+    ? controller === `${kind}/${name}`
+    : kind !== 'Service' && labelSelectorMatcher(selector).matches(labels);
+}
+
+export const describeKeptLog = ({ pod, container, exitCode, finishedAt, node }: KeptLog): string =>
+  `container ${container} of the deleted pod ${pod} ended with exit code ${exitCode} at ${finishedAt.slice(0, 19)}Z on ${node}`;
+
+export const linesOfKeptLog = ({ text }: KeptLog): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));

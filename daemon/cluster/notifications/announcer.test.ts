@@ -1,0 +1,102 @@
+import fc from 'fast-check';
+import t from 'tap';
+import { Announcer } from './announcer.ts';
+import { emptyLedger, maxAnnouncementsPerHour } from './ledger.ts';
+
+const pollMs = 30_000;
+const problem = (id, more = {}) => ({ id, summary: id, next: 'look', ...more });
+const workload = (namespace, name) => problem(`${namespace}/${name}`, { namespace, mayFollowLostNode: true });
+const lostNode = problem('node/a', { isLostNode: true });
+
+function cluster() {
+  const state = { time: 0, ledger: emptyLedger, isReceiverUp: true, isDiskFull: false, sent: [] };
+  const newLeader = () => {
+    state.announcer = new Announcer({
+      clock: { now: () => state.time, elapsed: () => state.time },
+      repeats: false,
+      storage: {
+        read: async () => state.ledger,
+        async write(ledger) {
+          if (state.isDiskFull) throw new Error('no space');
+          state.ledger = JSON.parse(JSON.stringify(ledger));
+        },
+      },
+      async send({ began, ended }) {
+        if (!state.isReceiverUp) throw new Error('no answer');
+        state.sent.push([...began.map(({ id }) => `+${id}`), ...ended.map(({ id }) => `-${id}`)].join(' '));
+      },
+    });
+  };
+  const lasts = async (minutes, problems, isComplete = true) => {
+    for (const end = state.time + minutes * 60_000; state.time < end; state.time += pollMs)
+      await state.announcer.observe({ problems, isComplete }).catch((error) => {
+        if (!/no space|no answer/.test(error.message)) throw error;
+      });
+    return state.sent.splice(0);
+  };
+  newLeader();
+  return { state, newLeader, lasts };
+}
+
+t.test('a lasting problem is sent once within two minutes, and so is its end', async (t) => {
+  const { lasts } = cluster();
+  t.strictSame(await lasts(2, [problem('disk')]), ['+disk']);
+  t.strictSame(await lasts(600, [problem('disk')]), []);
+  t.strictSame(await lasts(2, []), ['-disk']);
+  t.strictSame(await lasts(10, []), []);
+});
+
+t.test('a brief problem, or a brief pause of one, sends nothing', async (t) => {
+  const { lasts } = cluster();
+  t.strictSame([...(await lasts(1, [problem('rollout')])), ...(await lasts(5, []))], []);
+  await lasts(2, [problem('crash')]);
+  t.strictSame([...(await lasts(1, [])), ...(await lasts(5, [problem('crash')]))], []);
+});
+
+t.test('a new leader repeats nothing, and calls off what the old one has announced', async (t) => {
+  const { lasts, newLeader } = cluster();
+  await lasts(2, [problem('disk')]);
+  newLeader();
+  t.strictSame(await lasts(5, [problem('disk')]), []);
+  newLeader();
+  t.strictSame(await lasts(2, []), ['-disk']);
+});
+
+t.test('a dead node is one message, until a workload outlasts its return', async (t) => {
+  const { lasts } = cluster();
+  const [web, db] = [workload('shop', 'web'), workload('shop', 'db')];
+  const sent = [...(await lasts(1, [lostNode, web])), ...(await lasts(60, [lostNode, web, db]))];
+  t.strictSame(sent, ['+node/a']);
+  t.strictSame(await lasts(3, [lostNode, web, db, workload('blog', 'web')]), ['+blog/web'], 'a later one is its own');
+  t.strictSame(await lasts(3, [db, workload('blog', 'web')]), ['+shop/db -node/a']);
+});
+
+t.test('a problem that cannot be seen is not called off', async (t) => {
+  const { lasts } = cluster();
+  await lasts(2, [workload('a', 'web')]);
+  t.strictSame(await lasts(10, [], false), []);
+});
+
+t.test("a receiver's outage loses no open problem, and a full disk repeats none", async (t) => {
+  const { lasts, state } = cluster();
+  state.isReceiverUp = false;
+  t.strictSame(await lasts(30, [problem('disk')]), []);
+  Object.assign(state, { isReceiverUp: true, isDiskFull: true });
+  t.strictSame(await lasts(30, [problem('disk')]), ['+disk']);
+});
+
+t.test("whatever a tenant does, its messages are bounded and another's arrive", async (t) => {
+  const phases = fc.array(fc.uniqueArray(fc.nat(30), { maxLength: 5 }), { minLength: 20, maxLength: 20 });
+  const property = fc.asyncProperty(phases, fc.nat(19), async (all, at) => {
+    const { lasts } = cluster();
+    const words = [];
+    for (const [index, names] of all.entries()) {
+      const others = index === at ? [workload('other', 'web')] : [];
+      const sent = (await lasts(3, [...names.map((name) => workload('tenant', name)), ...others])).join(' ');
+      if (index === at && !sent.includes('+other/web')) return false;
+      words.push(...sent.split(' '));
+    }
+    return words.filter((word) => word.includes('tenant')).length <= 2 * maxAnnouncementsPerHour;
+  });
+  t.equal((await fc.check(property, { seed: 1, numRuns: 50 })).counterexample, null);
+});

@@ -1,0 +1,47 @@
+// Runs `balsactl status`, so that notifications have its rules and no others.
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { StatusProblem } from '../../apimachinery/balsa/status-problem.ts';
+import type { Config } from '../../config/options.ts';
+import { argv } from '../../lib/argv.ts';
+import { hostPort, isWildcard } from '../../lib/host-port.ts';
+import { ProgramError, runProgram } from '../../lib/run-program.ts';
+import type { Observation } from './ledger.ts';
+
+const timeoutMs = 60_000;
+
+export interface StatusObservation extends Observation {
+  /** The IDs of the servers that have answered. */
+  readonly answering: readonly bigint[];
+}
+
+interface StatusOutput {
+  readonly problems: readonly StatusProblem[];
+  readonly apiError: string;
+  readonly stores: readonly { readonly memberId: string }[];
+}
+
+const balsactl = (): string =>
+  fileURLToPath(new URL(`${import.meta.url.endsWith('.ts') ? '../../../dist' : '.'}/balsactl.js`, import.meta.url));
+
+export async function observeStatus(config: Config, signal: AbortSignal): Promise<StatusObservation> {
+  const server = hostPort(isWildcard(config.bindAddress) ? '127.0.0.1' : config.bindAddress, config.controlPort);
+  const kubeconfig = join(config.dataDir, 'admin.kubeconfig');
+  const args = argv`${balsactl()} status --output=json --kubeconfig=${kubeconfig} --server=${server}`;
+  try {
+    const { stdout } = await runProgram(process.execPath, args, { signal, timeoutMs, env: {} }).catch(
+      (error: unknown) => {
+        // It has found a problem.
+        if (error instanceof ProgramError && error.exitCode === 1 && error.stdout !== '') return error;
+        throw error;
+      },
+    );
+    const { problems, apiError, stores }: StatusOutput = JSON.parse(stdout);
+    return { problems, isComplete: !apiError, answering: stores.map(({ memberId }) => BigInt(memberId)) };
+  } catch (error) {
+    if (!(error instanceof ProgramError)) throw error;
+    const summary = `balsactl status fails on ${config.nodeName}, so other problems go unseen`;
+    const problem = { id: 'status', summary, cause: error.stderr.trim() || error.reason, next: 'run it there' };
+    return { problems: [problem], isComplete: false, answering: [] };
+  }
+}

@@ -1,0 +1,38 @@
+// Under cgroup v1, the kernel kills only the largest process of a container at its memory limit. If that is a worker, the
+// container runs on, and nothing in its status shows the kill. Under cgroup v2 the whole container ends.
+import { readFileSync } from 'node:fs';
+import { cgroupUsage, findContainerCgroup, findPodCgroup } from './container/cgroup-usage.ts';
+import type { KubeletContext } from './context.ts';
+import { isRunning } from './pods/pod-runtime.ts';
+import type { PodWorkers } from './pods/pod-workers.ts';
+
+const killsOfHost = (): number => Number(/^oom_kill (\d+)$/m.exec(readFileSync('/proc/vmstat', 'utf8'))?.[1] ?? 0);
+
+/** Returns a check that records an event for each running container that has lost a process since the last check. */
+export function oomKillReporter(context: KubeletContext, workers: PodWorkers): () => Promise<void> {
+  let ofHost = 0;
+  let reported = new Map<string, number>();
+
+  return async () => {
+    const kills = killsOfHost();
+    if (kills === ofHost) return;
+    ofHost = kills;
+
+    const counts = new Map<string, number>();
+    for (const { uid, state } of workers.all) {
+      const podCgroup = await findPodCgroup(uid, context.cgroups);
+      for (const { name, status } of state.runtime.containers.filter(isRunning)) {
+        const cgroup = podCgroup && (await findContainerCgroup(podCgroup, status.id, context.cgroups));
+        const usage = cgroup ? await cgroupUsage(cgroup, context.cgroups) : undefined;
+        if (!usage?.processes || usage.oomKills === 0) continue;
+        counts.set(status.id, usage.oomKills);
+        if (usage.oomKills === reported.get(status.id)) continue;
+
+        const remedy = usage.memoryLimitBytes > 0 ? 'raise resources.limits.memory' : 'set resources.requests.memory';
+        const message = `A process of container ${name} was killed for lack of memory, and the container runs on: ${remedy}`;
+        context.events.pod(state.pod, 'Warning', 'OOMKilling', message);
+      }
+    }
+    reported = counts;
+  };
+}

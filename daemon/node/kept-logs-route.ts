@@ -1,0 +1,15 @@
+import { join } from 'node:path';
+import { KeptLogsRequest, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { type AdministratorRoute, administratorRoute } from '../cluster/administrator-route.ts';
+import type { Config } from '../config/config.ts';
+import { keptLogsDirectory, readKeptLogs } from '../kubelet/kept-logs.ts';
+
+/** The server that asks has checked the rights of its caller. */
+export const keptLogsRoute = ({ dataDir }: Config): AdministratorRoute =>
+  administratorRoute('logs', async (body) => {
+    const logs = await readKeptLogs(
+      keptLogsDirectory(join(dataDir, 'kubelet')),
+      KeptLogsRequest.decode(body).namespace,
+    );
+    return KeptLogsResponse.encode({ logs, warnings: [] }).finish();
+  });

@@ -1,0 +1,106 @@
+// What an owner finds the morning after: in status, in the logs of pods that are gone, and at a receiver.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { joinFlags } from '../../harness/cluster.ts';
+import { startReceiver } from '../../harness/receiver.ts';
+import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
+
+requireRoot();
+t.setTimeout(600_000);
+
+const cluster = createTestCluster(t, 2);
+const [server, agent] = cluster.nodes;
+const receiver = await startReceiver(cluster.outside());
+await server.start(undefined, ['--role=server']);
+await agent.start(undefined, await joinFlags(server));
+
+const image = 'balsa.local/demo:v1';
+const shell = (script, more = {}) => ({ name: 'main', image, command: ['sh', '-c', script], ...more });
+const said = async (...words) => {
+  const { stdout, stderr } = await server.balsactl(...words);
+  return stdout + stderr;
+};
+const dump = shell('echo error $((40000 + 321)) for $PASSWORD; exit 1', { envFrom: [{ secretRef: { name: 'db' } }] });
+const template = { spec: { restartPolicy: 'OnFailure', containers: [dump] } };
+const worker = 'dd if=/dev/zero of=/dev/null bs=100M count=1; exec sleep 3600';
+await eventually('the objects are created', () =>
+  server.apply(
+    { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'db' }, stringData: { PASSWORD: 'hunter2' } },
+    {
+      ...{ apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'nightly' } },
+      spec: { schedule: '0 3 1 1 *', jobTemplate: { spec: { backoffLimit: 1, template } } },
+    },
+    {
+      ...{ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'shop' } },
+      spec: { defaultBackend: { service: { name: 'absent', port: { number: 80 } } } },
+    },
+    pod('hungry', { containers: [shell(worker, { resources: { limits: { memory: '32Mi' } } })] }),
+  ),
+);
+await server.kubectl(['create', 'job', 'nightly-1', '--from=cronjob/nightly']);
+
+await t.test("daemon logs reads an agent's log", async (t) => {
+  t.match(await server.balsactlOutput('daemon', 'logs', '--node', agent.name, '--tail=2000'), /containerd is ready/);
+});
+
+await t.test('a worker that is killed for its memory leaves a trace', async (t) => {
+  await eventuallyMatches(t, () => server.kubectl(['describe', 'pod/hungry']), /OOMKill/);
+  await server.kubectl(['delete', 'pod/hungry', '--now']);
+});
+
+await t.test("a failed Job's log outlives its pod, and the Job", async (t) => {
+  await eventually('the pod is gone', async () => /deleted pod/.test(await said('logs', 'job/nightly-1')), 120_000);
+  for (const object of ['job/nightly-1', 'cronjob/nightly']) t.match(await said('logs', object), /error 40321/, object);
+  t.match(await said('why', 'cronjob/nightly'), /error 40321 for \[secret\]/);
+
+  const [name] = /nightly-1-\w+/.exec(await said('logs', 'job/nightly-1'));
+  t.match(await server.balsactl('logs', name), { code: 0, stdout: /^error 40321 for hunter2\n$/ });
+  t.match(await server.balsactl('logs', 'never-there'), { code: 3 });
+});
+
+await t.test("it is for those who may read the namespace's logs", async (t) => {
+  const config = JSON.parse(await server.kubectl(['config', 'view', '--raw', '-o', 'json']));
+  for (const { user } of config.users) user.as = 'colleague';
+  const kubeconfig = join(server.directory, 'colleague.json');
+  writeFileSync(kubeconfig, JSON.stringify(config));
+  const grant = async (name, resources) => {
+    await server.kubectl(['create', 'role', name, '--verb=get,list', `--resource=${resources}`]);
+    await server.kubectl(['create', 'rolebinding', name, `--role=${name}`, '--user=colleague']);
+  };
+  const read = () => said('--kubeconfig', kubeconfig, 'logs', 'job/nightly-1');
+
+  await grant('objects', 'pods,jobs');
+  await eventuallyMatches(t, read, /^No resources found/m);
+  await grant('logs', 'pods/log');
+  await eventuallyMatches(t, read, /40321/);
+});
+
+await t.test('status names the CronJob and the Ingress, without a line of a log', async (t) => {
+  await eventuallyMatches(t, () => said('status'), /ingress\/shop +requests fail: its Service absent does not exist/);
+  const { code, stdout } = await server.balsactl('status', '-o', 'json');
+  const { problems } = JSON.parse(stdout);
+  t.equal(code, 1);
+  t.strictSame(problems.map(({ id }) => id).sort(), ['cronjob/default/nightly', 'ingress/default/shop']);
+  t.ok(problems.every(({ cause }) => cause));
+  t.notMatch(JSON.stringify(problems), /40321|hunter2/);
+});
+
+await t.test('setting a receiver tests it, and its URL stays secret', async (t) => {
+  t.match(await said('config', 'set', 'notify-url=ntfy.sh/s3cr3t'), /^(?!.*s3cr3t).*begins with https/s);
+  const wrong = await server.balsactl('config', 'set', `notify-url=${receiver.url}/absent/s3cr3t`);
+  t.match(wrong, { code: 1, stdout: /answered 404 Not Found/ });
+
+  const settings = { notifyUrl: `${receiver.url}/s3cr3t`, notifyFormat: 'slack', heartbeatUrl: `${receiver.url}/beat` };
+  const output = await server.balsactlOutput(
+    'config',
+    'set',
+    ...Object.entries(settings).map((pair) => pair.join('=')),
+  );
+  t.match(output, /notify-url: test: .* 200 OK\nheartbeat-url: test: .* 200 OK/);
+  t.match(JSON.parse(receiver.requests.find(({ path }) => path === '/s3cr3t').body), { text: /This is a test/ });
+  const shown = [output, wrong.stderr, await said('config'), await said('status'), server.tail(5000), agent.tail(5000)];
+  t.notMatch(shown.join(), 's3cr3t');
+});
