@@ -17,6 +17,7 @@ import { Badge, Empty, Failure, Loading, Mark, ObjectLink, Panel, usePages } fro
 import { cellClass, Table } from '../table.tsx';
 import { PodPlots, type Usage, UsageCells, useUsage } from '../usage.tsx';
 import { isVolumeKind, VolumePanel } from '../volume-usage.tsx';
+import { Certificates, KeptLogs, podOwners, Runs } from './details.tsx';
 
 const maxRelated = 30;
 const maxValueLength = 300;
@@ -202,7 +203,7 @@ export function Summary({ cluster, target, object, pods, diagnosis }: SummaryPro
         {item?.allocatable !== undefined && cluster.samples.length > 0 && (
           <Panel title="Usage">
             <div class="usage">
-              <NodePlots node={item} samples={cluster.samples} />
+              <NodePlots node={item} samples={cluster.samples} withDisk />
             </div>
           </Panel>
         )}
@@ -210,6 +211,9 @@ export function Summary({ cluster, target, object, pods, diagnosis }: SummaryPro
         {isClaim && details}
         {isVolumeKind(target.kind) && <VolumePanel id={id} />}
         {leadsToPods && tables}
+        {target.kind === 'Ingress' && <Certificates target={target} />}
+        {target.kind === 'CronJob' && <Runs target={target} />}
+        {podOwners.includes(target.kind) && <KeptLogs target={target} />}
         {target.kind !== 'Pod' && pods.length > 0 && <Pods of={target} pods={pods} />}
         {isClaim && pods.length === 0 && <NoPods cluster={cluster} />}
         <PairPanel title="Data" pairs={object.data} className="pairs data" />

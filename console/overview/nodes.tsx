@@ -1,20 +1,38 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { Sample } from '../../ctl/console/protocol.ts';
+import { type Sample, targetOf } from '../../ctl/console/protocol.ts';
 import { type Cluster, type Item, itemsOf, worstFirst } from '../cluster.ts';
 import { counted } from '../format.ts';
+import { useCall, useNow } from '../hooks.ts';
 import { Empty, Mark, ObjectLink, Panel, usePages } from '../parts.tsx';
 import { Plot } from './plot.tsx';
 
 const nodesPerPage = 8;
 
-export function NodePlots({ node, samples }: { node: Item; samples: readonly Sample[] }): JSX.Element {
+const historyRefreshMs = 60_000;
+
+interface NodePlotsProps {
+  readonly node: Item;
+  readonly samples: readonly Sample[];
+  readonly withDisk?: boolean;
+}
+
+/** The node's own samples of the last day, and then the console's. A user who may not ask the node sees only the latter. */
+export function NodePlots({ node, samples, withDisk }: NodePlotsProps): JSX.Element {
+  const { value: history } = useCall('usageHistory', targetOf(node.id), useNow(historyRefreshMs));
   const data = useMemo(() => {
-    const times = samples.map(({ time }) => time);
-    const own = samples.map(({ nodes }) => nodes.find(([name]) => name === node.name));
-    const column = (index: 1 | 2): [number[], (number | null)[]] => [times, own.map((each) => each?.[index] ?? null)];
-    return { cpu: column(1), memory: column(2) };
-  }, [samples, node.name]);
+    const kept = history?.samples ?? [];
+    const live = samples.map(({ time, nodes }) => {
+      const [, cpu = null, memory = null] = nodes.find(([name]) => name === node.name) ?? [];
+      return [time, cpu, memory] as const;
+    });
+    const all = [...kept.filter(([time]) => time < (live[0]?.[0] ?? Infinity)), ...live];
+    const column = (rows: readonly (readonly (number | null)[])[], index: number): [number[], (number | null)[]] => [
+      rows.map(([time]) => time ?? 0),
+      rows.map((row) => row[index] ?? null),
+    ];
+    return { cpu: column(all, 1), memory: column(all, 2), disk: column(kept, 3) };
+  }, [samples, history, node.name]);
   return (
     <>
       {(['cpu', 'memory'] as const).map((measure) => (
@@ -26,6 +44,9 @@ export function NodePlots({ node, samples }: { node: Item; samples: readonly Sam
           capacity={node.allocatable?.[measure] ?? 0}
         />
       ))}
+      {withDisk && history !== undefined && history.samples.length > 0 && (
+        <Plot measure="disk" subject={node.name} data={data.disk} capacity={history.diskBytes} />
+      )}
     </>
   );
 }

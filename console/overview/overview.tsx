@@ -8,6 +8,7 @@ import { Empty, Failure, Loading, Mark, ObjectLink, Panel, usePages } from '../p
 import { workloadsLink } from '../route.ts';
 import { Nodes } from './nodes.tsx';
 import { type Measure, measures } from './plot.tsx';
+import { Warnings } from './warnings.tsx';
 
 function Tile(props: { label: string; value: string; of: string; share: number; tone: string }): JSX.Element {
   return (
@@ -157,6 +158,7 @@ export const Overview = ({ cluster }: { cluster: Cluster }): JSX.Element => (
       <div class="stack">
         <Members servers={cluster.servers} />
         <Attention cluster={cluster} />
+        <Warnings />
       </div>
       <Nodes cluster={cluster} />
     </div>

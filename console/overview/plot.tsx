@@ -7,9 +7,11 @@ import { formatCpu, formatMemory, percentOf } from '../format.ts';
 export const measures = {
   cpu: { label: 'CPU', colour: '#14a89a', format: formatCpu, smallestScale: 125 },
   memory: { label: 'Memory', colour: '#7c74f2', format: formatMemory, smallestScale: 2 ** 22 },
+  disk: { label: 'Disk', colour: '#d9882b', format: formatMemory, smallestScale: 2 ** 30 },
 } as const;
 
-export type Measure = keyof typeof measures;
+/** What pods use too. */
+export type Measure = Exclude<keyof typeof measures, 'disk'>;
 
 const height = 64;
 /** The time axis grows by whole minutes. */
@@ -30,7 +32,7 @@ function optionsFor(colour: string, width: number, onPoint: (index: number | und
 }
 
 interface PlotProps {
-  readonly measure: Measure;
+  readonly measure: keyof typeof measures;
   readonly subject: string;
   /** Seconds since 1970, and the value at each. */
   readonly data: [number[], (number | null)[]];
@@ -102,7 +104,7 @@ export function Plot({ measure, subject, data, capacity }: PlotProps): JSX.Eleme
         aria-label={`${label} of ${subject} over time, at most ${format(peak)}`}
       />
       <div class="x-axis">
-        <span>{minutes} min ago</span>
+        <span>{minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`} ago</span>
         <span>now</span>
       </div>
     </figure>
