@@ -5,6 +5,7 @@ import { parsePrefix } from '../../daemon/lib/ip.ts';
 import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { examineAppArmor } from '../doctor/apparmor-check.ts';
 import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineK3sConfig } from '../doctor/k3s-checks.ts';
@@ -82,6 +83,7 @@ export function addDoctor(program: Command): void {
         ...examine(await gatherHostFacts(target), usesOwnContainerd(runtime)),
         ...(await examineRuntime(runtime, ownCniConfDir(flags.dataDir))),
         ...examineSeLinux(),
+        ...(await examineAppArmor()),
         ...(await examineNetwork(target)),
         ...(await examineReplication(program.opts(), flags.dataDir)),
         ...examineK3sConfig(flags.k3sConfig),

@@ -19,6 +19,7 @@ import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/cust
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubelet/security-modules/selinux-host.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { examineAppArmor } from '../doctor/apparmor-check.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineSeLinux, isConfinedByDefault } from '../doctor/selinux-check.ts';
 import {
@@ -105,11 +106,16 @@ async function requireUsableHost(optionsFile: string): Promise<void> {
     );
 }
 
-/** A node is Ready also if a firewall closes its ports, or SELinux does not confine its pods. */
+/** These faults do not keep a node from becoming Ready. */
 async function warnOfHost(optionsFile: string): Promise<void> {
   const { dataDir, runDir, role } = loadConfig({}, readOptions(optionsFile));
-  const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') }, ['firewall']);
-  for (const { check, verdict, found, advice } of [...network, ...examineSeLinux()])
+  const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') }, [
+    'firewall',
+    'address ranges',
+    'Services',
+  ]);
+  const findings = [...network, ...examineSeLinux(), ...(await examineAppArmor())];
+  for (const { check, verdict, found, advice } of findings)
     if (verdict === 'warning') warnOnStderr(`${check}: ${found} -> ${advice}`);
 }
 

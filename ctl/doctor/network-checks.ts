@@ -3,6 +3,7 @@ import { tcpPortsToOpen } from '../../daemon/config/open-ports.ts';
 import { optionRows } from '../../daemon/config/options.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
 import { inheritedDns } from '../../daemon/kubelet/container/dns.ts';
+import { kernelOptionAdvice, missingNftablesOption, serviceProbes } from '../../daemon/kubelet/node/nftables-probe.ts';
 import { isIpv6 } from '../../daemon/lib/ip.ts';
 import { isMissingProgram, runProgram } from '../../daemon/lib/run-program.ts';
 import { IptablesCommands } from '../../daemon/netlink/iptables/commands.ts';
@@ -152,9 +153,18 @@ async function checkKernelState({ running }: Subject): Promise<Judgement[]> {
   return [ok('the rules, routes and addresses of the running node are in place')];
 }
 
+async function checkServiceOptions(): Promise<Judgement[]> {
+  const missing = await missingNftablesOption(undefined, serviceProbes);
+  if (missing === undefined) return [];
+
+  const found = `the kernel lacks ${missing.option}, so Services use iptables, and fail without its modules`;
+  return [{ verdict: 'warning', found, advice: kernelOptionAdvice(missing) }];
+}
+
 const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judgement[]>>> = {
   'address ranges': checkOverlap,
   firewall: checkFirewalls,
+  Services: checkServiceOptions,
   'kernel state': checkKernelState,
   DNS: async ({ running }) =>
     running === undefined || isDisabled(running, 'dns')

@@ -51,7 +51,7 @@ export const messagePatterns = {
     overlay: /^mount: (?!.*(No space|quota))/,
     veth: /Unknown device type|not supported/,
     nftables:
-      /Could not process rule: (Operation not supported|No such file)|Protocol not supported|type "nat" is not supported/,
+      /Could not process rule: (Operation not supported|No such file)|Protocol not supported|cache initialization failed: Invalid argument|type "nat" is not supported/,
   },
   /** `mount` without the NFS client: util-linux's words, then BusyBox's. */
   noNfsClient: /helper program|unknown filesystem type|didn't pass remote address|No such device/,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { kernelOptionAdvice, missingNftablesOption } from './nftables-probe.ts';
+import { kernelOptionAdvice, missingNftablesOption, serviceProbes } from './nftables-probe.ts';
 
 const kernelRefusing = (pattern, message) => async (commands) => (pattern.test(commands) ? message : undefined);
 
@@ -17,6 +17,15 @@ t.test('the missing option is named', async (t) => {
     kernelOptionAdvice(masquerading),
     /^run modprobe -a nft_masq; if that fails, boot a kernel with CONFIG_NFT_MASQ,/,
   );
+});
+
+t.test('a kernel without nftables, and one without an option for Services', async (t) => {
+  const noTables = kernelRefusing(/./, 'netlink: Error: cache initialization failed: Invalid argument');
+  t.match(await missingNftablesOption(noTables), { option: 'CONFIG_NF_TABLES' });
+
+  const noNumgen = kernelRefusing(/numgen/, 'Error: Could not process rule: No such file or directory');
+  t.equal(await missingNftablesOption(noNumgen), undefined, 'the pod network works');
+  t.match(await missingNftablesOption(noNumgen, serviceProbes), { option: 'CONFIG_NFT_NUMGEN' });
 });
 
 t.test('a probe that cannot run blames no kernel', async (t) => {

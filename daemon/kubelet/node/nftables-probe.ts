@@ -11,8 +11,10 @@ export interface MissingOption {
 const inNatChain = (hook: string, rule: string): string =>
   `add table ip t; add chain ip t c { type nat hook ${hook} priority 0; }; add rule ip t c ${rule}`;
 
+type Probe = MissingOption & { readonly commands: string };
+
 /** Each row needs the options of those before it. */
-const probes: readonly (MissingOption & { readonly commands: string })[] = [
+const podNetworkProbes: readonly Probe[] = [
   { option: 'CONFIG_NF_TABLES', module: 'nf_tables', commands: 'list tables' },
   { option: 'CONFIG_NF_TABLES_IPV4', commands: 'add table ip t' },
   { option: 'CONFIG_NF_TABLES_INET', commands: 'add table inet t' },
@@ -21,14 +23,22 @@ const probes: readonly (MissingOption & { readonly commands: string })[] = [
   { option: 'CONFIG_NFT_MASQ', module: 'nft_masq', commands: inNatChain('postrouting', 'masquerade') },
 ];
 
+/** Without these, Services fall back to iptables. */
+export const serviceProbes: readonly Probe[] = [
+  { option: 'CONFIG_NFT_NUMGEN', module: 'nft_numgen', commands: inNatChain('output', 'numgen random mod 2 0') },
+  { option: 'CONFIG_NFT_REJECT', module: 'nft_reject_ipv4', commands: inNatChain('output', 'reject') },
+  { option: 'CONFIG_NFT_FIB_IPV4', module: 'nft_fib_ipv4', commands: inNatChain('output', 'fib daddr type local') },
+];
+
 /** Only a clear refusal counts: the host may lack `nft`, which balsad does not need. */
 const isRefusal = (result: ProbeResult): boolean => messagePatterns.hostRefuses.nftables.test(result ?? '');
 
-/** Returns the first option that the pod network needs and the kernel lacks. A kernel that has all costs one probe. */
+/** Returns the first option that the kernel lacks. A kernel that has all costs one probe. */
 export async function missingNftablesOption(
   probe = (commands: string): Promise<ProbeResult> => probeNetwork(['nft', commands]),
+  probes = podNetworkProbes,
 ): Promise<MissingOption | undefined> {
-  const allCommands = probes.slice(1).map(({ commands }) => commands);
+  const allCommands = probes.map(({ commands }) => commands).filter((commands) => commands.startsWith('add '));
   if (!isRefusal(await probe(allCommands.join('; ')))) return undefined;
   for (const { commands, ...missing } of probes) if (isRefusal(await probe(commands))) return missing;
   return undefined;

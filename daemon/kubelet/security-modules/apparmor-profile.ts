@@ -8,7 +8,7 @@ import { ifMissing } from '../../lib/errors.ts';
 import { runProgram } from '../../lib/run-program.ts';
 
 const name = 'cri-containerd.apparmor.d';
-const parser = '/sbin/apparmor_parser';
+export const appArmorParser = '/sbin/apparmor_parser';
 
 /** A denial beats every permission, so an exception is written as all the ways to differ from it. */
 const allBut = (start: string, rest: string): string[] =>
@@ -43,7 +43,7 @@ ${rules.map((rule) => `  ${rule},\n`).join('')}}
 export async function loadProfileForStackedLabels(): Promise<void> {
   const setting = '/proc/sys/kernel/apparmor_restrict_unprivileged_unconfined';
   const stacksLabels = (await readFile(setting, 'utf8').catch(ifMissing(''))).trim() === '1';
-  if (!stacksLabels || !existsSync(parser)) return;
+  if (!stacksLabels || !existsSync(appArmorParser)) return;
 
-  await runProgram(parser, argv`--replace --skip-cache`, { input: defaultProfile() });
+  await runProgram(appArmorParser, argv`--replace --skip-cache`, { input: defaultProfile() });
 }

@@ -31,13 +31,16 @@ async function install({ refusal, flags = '' }: Row, host: Host, joinFlags: stri
   await host.followAdvice(result.output);
 }
 
+/** Debian's policy does not fit its own firewalld and semodule. */
+const deniedWithoutBalsa = /scontext=\S*:(firewalld_t|semanage_t)/;
+
 async function expectNoDenial(host: Host): Promise<void> {
   const journal = await host.sh(`journalctl --no-pager -o cat | grep -E 'avc: +denied|apparmor="DENIED"' || true`);
   const denials = journal
     .split('\n')
-    .filter((line) => /container|spc_t|balsa|initrc_t|unconfined_service_t/.test(line));
+    .filter((line) => /container|spc_t|balsa|initrc_t|mount_t|unconfined_service_t/.test(line));
   assert.deepEqual(
-    denials.filter((line) => !provokedDenial.test(line) && !line.includes('scontext=system_u:system_r:firewalld_t')),
+    denials.filter((line) => !provokedDenial.test(line) && !deniedWithoutBalsa.test(line)),
     [],
   );
 }

@@ -33,13 +33,14 @@ async function tryWithout(site: Site, host: Host, initcall: string, named: RegEx
 
   const { code, output } = await host.try('timeout 180 balsactl install');
   try {
-    if (code !== 0) {
+    if (code !== 0 || named.test(output)) {
       assert.match(output, named);
       log(output.split('\n').find((line) => named.test(line))!);
       return;
     }
     await host.sh(
-      `${kubectl} apply -f /opt/balsa/current/docs/examples/web.yaml; ${kubectl} scale deploy/web --replicas=2`,
+      `${kubectl} apply -f /opt/balsa/current/docs/examples/web.yaml; ${kubectl} scale deploy/web --replicas=2
+      ${kubectl} rollout status deploy/web --timeout=3m`,
     );
     await site.expectAnswer(/^hello/, `${host.address}:30080`);
     await retry(host, `${kubectl} exec deploy/web -- wget -T 5 -qO- http://web.default.svc.cluster.local/`);
