@@ -21,7 +21,9 @@ export function Warnings(): JSX.Element | null {
                 {reason} · {formatAge(time)} ago
               </span>
             </p>
-            <p class="next">{message}</p>
+            <div class="cause">
+              <p class="next">{message}</p>
+            </div>
           </li>
         ))}
       </ul>

@@ -102,7 +102,7 @@ const ctlLayers: Layers = {
   recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'local-path/node', 'node/service.ts')],
   // support-bundle makes the report of a node whose balsad does not answer.
   'support-bundle': [...belowFeatures, ...inDaemon('cluster', 'node/support', 'node/run-record.ts')],
-  status: [...belowFeatures, 'why'],
+  status: [...belowFeatures, 'why', 'volumes'],
   kubeconfig: belowFeatures,
   help: belowFeatures,
   completion: belowFeatures,
