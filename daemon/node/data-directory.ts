@@ -7,7 +7,7 @@ import { makeDurableDirectory } from '../lib/replace-file.ts';
 
 /** The entries that balsad makes in a data directory: see docs/reference/data-directory.md. */
 export const ownEntries =
-  /^(store|store-position|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|plugin-versions|settings-files|restic-cache|restore-test|snapshot-upload|containerd|cri-dockerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|restored-options|runtime|settings)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
+  /^(store|store-position|history|snapshots|local-path|pki|restoring|replaced-[\w.-]+|removed|kubelet|kubelet-memory|logs|checkpoint|plugin-versions|settings-files|restic-cache|restore-test|snapshot-upload|containerd|cri-dockerd|cni|ingress|audit(-[\dT.-]+)?\.log|(format|cluster|external-etcd|notifications|restored-options|runtime|settings)\.json|(admin|node)\.kubeconfig)(\.new)?$/;
 /** Directories that the host's other programs keep their files in. */
 export const sharedDirectories = [
   '/',

@@ -9,7 +9,7 @@ export interface MissingOption {
 }
 
 const inNatChain = (hook: string, rule: string): string =>
-  `add table ip t; add chain ip t c { type nat hook ${hook} priority 0; }; add rule ip t c ${rule}`;
+  `add table ip t; add chain ip t ${hook}_nat { type nat hook ${hook} priority 0; }; add rule ip t ${hook}_nat ${rule}`;
 
 type Probe = MissingOption & { readonly commands: string };
 
