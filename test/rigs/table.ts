@@ -328,6 +328,12 @@ const rows = {
     fullRun: [[]],
     options: { dist, only, out: out('replication-tasks'), timeout: positive('seconds for each step', 300) },
   },
+  tutorial: {
+    summary: "the manual's tutorial on three machines",
+    subjects: ['installation'],
+    fullRun: [[]],
+    options: { archive, hold, out: out('tutorial') },
+  },
   'vendor-kernels': {
     summary: 'the installation on a kernel that lacks one option',
     file: 'hosts/vendor-kernels.ts',
