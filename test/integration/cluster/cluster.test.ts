@@ -132,10 +132,15 @@ await t.test('pods reach pods and Services across nodes', async (t) => {
   t.match(await fetchFrom(there, `http://${here.ip}:8080/`), here.name);
   for (const from of [here, there]) {
     const ask = 'for i in $(seq 24); do wget -qO- http://spread/; done';
-    const answers = await server.kubectl(['exec', from.name, '--', 'sh', '-c', ask]);
     const pods = await placedPods();
-    const nodes = new Set(answers.match(/spread-[\w-]+/g)?.map((name) => pods.find((pod) => pod.name === name)?.node));
-    t.equal(nodes.size, 2, `a Service asked from ${from.node} answers from both nodes`);
+    const isSpread = async () => {
+      const answers = await server.kubectl(['exec', from.name, '--', 'sh', '-c', ask]);
+      const names = answers.match(/spread-[\w-]+/g) ?? [];
+      return new Set(names.map((name) => pods.find((pod) => pod.name === name)?.node)).size === 2;
+    };
+    // A rollout is complete before the nodes' rules have its last pods.
+    const what = `a Service asked from ${from.node} answers from both nodes`;
+    t.ok(await eventually(what, isSpread, 10_000), what);
   }
   for (const node of [server, agent])
     t.match(

@@ -101,6 +101,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   // Behind a router, and of a release that publishes no key.
   put(resources.nodes, nodeObject('old', 3, ['203.0.113.3']), [a]);
   await within('both have routes', () => nodes.every(({ ip }) => /10\.244\.[12]\.0\/24 via 192/.test(ip('route'))));
+  // Until the direct paths of both families are checked, new pods get the MTU of VXLAN.
+  const conflistOfB = path.join(b.dataDir, 'net.d/05-balsa.conflist');
+  await within(
+    'b has the full MTU',
+    () => existsSync(conflistOfB) && readFileSync(conflistOfB, 'utf8').includes('"mtu": 1500'),
+  );
   const addPod = async (node, name: string) => {
     const confDir = path.join(node.dataDir, 'net.d');
     await within('the CNI configuration is there', () => existsSync(path.join(confDir, '05-balsa.conflist')));
