@@ -4,7 +4,7 @@ import { type Image, type ImageOptions, umlImage } from '../../harness/machines/
 export const packages = [
   ...['ufw', 'systemd-resolved', 'rust-coreutils', 'sudo-rs', 'iptables', 'nftables'],
   ...['firewalld', 'network-manager', 'xfsprogs', 'policycoreutils', 'selinux-policy-default'],
-  ...['systemd-zram-generator', 'fake-hwclock', 'curl', 'python3', 'iproute2', 'attr'],
+  ...['systemd-zram-generator', 'fake-hwclock', 'curl', 'python3', 'iproute2', 'attr', 'e2fsprogs'],
 ];
 
 const turnAllOff = `systemctl --quiet disable ufw firewalld NetworkManager systemd-resolved fake-hwclock-load

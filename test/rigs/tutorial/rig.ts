@@ -107,12 +107,11 @@ const hasPassed = await withCleanUp(async (scope) => {
       assert.match(await retry(live, next()), /still here/);
       log(`the database answered ${((performance.now() - cutAt) / 1000).toFixed(0)} s after the cut`);
       await site.expectAnswer(/my application/, `${pool}:8000`);
-      await expectMessage(RegExp(`node/${name}`));
+      await expectMessage(RegExp(`Problem: Node ${name} `));
 
-      receiver.requests.length = 0;
       await dead.powerOn();
       await retry(live, 'balsactl volume list | grep -w Protected; balsactl status');
-      await expectMessage(RegExp(`node/${name}`));
+      await expectMessage(RegExp(`Over: Node ${name} `));
       assert.deepEqual(unread, []);
     },
   };
