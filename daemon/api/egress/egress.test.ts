@@ -33,8 +33,8 @@ const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
 t.teardown(() => http.close().then(server.stop));
 
-async function portOf(listener, host = '127.0.0.1'): Promise<number> {
-  await once(listener.listen(0, host).unref(), 'listening');
+async function portOf(listener): Promise<number> {
+  await once(listener.listen(0, '127.0.0.1').unref(), 'listening');
   return listener.address().port;
 }
 
@@ -197,7 +197,8 @@ await t.test('a request waits for the tunnel that replaces a lost NAT mapping', 
 await t.test('without NAT the direct way comes first, and the tunnel second', async (t) => {
   await a.place('127.0.0.1', await portOf(createHttpsServer(a.pair, (_, response) => response.end('direct'))));
   await soon('the direct way wins', async () => (await kubelet('a')) === 'direct');
-  await a.place('127.0.0.1', await portOf(createServer(), '127.0.0.2'));
+  const portWithoutListener = 1;
+  await a.place('127.0.0.1', portWithoutListener);
   t.equal(await kubelet('a'), 'a');
   await a.place('127.0.0.1', b.secure);
   await soon("another node's kubelet is refused", async () => /the node b answers at/.test(await kubelet('a')));
