@@ -1,8 +1,8 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ContainerState } from '../../proto/generated/cri/runtime/v1/api.ts';
-import { expireKeptLogs, keepFailedLogs, maxNamespaceBytes, readKeptLogs } from './kept-logs.ts';
+import { expireKeptLogs, keepFailedLogs, maxNamespaceBytes, maxNodeBytes, readKeptLogs } from './kept-logs.ts';
 
 const start = Date.parse('2027-01-01T00:00:00Z');
 
@@ -44,6 +44,15 @@ t.test("a namespace's logs are bounded, and push out no other's", async (t) => {
   t.ok(kept.join('').length <= maxNamespaceBytes);
   t.match(kept[0], /end 49$/);
   t.strictSame(await texts('quiet'), ['code 1']);
+});
+
+t.test("many namespaces share the node's bound", async (t) => {
+  const { root, run, remove, texts } = node(t);
+  for (let i = 0; i < 3; i++) await remove('a', run(1, `run ${i}`));
+  const namespacesWithRoomForTwo = maxNodeBytes / 8192;
+  for (let i = 1; i < namespacesWithRoomForTwo; i++) mkdirSync(join(root, `other-${i}`));
+  await expireKeptLogs(root, 60_000, start);
+  t.strictSame(await texts('a'), ['run 2', 'run 1']);
 });
 
 t.test('they expire, and a torn file hides no other', async (t) => {

@@ -3,7 +3,6 @@ import { readFile, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { KeptLog } from '../../proto/generated/balsa/control/v1/control.ts';
 import { ContainerState } from '../../proto/generated/cri/runtime/v1/api.ts';
-import { controllerOf } from '../apimachinery/owner-reference.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { createIn, namesIn } from '../host/files.ts';
 import { ifMissing } from '../lib/errors.ts';
@@ -15,9 +14,14 @@ const maxLines = 200;
 const maxTextBytes = 16 << 10;
 /** On each node. A file counts as at least a block. */
 export const maxNamespaceBytes = 512 << 10;
+/** With many namespaces, each gets an equal share of this. */
+export const maxNodeBytes = 64 << 20;
 const blockBytes = 4096;
 /** The exit codes of SIGKILL and SIGTERM, with which the deletion of a healthy pod ends it. */
 const stoppedCodes = [137, 143];
+
+/** The server takes the rest from the pod's history. */
+type NodeLog = Omit<KeptLog, 'labels' | 'controller' | 'node'>;
 
 export const keptLogsDirectory = (kubeletRoot: string): string => join(kubeletRoot, 'kept-logs');
 
@@ -38,52 +42,51 @@ async function newestFirst(directory: string): Promise<string[]> {
   return (await namesIn(directory)).sort().reverse();
 }
 
-async function trim(directory: string, oldestMs: number): Promise<void> {
+async function trim(directory: string, oldestMs: number, maxBytes: number): Promise<void> {
   let bytes = 0;
   for (const name of await newestFirst(directory)) {
     const file = join(directory, name);
     bytes += Math.max(blockBytes, (await stat(file).catch(ifMissing(undefined)))?.size ?? 0);
-    if (bytes > maxNamespaceBytes || Number.parseInt(name, 10) < oldestMs) await rm(file, { force: true });
+    if (bytes > maxBytes || Number.parseInt(name, 10) < oldestMs) await rm(file, { force: true });
   }
 }
 
 export async function keepFailedLogs(root: string, pod: Pod, containers: readonly RuntimeContainer[]): Promise<void> {
-  const { namespace = '', name: podName = '', labels = {} } = pod.metadata;
+  const { namespace = '', name: podName = '', uid: podUid = '' } = pod.metadata;
   const directory = join(root, namespace);
-  const controller = controllerOf(pod);
   for (const { name, status } of failedRuns(pod, containers)) {
     const text = await readLogTail(status.logPath, maxLines, maxTextBytes).catch(ifMissing(undefined));
     if (text === undefined) continue;
 
     const finishedAt = new Date(Number(status.finishedAt / 1_000_000n));
-    const log: KeptLog = {
-      ...{
-        pod: podName,
-        container: name,
-        labels,
-        controller: controller ? `${controller.kind}/${controller.name}` : '',
-      },
-      ...{ exitCode: status.exitCode, finishedAt: finishedAt.toISOString(), text, node: '' },
+    const log: NodeLog = {
+      pod: podName,
+      podUid,
+      container: name,
+      exitCode: status.exitCode,
+      finishedAt: finishedAt.toISOString(),
+      text,
     };
     const file = join(directory, `${finishedAt.getTime()}-${status.id.slice(0, 16)}.json`);
     await createIn(directory, () => writeFile(file, JSON.stringify(log), { mode: 0o600 }));
-    await trim(directory, 0);
+    await trim(directory, 0, maxNamespaceBytes);
   }
 }
 
 export async function expireKeptLogs(root: string, retentionMs: number, now = Date.now()): Promise<void> {
-  for (const namespace of await namesIn(root)) {
+  const namespaces = await namesIn(root);
+  for (const namespace of namespaces) {
     const directory = join(root, namespace);
-    await trim(directory, now - retentionMs);
+    await trim(directory, now - retentionMs, Math.min(maxNamespaceBytes, maxNodeBytes / namespaces.length));
     if ((await namesIn(directory)).length === 0) await rmdir(directory);
   }
 }
 
 /** Leaves out a file that a power cut has cut short. */
-export async function readKeptLogs(root: string, namespace: string): Promise<KeptLog[]> {
+export async function readKeptLogs(root: string, namespace: string): Promise<NodeLog[]> {
   if (!(await namesIn(root)).includes(namespace)) return [];
 
-  const logs: KeptLog[] = [];
+  const logs: NodeLog[] = [];
   for (const name of await newestFirst(join(root, namespace)))
     try {
       logs.push(JSON.parse(await readFile(join(root, namespace, name), 'utf8').catch(ifMissing(''))));

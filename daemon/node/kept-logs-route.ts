@@ -11,5 +11,8 @@ export const keptLogsRoute = ({ dataDir }: Config): AdministratorRoute =>
       keptLogsDirectory(join(dataDir, 'kubelet')),
       KeptLogsRequest.decode(body).namespace,
     );
-    return KeptLogsResponse.encode({ logs, warnings: [] }).finish();
+    return KeptLogsResponse.encode({
+      logs: logs.map((log) => ({ ...log, labels: {}, controller: '', node: '' })),
+      warnings: [],
+    }).finish();
   });

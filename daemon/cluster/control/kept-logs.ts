@@ -1,6 +1,7 @@
 // Collects from the nodes the logs that they have kept of a namespace's deleted pods.
 import { type KeptLog, KeptLogsRequest, KeptLogsResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
+import type { HistoryPage } from '../../apimachinery/balsa/history.ts';
 import { isSilent } from '../../apimachinery/balsa/node-problems.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { SelfSubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
@@ -9,6 +10,7 @@ import { namespaces, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { postToAgent } from '../administrator-route.ts';
+import { confirmedByHistory } from './kept-log-history.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
 import type { PeerAccess } from './peer-control.ts';
 import type { RestCaller } from './rest-caller.ts';
@@ -44,11 +46,7 @@ async function requireLogAccess(caller: RestCaller, { namespace, pod }: KeptLogs
     );
 }
 
-async function askNode(
-  node: Node,
-  request: KeptLogsRequest,
-  { kubeletDialer, tls }: KeptLogSources,
-): Promise<KeptLog[]> {
+async function askNode(node: Node, namespace: string, { kubeletDialer, tls }: KeptLogSources): Promise<KeptLog[]> {
   const name = node.metadata.name ?? '';
   const [host] = internalIpsOf(node);
   const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
@@ -56,7 +54,7 @@ async function askNode(
 
   const target = { host, port, dialer: kubeletDialer?.(name, { host, port }), timeoutMs: nodeTimeoutMs };
   const reply = await postToAgent(
-    { ...target, path: '/kept-logs', body: KeptLogsRequest.encode(request).finish() },
+    { ...target, path: '/kept-logs', body: KeptLogsRequest.encode({ namespace, pod: '' }).finish() },
     tls,
   );
   // compat(0.4.0): Such a node keeps none.
@@ -72,16 +70,20 @@ export async function collectKeptLogs(
   const request = { ...given, namespace: given.namespace || 'default' };
   await requireLogAccess(caller, request);
   const namespace = await sources.client.get(namespaces, { name: request.namespace });
-  // An earlier namespace of the same name may have been another tenant's.
-  const isWanted = ({ pod, finishedAt }: KeptLog): boolean =>
-    Date.parse(finishedAt) >= Date.parse(namespace.metadata.creationTimestamp ?? '') && ['', pod].includes(request.pod);
+  const readHistory = async (pod: string): Promise<HistoryPage> => {
+    const path = `/api/v1/namespaces/${encodeURIComponent(request.namespace)}/pods/${encodeURIComponent(pod)}`;
+    return (await caller.json<HistoryPage>({ method: 'GET', path, query: { history: 'true' } })).value;
+  };
 
   const waiting = [...(await sources.client.list(nodes)).items];
   const response: KeptLogsResponse = { logs: [], warnings: [] };
   const askNext = async (): Promise<void> => {
     for (let node = waiting.pop(); node !== undefined; node = waiting.pop())
       try {
-        const logs = (await askNode(node, request, sources)).filter(isWanted);
+        const claimed = (await askNode(node, request.namespace, sources))
+          .filter(({ pod }) => ['', pod].includes(request.pod))
+          .slice(0, maxLogs);
+        const logs = await confirmedByHistory(claimed, namespace, readHistory);
         response.logs = [...response.logs, ...logs]
           .sort((a, b) => b.finishedAt.localeCompare(a.finishedAt))
           .slice(0, maxLogs);

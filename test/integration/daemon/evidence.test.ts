@@ -1,5 +1,5 @@
 // What an owner finds the morning after: in status, in the logs of pods that are gone, and at a receiver.
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -76,6 +76,21 @@ await t.test("it is for those who may read the namespace's logs", async (t) => {
   await eventuallyMatches(t, read, /^No resources found/m);
   await grant('logs', 'pods/log');
   await eventuallyMatches(t, read, /40321/);
+});
+
+await t.test('a node cannot make up the log of a pod that it has not run', async (t) => {
+  const directory = join(agent.dataDir, 'kubelet/kept-logs/default');
+  const real = readdirSync(directory)
+    .map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')))
+    .find(({ text }) => text.includes('40321'));
+  await server.apply(pod('elsewhere', { nodeName: 'other' }));
+  const podUid = await server.kubectl(['get', 'pod/elsewhere', '-o', 'jsonpath={.metadata.uid}']);
+  await server.kubectl(['delete', 'pod/elsewhere', '--force']);
+  const forged = { ...real, pod: 'elsewhere', podUid, text: 'forged', controller: 'Job/nightly-1' };
+  writeFileSync(join(directory, `${Date.now()}-forged.json`), JSON.stringify(forged));
+
+  t.match(await server.balsactl('logs', 'elsewhere'), { code: 3 });
+  t.match(await said('logs', 'job/nightly-1'), /^(?!.*forged).*40321/s);
 });
 
 await t.test('status names the CronJob and the Ingress, without a line of a log', async (t) => {
