@@ -34,3 +34,9 @@ export const describeKeptLog = ({ pod, container, exitCode, finishedAt, node }: 
   `container ${container} of the deleted pod ${pod} ended with exit code ${exitCode} at ${finishedAt.slice(0, 19)}Z on ${node}`;
 
 export const linesOfKeptLog = ({ text }: KeptLog): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));
+
+/** The last lines, below a heading. */
+export function excerptOfKeptLog(log: KeptLog, lines: number): string[] {
+  const last = linesOfKeptLog(log).slice(-lines);
+  return [`${describeKeptLog(log)}:`, ...last.map((line) => `  ${line}`)];
+}

@@ -1,3 +1,4 @@
+import { statusesOf } from '../../daemon/apimachinery/pod-containers.ts';
 import type { ContainerStatus, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient, LogsRequest, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { messageOf } from '../client/errors.ts';
@@ -21,8 +22,8 @@ export async function* chunksOf(client: ControlClient, request: LogsRequest): As
 }
 
 /** Returns the containers that have a log. One that waits for its restart has that of its last run. */
-function startedContainers({ status }: Pod, wanted: string): readonly ContainerStatus[] {
-  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
+function startedContainers(pod: Pod, wanted: string): readonly ContainerStatus[] {
+  return statusesOf(pod)
     .filter(({ name }) => wanted === '' || name === wanted)
     .filter(({ state, lastState }) => state?.running ?? state?.terminated ?? lastState?.terminated);
 }

@@ -15,10 +15,11 @@ import { groupBy } from '../../daemon/lib/group-by.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { hasCode } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { readServerComponents, type ServerComponents } from '../cluster/components.ts';
 import { inOrder } from '../objects/event-rows.ts';
-import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
+import { excerptOfKeptLog, isLogOf, readKeptLogs } from '../objects/kept-logs.ts';
 import { inNamespace, list } from '../objects/objects.ts';
 import { acceptsConnection, listeningPorts } from './active/pod-ports.ts';
 import type { NotChecked } from './explanation.ts';
@@ -65,14 +66,10 @@ export interface Settled<T> {
   readonly asked: Place[];
 }
 
-const codeOf = (error: unknown): unknown => (error as { code?: unknown }).code;
-
 const ifNotFound =
   <T>(value: T) =>
-  (error: unknown): T => {
-    if (codeOf(error) !== status.NOT_FOUND) throw error;
-    return value;
-  };
+  (error: unknown): Promise<T> =>
+    hasCode(error, status.NOT_FOUND) ? Promise.resolve(value) : Promise.reject(error);
 
 /** Facts from a server, read with the caller's rights. `settle` runs the checks again until all that they ask for is read. */
 export class LiveFacts implements Facts {
@@ -133,7 +130,7 @@ export class LiveFacts implements Facts {
     if (answer === undefined) this.#open.set(question.key, question);
     else if ('value' in answer) return answer.value as T;
     else if (!question.quiet && !this.#isQuiet) {
-      const forbidden = codeOf(answer.reason) === status.PERMISSION_DENIED;
+      const forbidden = hasCode(answer.reason, status.PERMISSION_DENIED);
       const details = (answer.reason as { details?: string }).details ?? errorMessage(answer.reason);
       this.skip({ what: question.what, reason: forbidden ? 'forbidden' : details, forbidden }, !question.optional);
     }
@@ -292,14 +289,7 @@ export class LiveFacts implements Facts {
     const key = `the logs of deleted pods${inNamespace(workload.metadata?.namespace)}`;
     const read = () => readKeptLogs(this.#client, workload.metadata?.namespace ?? '');
     const log = this.#ask({ key, what: key, optional: true, read })?.logs.find((one) => isLogOf(workload, one));
-    return (
-      log && [
-        `${describeKeptLog(log)}:`,
-        ...linesOfKeptLog(log)
-          .slice(-5)
-          .map((line) => `  ${line}`),
-      ]
-    );
+    return log && excerptOfKeptLog(log, logLines);
   }
 
   serverComponents(): ServerComponents | undefined {

@@ -9,6 +9,7 @@ import {
   gatewayControllerName,
 } from '../../../daemon/apimachinery/gateway-api.ts';
 import { isOurs } from '../../../daemon/apimachinery/ingress-class.ts';
+import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Node, Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.ts';
@@ -16,7 +17,6 @@ import { ingressclasses, leases } from '../../../daemon/apimachinery/types/resou
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type Cause, type CauseId, type Finding, isFault, isNote, warning } from '../explanation.ts';
-import { statusesOf } from '../pod-containers.ts';
 import type { Check, Walk } from '../walk.ts';
 import { since } from '../words.ts';
 import { gatewayClasses } from './gateway.ts';

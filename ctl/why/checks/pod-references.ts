@@ -1,3 +1,4 @@
+import { containersOf, statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
@@ -5,7 +6,6 @@ import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
 import type { Finding } from '../explanation.ts';
 import type { ReadOptions } from '../facts.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
-import { containersOf, statusesOf } from '../pod-containers.ts';
 import { keysOf, type Source } from '../settings/settings.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, editCommand, some } from '../words.ts';

@@ -1,9 +1,9 @@
 import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { isConditionTrue } from '../../../daemon/apimachinery/conditions.ts';
+import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { CauseId, Step } from '../explanation.ts';
-import { statusesOf } from '../pod-containers.ts';
 import type { Check } from '../walk.ts';
 import { diagnosisText, remedyStep } from './diagnosis.ts';
 

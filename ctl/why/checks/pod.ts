@@ -1,13 +1,13 @@
 import { podGraceMs } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
+import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, nameOf } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import { statusesOf } from '../pod-containers.ts';
 import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
 import { since } from '../words.ts';
 import { checkPodClaims } from './claim.ts';

@@ -2,13 +2,14 @@
 
 import type { HelmChart } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
-import { equalJson, isObject } from '../../../daemon/apimachinery/json-value.ts';
+import { equalJson } from '../../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { fieldChanges } from '../../history/field-changes.ts';
+import { valueAt } from '../../undo/cluster-fields.ts';
 import { type Cause, type Finding, isFault, isNote, isRemark, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Release, releaseNamed, releaseOf } from '../helm-releases.ts';
@@ -65,17 +66,14 @@ const immutable: Readonly<Record<string, readonly string[]>> = {
   ClusterRoleBinding: ['roleRef.name'],
 };
 
-const valueAt = (object: unknown, path: string): unknown =>
-  path.split('.').reduce((value, field) => (isObject(value) ? own(value, field) : undefined), object);
-
 /** The objects of a failed revision that differ from the stored ones where nothing may change. */
 const immutableChanges = (release: Release, facts: Facts): Finding[] =>
   release.manifests.flatMap((manifest) => {
     const live = own(immutable, manifest.kind ?? '') && liveObject(manifest, release, facts);
     return (live ? own(immutable, manifest.kind ?? '')! : []).flatMap((path): Finding | [] => {
-      const [present, wanted] = [valueAt(live, path), valueAt(manifest, path)];
+      const [present, wanted] = [live, manifest].map((object) => valueAt(object, ...path.split('.')));
       if (!wanted || equalJson(present, wanted)) return [];
-      const ownsClaims = valueAt(live, 'spec.persistentVolumeClaimRetentionPolicy.whenDeleted') === 'Delete';
+      const ownsClaims = valueAt(live, 'spec', 'persistentVolumeClaimRetentionPolicy', 'whenDeleted') === 'Delete';
       const wayOut =
         manifest.kind === 'PersistentVolumeClaim'
           ? 'move the data to a new claim'

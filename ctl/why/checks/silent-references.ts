@@ -1,10 +1,10 @@
 /** References that lead nowhere, although the pod starts and no event says so. */
 import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
+import { containersOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import { type Finding, warning } from '../explanation.ts';
-import { containersOf } from '../pod-containers.ts';
 import { createCommand } from '../remedies.ts';
 import { filesOf } from '../settings/settings.ts';
 import type { Check } from '../walk.ts';

@@ -1,10 +1,10 @@
 /** Paths that a container's settings or its log name, against what its mounts put there. */
 
 import { posix } from 'node:path';
+import { containersOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Volume, VolumeMount } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps } from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
-import { containersOf } from '../pod-containers.ts';
 import { filesOf, keysOf, originOf, type Setting } from '../settings/settings.ts';
 import { some } from '../words.ts';
 import { type Doubts, type Inspected, type Inspection, logged } from './doubt.ts';

@@ -1,12 +1,12 @@
 /** Judges a pod's spec against what the cluster holds, and follows the Services that its settings name. */
 import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
+import { containersOf, statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { CronJob } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { checkDependencies } from '../checks/dependencies.ts';
 import { changeTemplate } from '../checks/pod-owner.ts';
 import { checkReferences } from '../checks/pod-references.ts';
 import { type Finding, isFault, isSymptom, isTrouble, type Step, warning } from '../explanation.ts';
-import { containersOf, statusesOf } from '../pod-containers.ts';
 import { complaintsOf, shapeOf } from '../settings/log-errors.ts';
 import { settingsOf } from '../settings/settings.ts';
 import { type Check, findingsOf, type Suspicion, type Walk } from '../walk.ts';

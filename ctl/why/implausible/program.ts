@@ -1,7 +1,8 @@
 /** The program of a failing container: its image, its command line and its rights. */
+
+import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { topOwner, workloadsIn } from '../checks/pod-owner.ts';
-import { statusesOf } from '../pod-containers.ts';
 import { hidePasswords, hideSecretValues } from '../secret-values.ts';
 import { originOf } from '../settings/settings.ts';
 import { shortName, some } from '../words.ts';

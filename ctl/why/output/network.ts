@@ -1,3 +1,4 @@
+import { containersOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import { checkServicePolicies } from '../checks/network-policy.ts';
 import { changeTemplate } from '../checks/pod-owner.ts';
@@ -5,7 +6,6 @@ import { checkPredecessor } from '../checks/predecessor.ts';
 import { declaredPorts } from '../checks/probe-spec.ts';
 import { selects } from '../checks/selector.ts';
 import { didYouMean, namesOf, namespacesWith } from '../near-miss.ts';
-import { containersOf } from '../pod-containers.ts';
 import { connectionFailure } from '../settings/log-errors.ts';
 import { commandFor, some } from '../words.ts';
 import type { Rule } from './rule.ts';

@@ -1,8 +1,9 @@
 /** A program's log as evidence. No rule knows its wording: its names, paths and values are held against the spec. */
+
+import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import type { Facts } from '../facts.ts';
-import { statusesOf } from '../pod-containers.ts';
 import { hideSecretValues } from '../secret-values.ts';
 import type { Walk } from '../walk.ts';
 

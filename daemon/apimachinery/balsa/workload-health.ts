@@ -1,5 +1,6 @@
 // Decides which pods and workloads are unhealthy, for `balsactl status`, `balsactl why` and the console's overview.
 // `why` adds the causes, and the faults that no pod's status shows.
+
 import type { UnhealthyPod, UnhealthyWorkload } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { groupBy } from '../../lib/group-by.ts';
 import { flatMapInTimeSlices, inTimeSlices } from '../../lib/time-slices.ts';
@@ -12,8 +13,9 @@ import {
   isPodTerminal,
 } from '../conditions.ts';
 import { controllerOf } from '../owner-reference.ts';
+import { statusesOf } from '../pod-containers.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../resource.ts';
-import type { ContainerStatus, Pod } from '../types/core-v1.ts';
+import type { Pod } from '../types/core-v1.ts';
 import * as resources from '../types/resources.ts';
 import { maxProblemsPerNamespace } from './status-problem.ts';
 
@@ -61,11 +63,6 @@ export function countsOf(workload: KubernetesObject): { wanted: number; ready: n
     ? { wanted: status?.desiredNumberScheduled ?? 0, ready: status?.numberReady ?? 0 }
     : { wanted: spec?.replicas ?? 1, ready: status?.readyReplicas ?? 0 };
 }
-
-const statusesOf = ({ status }: Pod): ContainerStatus[] => [
-  ...(status?.initContainerStatuses ?? []),
-  ...(status?.containerStatuses ?? []),
-];
 
 /** A container that runs again after its own failure gets no new time to start. One that a reboot has ended does. */
 function isStarting(pod: Pod, now: number): boolean {

@@ -1,5 +1,5 @@
 /** A pod's init containers and other containers, as one list. */
-import type { Container, ContainerStatus, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Container, ContainerStatus, Pod } from './types/core-v1.ts';
 
 export const containersOf = ({ spec }: Pod): Container[] => [...(spec.initContainers ?? []), ...spec.containers];
 
