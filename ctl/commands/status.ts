@@ -214,7 +214,7 @@ export function addStatus(program: Command): void {
           process.stderr.write(
             `Without a quorum, pods keep running, but none moves to another node.\nhint: ${noQuorumHint}\n`,
           );
-        process.exitCode = problems.length === 0 ? exitCodes.ok : exitCodes.refused;
+        process.exitCode = problems.every(({ isWarning }) => isWarning) ? exitCodes.ok : exitCodes.refused;
       });
     });
 }

@@ -12,6 +12,7 @@ import type { MissingVolume } from '../objects/missing-volumes.ts';
 import type { Decision } from '../volumes/decisions.ts';
 import type { ReplicatedVolume } from '../volumes/replication.ts';
 import type { Causes } from './causes.ts';
+import { isFailingDisk, isUrgentWarning, problemOfComponent, withoutLog } from './component-problems.ts';
 
 export interface Findings {
   readonly reply: StatusResponse;
@@ -35,7 +36,8 @@ export const lacksQuorum = ({ store, members }: StatusResponse): boolean =>
 const runStatus = 'run balsactl status';
 const askWhy = (node: string): string => `run balsactl why node/${node}`;
 
-function ofStore({ reply, answering, failingChecks, pluginDifferences }: Findings): StatusProblem[] {
+function ofStore(findings: Findings): StatusProblem[] {
+  const { reply, answering, failingChecks, pluginDifferences } = findings;
   const errors = [...(reply.store?.errors ?? []), reply.apiError].filter(Boolean).join('; ');
   if (lacksQuorum(reply)) {
     const silent = reply.members.filter(({ id }) => !answering.has(id)).map(({ name }) => name);
@@ -44,13 +46,15 @@ function ofStore({ reply, answering, failingChecks, pluginDifferences }: Finding
     return [{ id: quorumProblemId, summary, cause, next: noQuorumHint }];
   }
 
-  const problems: StatusProblem[] = failingChecks.map(({ server, name, reason }) => ({
-    id: `readyz/${server}/${name}`,
-    summary: `The API of server ${server} fails its check ${name}`,
-    cause: reason,
-    next: runStatus,
-    mayFollowLostNode: true,
-  }));
+  const lost = lostNodesOf(findings);
+  const problems: StatusProblem[] = failingChecks
+    .filter(({ server }) => !lost.has(server))
+    .map(({ server, name, reason }) => ({
+      id: `readyz/${server}/${name}`,
+      summary: `The API of server ${server} fails its check ${name}`,
+      cause: withoutLog(reason),
+      next: runStatus,
+    }));
   if (errors) problems.push({ id: 'store', summary: 'The store or the API fails', cause: errors, next: runStatus });
   if (pluginDifferences.length > 0) {
     const [cause, next] = [pluginDifferences.join('; '), 'run balsactl plugin list'];
@@ -59,29 +63,30 @@ function ofStore({ reply, answering, failingChecks, pluginDifferences }: Finding
   return problems;
 }
 
-function ofNodes({ reply, answering, components }: Findings): StatusProblem[] {
+/** Returns each node that is out of service, with the cause. A server with a failing disk answers only now and then. */
+function lostNodesOf({ reply, answering, components }: Findings): Map<string, string | undefined> {
   const lost = new Map<string, string | undefined>();
   for (const { id, name, diskFailure } of reply.members) if (!answering.has(id)) lost.set(name, diskFailure);
   for (const { name, ready, reason } of reply.nodes) if (!ready) lost.set(name, lost.get(name) ?? reason);
+  for (const { server, message } of components.failing.filter(isFailingDisk)) lost.set(server, message);
+  return lost;
+}
 
+function ofNodes(findings: Findings): StatusProblem[] {
+  const { reply, components } = findings;
+  const lost = lostNodesOf(findings);
   const problems = [...lost].map(
     ([name, cause = 'it does not answer']): StatusProblem => ({
       id: `node/${name}`,
-      summary: `Node ${name} is down or not ready`,
-      cause,
+      summary: cause.startsWith('the disk of') ? `A disk of node ${name} fails` : `Node ${name} is down or not ready`,
+      cause: withoutLog(cause),
       next: reply.nodes.some((node) => node.name === name) ? askWhy(name) : runStatus,
       isLostNode: true,
     }),
   );
   const failing = components.failing.filter(({ server }) => !lost.has(server));
-  for (const { server, name, state, message } of failing)
-    problems.push({
-      id: `component/${server}/${name}`,
-      summary: `The component ${name} on ${server} is ${state}`,
-      cause: message,
-      next: runStatus,
-      mayFollowLostNode: true,
-    });
+  const warning = components.components.filter((one) => !lost.has(one.server) && isUrgentWarning(one));
+  problems.push(...[...failing, ...warning].map((one) => problemOfComponent(one, [...lost.keys()])));
 
   for (const { name, reason, problems: all } of reply.nodes.filter((node) => !lost.has(node.name) && node.reason)) {
     const hasOwnRow = (type: string) => type === componentsCondition && failing.some(({ server }) => server === name);
@@ -91,7 +96,7 @@ function ofNodes({ reply, answering, components }: Findings): StatusProblem[] {
       problems.push({
         id: type === nodeLossCondition ? `node/${name}` : `node/${name}/${type}`,
         summary: `Node ${name} has the problem ${type}`,
-        cause: message,
+        cause: withoutLog(message),
         next: askWhy(name),
         mayFollowLostNode: type === brokenPathsCondition.type,
       });

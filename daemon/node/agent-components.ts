@@ -28,6 +28,7 @@ export const hostComponents = {
     reads: ['storeSyncs'],
     start: (_, { config, logger, state }) => watchDisks(config.dataDir, logger, () => state.storeSyncs),
     advisoryHealth: (disks) => disks.problem(),
+    warning: (disks) => disks.warning(),
   }),
   'data-files': on('any', {
     start: (_, { config, logger }) => watchUnreadableFiles(config.dataDir, logger),

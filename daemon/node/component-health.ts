@@ -12,6 +12,9 @@ const maxComponents = 20;
 const rowOf = (name: string): string => name.split('/')[0]!;
 const placeOf = (name: string): string => nodeComponents[rowOf(name) as keyof typeof nodeComponents].place;
 
+export const withLeaderMark = (status: ComponentStatus): ComponentStatus =>
+  placeOf(status.name) === 'leader' ? { ...status, isOfLeader: true } : status;
+
 /** A server's messages and parts may name any object or file of the cluster, and many may read Nodes. */
 function published({ name, state, restarts, message }: ComponentStatus): ComponentStatus[] {
   if (placeOf(name) !== 'server' && placeOf(name) !== 'leader')

@@ -6,6 +6,7 @@ import { DiskHealth, diskAdvice, slowWriteMs, writeBlock, writeBlockIsolated } f
 import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
+import { SlowSyncs, slowSyncSeconds } from './slow-syncs.ts';
 
 const checkIntervalMs = 5000;
 /** The subdirectories of the data directory that pods depend on. Each may be mounted from a separate disk. */
@@ -16,6 +17,7 @@ export interface NodeDisks {
   problem(): string | undefined;
   /** Returns the fault of a disk that pods need, if any. */
   podProblem(): string | undefined;
+  warning(): string | undefined;
   stop(): Promise<void>;
 }
 
@@ -40,6 +42,7 @@ function deviceOf(path: string): string {
 export interface StoreSyncs {
   readonly count: number;
   readonly sum: number;
+  countAbove(seconds: number): number;
 }
 
 /** Returns a function that says whether the store's latest fsyncs were recent and quick. Its disk then needs no test write. */
@@ -65,6 +68,7 @@ export function watchDisks(
   let disks: readonly Disk[] = [];
   const write = (name: string): Promise<void> => (disks.length > 1 ? writeBlockIsolated : writeBlock)(pathOf(name));
   const healthOf = new Map(directories.map((name) => [name, new DiskHealth(() => write(name))]));
+  const slowSyncs = new SlowSyncs();
   let logged: string | undefined;
   const problemOf = (wanted: readonly string[]): string | undefined => {
     const faults = disks
@@ -76,11 +80,20 @@ export function watchDisks(
     const byDevice = groupBy(directories, (name) => deviceOf(pathOf(name)));
     byDevice.delete('');
     disks = [...byDevice.values()].map((names) => ({ names, health: healthOf.get(names[0]!)! }));
+    slowSyncs.record(syncs()?.count ?? 0, syncs()?.countAbove(slowSyncSeconds) ?? 0);
     const isStoreDiskProven = hasStoreSynced();
     for (const { names, health } of disks) health.check({ isNeeded: !(isStoreDiskProven && names.includes('store')) });
     const problem = problemOf(directories);
     if (problem !== logged) logger[problem ? 'error' : 'info'](problem ?? 'the disks work again');
     logged = problem;
   });
-  return { problem: () => problemOf(directories), podProblem: () => problemOf(podDirectories), stop: timer.stop };
+  return {
+    problem: () => problemOf(directories),
+    podProblem: () => problemOf(podDirectories),
+    warning: () =>
+      slowSyncs.isSlow
+        ? `warning: many writes to ${pathOf('store')} take over ${1000 * slowSyncSeconds} ms: use a faster disk, or keep other programs off it`
+        : undefined,
+    stop: timer.stop,
+  };
 }

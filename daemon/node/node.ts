@@ -20,7 +20,7 @@ import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import { version } from '../lib/version.ts';
-import { componentReport, measureComponents } from './component-health.ts';
+import { componentReport, measureComponents, withLeaderMark } from './component-health.ts';
 import { nodeComponents } from './components.ts';
 import { refuseReplacedUnderPods } from './copied-data.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
@@ -132,7 +132,7 @@ export async function startNode(
     state: new NodeState(),
     node: {
       offline: new OfflineMode(config, logger.child({ component: 'offline' })),
-      components: (isWanted) => manager.status(isWanted),
+      components: (isWanted) => manager.status(isWanted).map(withLeaderMark),
       componentReport: () => componentReport(everyComponent()),
       failedServerComponents: () => failedServerComponents(manager.status()),
     },

@@ -1,5 +1,6 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { type ComponentContext, type ComponentTable, componentsOf } from '../../lib/components/component.ts';
+import { mainThreadOverload } from '../../lib/metrics/overload.ts';
 import { keepPolicyStatus } from '../admission/policy/policy-status.ts';
 import { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import type { ApiServerOptions } from '../api-server.ts';
@@ -89,7 +90,11 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   resources: row({ needs: ['registry', 'egress', 'auth', 'admission'], start: createResources }),
   extensions: row({ needs: ['registry', 'egress', 'resources', 'webhook-client'], start: createExtensions }),
   audit: row({ start: openAudit }),
-  fairness: row({ needs: ['registry'], start: startFairness }),
+  fairness: row({
+    needs: ['registry'],
+    start: startFairness,
+    warning: () => mainThreadOverload.warning(performance.now()),
+  }),
   listener: row({
     needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history', 'tunnels'],
     onUncaught: 'restart',

@@ -1,4 +1,4 @@
-// The faults for which `balsactl status` exits with 1. Its JSON lists them, and the leader sends them to `notify-url`.
+// The problems that `balsactl status` finds. Its JSON lists them, and the leader sends them to `notify-url`.
 
 /** A namespace has at most this many problems in the list, so that it cannot crowd out another's. */
 export const maxProblemsPerNamespace = 5;
@@ -12,6 +12,8 @@ export interface StatusProblem {
   readonly next: string;
   /** Present if a user of this namespace can cause the problem. */
   readonly namespace?: string | undefined;
+  /** `balsactl status` exits with 1 for all other problems. */
+  readonly isWarning?: boolean;
   readonly isLostNode?: boolean;
   /** A lost node may be its only reason. */
   readonly mayFollowLostNode?: boolean;

@@ -53,6 +53,20 @@ t.test('a brief problem, or a brief pause of one, sends nothing', async (t) => {
   t.strictSame([...(await lasts(1, [])), ...(await lasts(5, [problem('crash')]))], []);
 });
 
+t.test('a problem that comes and goes is sent', async (t) => {
+  const { lasts } = cluster();
+  const sent = [];
+  for (let turn = 0; turn < 10; turn++) sent.push(...(await lasts(0.5, [problem('link')])), ...(await lasts(0.5, [])));
+  t.strictSame(sent, ['+link']);
+});
+
+t.test('signs that appear one observation apart are one message, and so is their end', async (t) => {
+  const { lasts } = cluster();
+  const [a, b] = [problem('a'), problem('b')];
+  t.strictSame([...(await lasts(0.5, [a])), ...(await lasts(2, [a, b]))], ['+a +b']);
+  t.strictSame([...(await lasts(0.5, [a])), ...(await lasts(2, []))], ['-a -b']);
+});
+
 t.test('a new leader repeats nothing, and calls off what the old one has announced', async (t) => {
   const { lasts, newLeader } = cluster();
   await lasts(2, [problem('disk')]);

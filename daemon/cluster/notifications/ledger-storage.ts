@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { replaceFile } from '../../lib/replace-file.ts';
+import { replaceFileAsync } from '../../lib/replace-file.ts';
 import type { Store } from '../../store/store.ts';
 import { emptyLedger, type Ledger } from './ledger.ts';
 
@@ -29,5 +29,5 @@ export const inStore = (store: Store, receiver: string): LedgerStorage => ({
 /** For the loss of the quorum, during which nothing can be stored. */
 export const inFile = (path: string, receiver: string): LedgerStorage => ({
   read: async () => parse(existsSync(path) ? readFileSync(path, 'utf8') : undefined, receiver),
-  write: async (ledger) => void replaceFile(path, JSON.stringify({ receiver, ledger }), 0o600),
+  write: async (ledger) => void (await replaceFileAsync(path, JSON.stringify({ receiver, ledger }), 0o600)),
 });

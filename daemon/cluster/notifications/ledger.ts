@@ -3,6 +3,10 @@ import { maxProblemsPerNamespace, type StatusProblem } from '../../apimachinery/
 
 /** A problem must last this long, and stay away this long. A rollout, a drain or an election is over sooner. */
 export const holdMs = 75_000;
+/** One observation without a problem does not begin its wait anew, or one that comes and goes would never be sent. */
+const pauseMs = 45_000;
+/** One fault can have several signs. News waits for one more observation if that adds to it. */
+const gatherMs = 30_000;
 /** What begins this soon after the loss of a node is taken for its consequence. */
 const consequenceMs = 600_000;
 const hourMs = 3_600_000;
@@ -41,14 +45,23 @@ export interface Step {
 /** Remembers since when each problem has been there, or gone. `elapsed` is a monotonic time. */
 export class ProblemTimes {
   #seenSince = new Map<string, number>();
+  #lastSeen = new Map<string, number>();
   #goneSince = new Map<string, number>();
 
   step(ledger: Ledger, observation: Observation, elapsed: number, now: number): Step {
     const current = new Map(observation.problems.map((problem) => [problem.id, problem]));
     const gone = Object.values(ledger.open).filter((one) => !current.has(one.id) && isConclusive(observation, one));
-    const ended = gone.filter(({ id }) => elapsed - (this.#goneSince.get(id) ?? elapsed) >= holdMs);
     this.#goneSince = new Map(gone.map(({ id }) => [id, this.#goneSince.get(id) ?? elapsed]));
-    this.#seenSince = new Map([...current.keys()].map((id) => [id, this.#seenSince.get(id) ?? elapsed]));
+    this.#follow([...current.keys()], elapsed);
+    const isTold = (id: string): boolean => Object.hasOwn(ledger.open, id) && ledger.open[id]!.coveredBy === undefined;
+    const due = {
+      gone: dueAmong([...this.#goneSince], elapsed),
+      seen: dueAmong(
+        [...this.#seenSince].filter(([id]) => current.has(id) && !isTold(id)),
+        elapsed,
+      ),
+    };
+    const ended = gone.filter(({ id }) => due.gone.has(id));
 
     const open = new Map(Object.entries(ledger.open).filter(([, one]) => !ended.includes(one)));
     const seen = [...current.values()].map(
@@ -62,8 +75,7 @@ export class ProblemTimes {
     const began: OpenProblem[] = [];
     for (const problem of seen) {
       const { id, namespace } = problem;
-      const isTold = open.has(id) && open.get(id)!.coveredBy === undefined;
-      if (isTold || elapsed - this.#seenSince.get(id)! < holdMs) continue;
+      if (!due.seen.has(id)) continue;
 
       const coveredBy = lostNodes.find((node) => follows(problem, node))?.id;
       if (coveredBy !== undefined) {
@@ -84,6 +96,19 @@ export class ProblemTimes {
       ended: ended.filter(({ coveredBy }) => coveredBy === undefined),
     };
   }
+
+  #follow(ids: readonly string[], elapsed: number): void {
+    const paused = [...this.#lastSeen].filter(([, time]) => elapsed - time < pauseMs);
+    this.#lastSeen = new Map([...paused, ...ids.map((id) => [id, elapsed] as const)]);
+    this.#seenSince = new Map([...this.#lastSeen.keys()].map((id) => [id, this.#seenSince.get(id) ?? elapsed]));
+  }
+}
+
+/** Returns the IDs whose state has lasted long enough, given the time since which each has been so. */
+function dueAmong(since: readonly (readonly [string, number])[], elapsed: number): Set<string> {
+  const lasting = (ms: number): string[] => since.filter(([, time]) => elapsed - time >= ms).map(([id]) => id);
+  const isGathering = lasting(holdMs - gatherMs).length > lasting(holdMs).length;
+  return new Set(lasting(isGathering ? holdMs + gatherMs : holdMs));
 }
 
 const follows = (problem: OpenProblem, node: OpenProblem): boolean =>

@@ -13,7 +13,7 @@ import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { Announcer } from './announcer.ts';
 import { formats } from './formats.ts';
 import { inFile, inStore, type LedgerStorage } from './ledger-storage.ts';
-import { observeStatus } from './observe-status.ts';
+import { observeStatus, type StatusObservation } from './observe-status.ts';
 import { clusterNameOf, sendHeartbeat, sendNews } from './receiver.ts';
 
 const pollMs = 28_000;
@@ -79,10 +79,21 @@ export class Notifier {
     });
   }
 
-  /** A store that does not answer has no quorum, as far as this server can tell. */
+  /** Reads from the store, because a server whose disk hangs still believes in the leader that it last knew. */
   async #hasQuorum(): Promise<boolean> {
-    const status = await within(storeTimeoutMs, this.#options.running.store.status()).catch(() => undefined);
-    return status !== undefined && status.leader !== 0n;
+    const read = this.#options.running.store.range({ key: Buffer.from('health'), countOnly: true });
+    return (await within(storeTimeoutMs, read).catch(() => undefined)) !== undefined;
+  }
+
+  /** Whether this server, whose store does not answer, is the one to say so. */
+  #speaksWithoutQuorum(stores: StatusObservation['stores']): boolean {
+    const { running } = this.#options;
+    // An external etcd lists the servers, so none knows of the others now.
+    if (isExternal(running)) return true;
+
+    const others = stores.filter(({ memberId }) => memberId !== running.memberId);
+    const hasOtherLeader = others.some(({ memberId, leaderId }) => leaderId === memberId);
+    return !hasOtherLeader && others.every(({ memberId }) => memberId > running.memberId);
   }
 
   async #poll(): Promise<void> {
@@ -90,11 +101,9 @@ export class Notifier {
     const hasQuorum = await this.#hasQuorum();
     if (!hasQuorum || !isLeader()) this.#ofCluster = undefined;
     if (!hasQuorum) {
-      const { problems, answering } = await observeStatus(config, this.#stopping.signal);
-      // An external etcd lists the servers, so none knows of the others now.
-      const isFirst = isExternal(running) || answering.every((id) => id >= running.memberId);
+      const { problems, stores } = await observeStatus(config, this.#stopping.signal);
       const ofStore = problems.filter(({ id }) => [quorumProblemId, 'store', 'status'].includes(id));
-      return this.#ofQuorum.observe({ problems: isFirst ? ofStore : [], isComplete: false });
+      return this.#ofQuorum.observe({ problems: this.#speaksWithoutQuorum(stores) ? ofStore : [], isComplete: false });
     }
 
     await this.#ofQuorum.observe({ problems: [], isComplete: true });

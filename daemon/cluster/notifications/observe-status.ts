@@ -11,14 +11,14 @@ import type { Observation } from './ledger.ts';
 const timeoutMs = 60_000;
 
 export interface StatusObservation extends Observation {
-  /** The IDs of the servers that have answered. */
-  readonly answering: readonly bigint[];
+  /** Of the servers that have answered. */
+  readonly stores: readonly { readonly memberId: bigint; readonly leaderId: bigint }[];
 }
 
 interface StatusOutput {
   readonly problems: readonly StatusProblem[];
   readonly apiError: string;
-  readonly stores: readonly { readonly memberId: string }[];
+  readonly stores: readonly { readonly memberId: string; readonly leaderId: string }[];
 }
 
 const balsactl = (): string =>
@@ -37,11 +37,12 @@ export async function observeStatus(config: Config, signal: AbortSignal): Promis
       },
     );
     const { problems, apiError, stores }: StatusOutput = JSON.parse(stdout);
-    return { problems, isComplete: !apiError, answering: stores.map(({ memberId }) => BigInt(memberId)) };
+    const ids = stores.map(({ memberId, leaderId }) => ({ memberId: BigInt(memberId), leaderId: BigInt(leaderId) }));
+    return { problems, isComplete: !apiError, stores: ids };
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
     const summary = `balsactl status fails on ${config.nodeName}, so other problems go unseen`;
     const problem = { id: 'status', summary, cause: error.stderr.trim() || error.reason, next: 'run it there' };
-    return { problems: [problem], isComplete: false, answering: [] };
+    return { problems: [problem], isComplete: false, stores: [] };
   }
 }

@@ -31,6 +31,8 @@ export interface ComponentStatus {
   readonly message: string;
   /** If set, the component is unhealthy only by `advisoryHealth`, or by what its loops, hooks, informers and supervisors report. */
   readonly isAdvisory?: true;
+  /** It runs on whichever server leads. */
+  readonly isOfLeader?: true;
 }
 
 /**

@@ -28,6 +28,11 @@ export class Buckets {
     return this.#counts.subarray(0, -1).reduce((total, count) => total + count, 0);
   }
 
+  /** `bound` is one of the upper bounds. */
+  countAbove(bound: number): number {
+    return this.#counts.subarray(this.#bounds.indexOf(bound) + 1, -1).reduce((total, count) => total + count, 0);
+  }
+
   get sum(): number {
     return this.#counts.at(-1)!;
   }

@@ -1,5 +1,6 @@
 import { createHistogram, type Histogram } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
+import { mainThreadOverload } from './overload.ts';
 import { StallMetrics } from './stall-metrics.ts';
 
 /** Every sample wakes the process, so an idle one takes few. They drift past the polls of each whole second. */
@@ -40,6 +41,7 @@ export function collectProcessMetrics(registry: Registry): void {
   sampleEventLoopLag((dueAt) => {
     lags.record(Math.max(1, Math.round((performance.now() - dueAt) * 1000)));
     stalls.onTimer(dueAt);
+    mainThreadOverload.record(performance.now() - dueAt, performance.now());
   });
   const gauges = Object.entries(statistics).map(([statistic, read], index) => {
     const name = `nodejs_eventloop_lag_${statistic}_seconds`;

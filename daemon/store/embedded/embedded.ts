@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../lib/logger.ts';
+import type { Buckets } from '../../lib/metrics/buckets.ts';
 import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import type { PeerOptions } from '../../raft/peer-transport.ts';
@@ -108,8 +109,8 @@ export interface RunningStore {
   problem(): string | undefined;
   /** The metrics that etcd's alerts and dashboards read, as text. */
   alertMetrics?(): Promise<string>;
-  /** The number of the Raft log's fsyncs so far, and their seconds. */
-  readonly fsyncs?: { readonly count: number; readonly sum: number };
+  /** The Raft log's fsyncs so far, in seconds. */
+  readonly fsyncs?: Buckets;
   /** Fails every request from now on with `unavailable`, instead of letting it time out. Only `stop` is left to do. */
   refuseRequests(): void;
   stop(): Promise<void>;

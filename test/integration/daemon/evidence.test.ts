@@ -96,7 +96,8 @@ await t.test('a node cannot make up the log of a pod that it has not run', async
 await t.test('status names the CronJob and the Ingress, without a line of a log', async (t) => {
   await eventuallyMatches(t, () => said('status'), /ingress\/shop +requests fail: its Service absent does not exist/);
   const { code, stdout } = await server.balsactl('status', '-o', 'json');
-  const { problems } = JSON.parse(stdout);
+  // A busy host can cause a warning.
+  const problems = JSON.parse(stdout).problems.filter(({ isWarning }) => !isWarning);
   t.equal(code, 1);
   t.strictSame(problems.map(({ id }) => id).sort(), ['cronjob/default/nightly', 'ingress/default/shop']);
   t.ok(problems.every(({ cause }) => cause));

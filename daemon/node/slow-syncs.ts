@@ -1,0 +1,23 @@
+/** A bound of the store's histogram of fsyncs. */
+export const slowSyncSeconds = 0.128;
+/** Two minutes of the disks' checks. */
+const windowChecks = 24;
+const minSyncs = 20;
+/** The warning ends at a lower share, so that a disk near the limit does not come and go. */
+const slowShare = { begin: 0.15, end: 0.03 };
+
+/** Notices a store's disk that works, but holds up writes for minutes. */
+export class SlowSyncs {
+  isSlow = false;
+  #totals: readonly { readonly all: number; readonly slow: number }[] = [];
+
+  /** Takes the numbers of fsyncs since the store's start. */
+  record(all: number, slow: number): void {
+    const hasRestarted = all < (this.#totals.at(-1)?.all ?? 0);
+    this.#totals = [...(hasRestarted ? [] : this.#totals.slice(-windowChecks)), { all, slow }];
+    const first = this.#totals[0]!;
+    if (this.#totals.length <= windowChecks || all - first.all < (this.isSlow ? 1 : minSyncs)) return;
+
+    this.isSlow = (slow - first.slow) / (all - first.all) > (this.isSlow ? slowShare.end : slowShare.begin);
+  }
+}
