@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import type { Namespace } from './namespace.ts';
 
 const server = `require('http').createServer(async (request, response) => {
@@ -18,3 +19,34 @@ export async function startReceiver(namespace: Namespace) {
   lines.on('line', (line) => requests.push(JSON.parse(line)));
   return { url: `http://${namespace.address}:8099`, requests };
 }
+
+/** A receiver for `notify-url`. It writes a message as `+<id>` for each problem, and `-<id>` for each all-clear. */
+export async function startNotificationReceiver(namespace: Namespace) {
+  const { url, requests } = await startReceiver(namespace);
+  const bodies = () =>
+    requests
+      .filter(({ path }) => path === '/news')
+      .map(({ body }) => JSON.parse(body))
+      .filter(({ test }) => !test);
+  const messages = (): string[] =>
+    bodies().map(({ problems, resolved }) =>
+      [...problems.map(({ id }) => `+${id}`), ...resolved.map(({ id }) => `-${id}`)].join(' '),
+    );
+  let taken = 0;
+  return {
+    url,
+    requests,
+    flag: `--notify-url=${url}/news`,
+    messages,
+    texts: (): string[] => bodies().map(({ text }) => text),
+    /** Waits as long as the guide promises, and returns the messages since the last call. */
+    async next(): Promise<string[]> {
+      await eventually('a notification', () => messages().length > taken, 180_000);
+      const news = messages().slice(taken);
+      taken += news.length;
+      return news;
+    },
+  };
+}
+
+export type NotificationReceiver = Awaited<ReturnType<typeof startNotificationReceiver>>;

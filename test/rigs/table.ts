@@ -158,10 +158,16 @@ const rows = {
   failover: {
     summary: 'what clients see when a node is lost, or only seems to be',
     subjects: ['cluster', 'network'],
-    fullRun: [['--agent'], ['--proxy-mode=iptables', '--only=follower'], ['--agent', '--minutes=60']],
+    fullRun: [
+      ['--agent'],
+      ['--agent', '--notifications'],
+      ['--proxy-mode=iptables', '--only=follower'],
+      ['--agent', '--minutes=60'],
+    ],
     options: {
       ...{ seed, dist, only, minutes: minutes(0), out: out('failover') },
       agent: flag('add an agent to the three servers'),
+      notifications: flag('each fault must give one message and one all-clear'),
       'proxy-mode': text('nftables, iptables or ipvs'),
       kubernetes: text('its timers: default or tuned'),
       patience: positive('seconds to wait for a recovery', 90),

@@ -50,6 +50,7 @@ await t.test('none fires during joins, restarts, backups and renewals', { timeou
     t.equal((await prometheus.series(query)).length, 1, query);
   await prometheus.targetsUp(5);
   t.strictSame(await everFired(), []);
+  t.strictSame(cluster.receiver.texts(), []);
   t.comment('pending for a while:', JSON.stringify(await prometheus.series('ALERTS[1h]')));
 });
 

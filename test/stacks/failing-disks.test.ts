@@ -1,20 +1,25 @@
-// Each disk of real nodes fails in each way, and recovers. The tests of eviction and of the store's reserve have the other full disks.
+// Each disk of real nodes fails in each way, and recovers. Each fault gives one notification and one all-clear.
+// The tests of eviction and of the store's reserve have the other full disks.
 
+import { execFileSync } from 'node:child_process';
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { FailingDisk } from '../harness/failing-disk.ts';
 import { cutPower } from '../harness/reboot.ts';
-import { createTestNodes, eventually, requireRoot } from '../harness/test-node.ts';
+import { startNotificationReceiver } from '../harness/receiver.ts';
+import { createTestCluster, eventually, requireRoot } from '../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume } from '../harness/volumes.ts';
 import { leaderOf } from '../rigs/chaos/chaos.ts';
 
 requireRoot();
-t.setTimeout(3_600_000);
+t.setTimeout(7_200_000);
 const timeoutMs = 90_000;
 const words = { 'read-only': /is read-only/, slow: /is slow|hangs/, hung: /hangs/, full: /is full/ };
 
-const [agent, ...servers] = createTestNodes(t, 4);
+const cluster = createTestCluster(t, 4);
+const [agent, ...servers] = cluster.nodes;
+const receiver = await startNotificationReceiver(cluster.outside());
 const diskOf = (node, name) => new FailingDisk(t, join(node.dataDir, name));
 const stores = new Map();
 const ofAgent = Object.fromEntries(
@@ -24,7 +29,7 @@ const [first, ...others] = servers;
 const joining = async (role) => [`--join=${first.namespace.address}`, `--token=${await first.createToken(role)}`];
 
 await t.test('the nodes start', { timeout: 600_000 }, async () => {
-  for (const server of servers) server.configure('--role=server');
+  for (const server of servers) server.configure('--role=server', receiver.flag);
   await first.start();
   for (const server of others) await server.start(undefined, await joining('server'));
   // A node that has a folder `store` does not join, so each store moves to its disk afterwards.
@@ -34,6 +39,8 @@ await t.test('the nodes start', { timeout: 600_000 }, async () => {
     renameSync(store, aside);
     stores.set(server, diskOf(server, 'store'));
     cpSync(aside, store, { recursive: true });
+    // An error of the disk loses what is not synced.
+    execFileSync('sync', ['--file-system', store]);
     await server.start();
   }
   await agent.start(undefined, await joining('agent'));
@@ -61,6 +68,15 @@ async function untilHealthy() {
   await eventually('the cluster is healthy', status, timeoutMs, 5000);
 }
 
+/** Returns a function that waits for the all-clear. */
+async function expectNotification(t, disk, fault) {
+  const messages = await receiver.next();
+  t.match(messages.join(), /^\+[^ ,]+$/, messages.join());
+  const text = receiver.texts().at(-1);
+  t.ok(text.includes(disk.directory) && words[fault].test(text), text);
+  return async () => t.strictSame(await receiver.next(), [messages[0].replaceAll('+', '-')]);
+}
+
 for (const fault of ['slow', 'hung', 'read-only'])
   await t.test(`the leader's store is ${fault}`, { timeout: 600_000 }, async (t) => {
     const leader = leaderOf(servers);
@@ -71,6 +87,7 @@ for (const fault of ['slow', 'hung', 'read-only'])
     await eventually('a write', () => other.kubectl(['create', 'configmap', `${fault}-${Date.now()}`]));
     t.ok(await untilNamed(other, disk, fault, 'status'));
     t.ok(await untilNamed(other, disk, fault, 'why', `node/${leader.name}`));
+    const expectAllClear = await expectNotification(t, disk, fault);
     disk.recover();
     if (fault === 'read-only') {
       await leader.kill();
@@ -78,6 +95,7 @@ for (const fault of ['slow', 'hung', 'read-only'])
       await leader.start();
     }
     await untilHealthy();
+    await expectAllClear();
   });
 
 for (const [name, disk] of Object.entries(ofAgent))
@@ -88,6 +106,7 @@ for (const [name, disk] of Object.entries(ofAgent))
       disk.fail(fault);
       t.ok(await untilNamed(first, disk, fault, 'status'));
       t.ok(await untilNamed(first, disk, fault, 'why', `node/${agent.name}`));
+      const expectAllClear = await expectNotification(t, disk, fault);
       await first.apply(claim(app), deploymentWithClaim(app));
       const conditions = ['get', 'pods', `--selector=app=${app}`, '-o', 'jsonpath={.items[0].status.conditions}'];
       t.match(await eventually('a decision', async () => (await first.kubectl(conditions)) || false), 'Unschedulable');
@@ -100,4 +119,5 @@ for (const [name, disk] of Object.entries(ofAgent))
       }
       t.equal(await inVolume(first, app, 'echo written > file; cat file'), 'written\n');
       await untilHealthy();
+      await expectAllClear();
     });

@@ -2,16 +2,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { joinFlags } from '../harness/cluster.ts';
-import { startReceiver } from '../harness/receiver.ts';
-import { createTestCluster, eventually, requireRoot } from '../harness/test-node.ts';
+import { startNotificationReceiver } from '../harness/receiver.ts';
+import { createTestCluster, requireRoot } from '../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(3_600_000);
 
-const promisedMs = 180_000;
 const cluster = createTestCluster(t, 4);
 const [first, second, third, agent] = cluster.nodes;
-const receiver = await startReceiver(cluster.outside());
+const receiver = await startNotificationReceiver(cluster.outside());
 await first.start();
 for (const server of [second, third])
   await server.start(undefined, [...(await joinFlags(first, 'server')), '--role=server']);
@@ -19,21 +18,7 @@ await agent.start(undefined, await joinFlags(first));
 await first.kubectl(['create', 'deployment', 'web', '--image=balsa.local/demo:v1', '--replicas=4']);
 await first.balsactlOutput('config', 'set', `notify-url=${receiver.url}/news`, `heartbeat-url=${receiver.url}/beat`);
 
-const messages = () =>
-  receiver.requests
-    .filter(({ path }) => path === '/news')
-    .map(({ body }) => JSON.parse(body))
-    .filter(({ test }) => !test)
-    .map(({ problems, resolved }) =>
-      [...problems.map(({ id }) => `+${id}`), ...resolved.map(({ id }) => `-${id}`)].join(' '),
-    );
-const expected = [];
-
-async function expectMessage(t, message) {
-  expected.push(message);
-  await eventually(message, () => messages().length >= expected.length, promisedMs);
-  t.strictSame(messages(), expected);
-}
+const expectMessage = async (t, message) => t.strictSame(await receiver.next(), [message]);
 
 await t.test('a rollout, a drain and a new leader send nothing', async (t) => {
   await first.kubectl(['set', 'image', 'deployment/web', '*=balsa.local/demo:v2']);
@@ -43,7 +28,7 @@ await t.test('a rollout, a drain and a new leader send nothing', async (t) => {
   await first.stop();
   await first.start();
   await delay(120_000);
-  t.strictSame(messages(), []);
+  t.strictSame(receiver.messages(), []);
   t.ok(receiver.requests.filter(({ path }) => path === '/beat').length > 1, 'the heartbeat goes on');
 });
 

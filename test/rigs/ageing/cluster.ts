@@ -4,6 +4,7 @@ import { newCa, servingCertificate } from '../../../daemon/api/testing/certifica
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
+import { type NotificationReceiver, startNotificationReceiver } from '../../harness/receiver.ts';
 import type { Teardown, TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 import { helmDirectory } from '../../integration/helm/charts.ts';
@@ -25,6 +26,8 @@ export interface Cluster {
   outside(): Namespace;
   /** An admission webhook that allows everything, at any path. */
   readonly webhook: { readonly url: string; readonly ca: string };
+  /** Of `notify-url`. */
+  readonly receiver?: NotificationReceiver;
 }
 
 export const historyMaxBytes = 8 << 20;
@@ -63,7 +66,7 @@ async function startWebhook(host: Namespace): Promise<Cluster['webhook']> {
 /** A server that also runs pods, and an agent. Each has cgroups and mounts of its own, so that all that is in them is its own. */
 export async function startProbedNodes(
   t: Teardown,
-  { dist = here('../../../dist'), smallCaches = false } = {},
+  { dist = here('../../../dist'), smallCaches = false, notifies = false } = {},
 ): Promise<Cluster> {
   // Caches are shares of the heap, and hide a leak until they are full.
   const smallHeap = ['--max-old-space-size=256', ...(smallCaches ? [`--import=${here('small-caches.mjs')}`] : [])];
@@ -74,11 +77,13 @@ export async function startProbedNodes(
   });
   const hosts = (['server', 'agent'] as const).map((role, i) => ({ role, node: nodes[i], cgroups: cgroups[i] }));
   const [server, agent] = nodes;
+  const receiver = notifies ? await startNotificationReceiver(outside()) : undefined;
+  if (receiver) server.configure(receiver.flag);
   const [webhook] = await Promise.all([
     startWebhook(outside()),
     server.start(undefined, [`--history-max-bytes=${historyMaxBytes}`, '--max-stored-bytes=32Mi']),
   ]);
   await server.apply(...gatewayCrds);
   await agent.start(undefined, await joinFlags(server));
-  return { server, agent, hosts, outside, webhook };
+  return { server, agent, hosts, outside, webhook, receiver };
 }

@@ -70,8 +70,8 @@ const gauges = async (cluster: Cluster, name: RegExp): Promise<Amounts> =>
       .map((line) => [line.slice(0, line.lastIndexOf(' ')), Number(line.slice(line.lastIndexOf(' ')))]),
   );
 
-/** Their files are replaced under changing names, so only their bytes are compared. */
-const rewritten = ['store', 'history', 'checkpoint'];
+/** Their files are replaced under changing names, or expire after a day, so only their bytes are compared. */
+const rewritten = ['store', 'history', 'checkpoint', 'kubelet/kept-logs'];
 
 /** In the order in which they are read. Those that take longest to return to their baseline, or cost least, come first. */
 export const measures: Record<string, Measure> = {

@@ -1,6 +1,7 @@
 // In each round, every activity creates, uses and deletes something on a real server and agent. Stored keys, processes,
 // mounts, kernel rules, files and metric series must then return to their baseline: FOUND names what grew. The caches
 // are small, so that they fill within a few rounds. A reader must judge whether the printed heaps are flat.
+// All this is routine work, so a notification is a finding too.
 import { cpSync } from 'node:fs';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { choose, finish, log, optionsOf } from '../program.ts';
@@ -18,6 +19,13 @@ let findings = 0;
 function report(lines: readonly string[]): void {
   findings += lines.length;
   for (const line of lines) log(`FOUND ${line}`);
+}
+
+let notifications = 0;
+function reportNotifications({ receiver }: Cluster): void {
+  const texts = receiver.texts().slice(notifications);
+  notifications += texts.length;
+  report(texts.map((text) => `a notification: ${text}`));
 }
 
 /** The two minutes until a vanished client is noticed also empty the caches that expire. */
@@ -64,6 +72,7 @@ async function age(cluster: Cluster): Promise<void> {
     while (round < from + 2 || (round < from + count && Date.now() < end)) {
       report(await runRound(cluster, ++round, names, random));
       report(await baseline.compare());
+      reportNotifications(cluster);
       log(`round ${round}: ${baseline.summary()}`);
       log(`round ${round}: ${await describeMemory(cluster)}`);
     }
@@ -77,11 +86,12 @@ async function age(cluster: Cluster): Promise<void> {
 }
 
 await withCleanUp(async (scope) => {
-  const cluster = await startProbedNodes(scope, { dist: options.dist, smallCaches: true });
+  const cluster = await startProbedNodes(scope, { dist: options.dist, smallCaches: true, notifies: true });
   scope.teardown(() => {
     for (const { role, node } of cluster.hosts) cpSync(node.log, `${options.out}/${role}.log`);
   });
   await age(cluster);
+  reportNotifications(cluster);
 });
 log(`${findings} findings`);
 finish(findings === 0);

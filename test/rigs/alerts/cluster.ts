@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { joinFlags } from '../../harness/cluster.ts';
 import { unmountBelow } from '../../harness/namespace.ts';
+import { startNotificationReceiver } from '../../harness/receiver.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestCluster, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, mountFileSystem } from '../../harness/volumes.ts';
@@ -51,8 +52,10 @@ export async function startMonitoredCluster(t: Teardown) {
   const [repository, backupConfig] = ['repository', 'backup.yaml'].map((name) => join(first.directory, name));
   createRepository(repository, 'a-long-password');
   writeFileSync(backupConfig, `repository: ${repository}\npassword: a-long-password\nschedule: 1m\n`);
+  const receiver = await startNotificationReceiver(outside());
   for (const server of [first, second, third])
     server.configure(
+      receiver.flag,
       ...[`--acme-server=${pebble.url}`, `--acme-ca-file=${pebble.caFile}`, '--acme-email=admin@shop.example'],
       `--backup-config=${backupConfig}`,
       `--max-stored-bytes=${maxStoredBytes}`,
@@ -65,6 +68,7 @@ export async function startMonitoredCluster(t: Teardown) {
 
   await first.start(180_000);
   const prometheus = await startPrometheus(t, first, outside());
+  await first.kubectl(['run', 'shop', '--image=balsa.local/demo:v1', '--port=80', '--expose']);
   const rule = '--rule=shop.example/*=shop:80,tls=shop';
   await first.kubectl(['create', 'ingress', 'shop', rule, '--annotation=kubernetes.io/tls-acme=true']);
   for (const server of [second, third]) await joinNode(server, first, 'server');
@@ -74,7 +78,7 @@ export async function startMonitoredCluster(t: Teardown) {
     await inVolume(first, name, 'echo data > file');
   }
   await prometheus.targetsUp(5);
-  return { first, second, third, agent, spare, pebble, repository, prometheus };
+  return { first, second, third, agent, spare, pebble, repository, prometheus, receiver };
 }
 
 export type Cluster = Awaited<ReturnType<typeof startMonitoredCluster>>;

@@ -1,8 +1,8 @@
-// The fault for each alert of the monitoring guide. They overlap on one cluster, and last until it is removed.
+// The fault for each alert of the monitoring guide. They can overlap on one cluster.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { renameSync, statfsSync } from 'node:fs';
+import { renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { reportedVolume } from '../../../daemon/local-path/rules/replication/testing/reported-volume.ts';
 import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
@@ -15,6 +15,12 @@ interface Fault {
   readonly after?: readonly string[] | 'all';
   /** Returns the labels of the alerts that must fire. They tell this fault from the side effects of the others. */
   cause(cluster: Cluster, t: Teardown): Promise<Labels[]>;
+  /** Matches the IDs in its notification. */
+  problem(cluster: Cluster): RegExp;
+  /** How many messages it may give. Default: 1. */
+  readonly stages?: number;
+  /** Ends the fault, together with the teardown of `cause`. */
+  mend?(cluster: Cluster): Promise<unknown>;
 }
 
 const targetOf = (server: TestNode): Labels => ({ instance: `${server.namespace.address}:6443` });
@@ -30,12 +36,15 @@ export const faults: Readonly<Record<string, Fault>> = {
       await joinNode(spare, first, 'agent');
       return [{ instance: spare.name, component: 'dns' }];
     },
+    problem: ({ spare }) => new RegExp(`^component/${spare.name}/dns$`),
   },
   BalsaNodeProblem: {
     async cause({ agent }) {
       await agent.kill();
       return [{ node: agent.name, problem: 'NotReady' }];
     },
+    problem: ({ agent }) => new RegExp(`^node/${agent.name}$`),
+    mend: ({ agent }) => agent.start(180_000),
   },
   BalsaNoQuorum: {
     after: 'all',
@@ -43,6 +52,8 @@ export const faults: Readonly<Record<string, Fault>> = {
       await Promise.all([second.kill(), third.kill()]);
       return [first, second, third].map(targetOf);
     },
+    problem: () => /^quorum$/,
+    mend: ({ second, third }) => Promise.all([second.start(180_000), third.start(180_000)]),
   },
   BalsaSlowDisk: {
     after: ['BalsaStoreNearlyFull'],
@@ -58,12 +69,15 @@ export const faults: Readonly<Record<string, Fault>> = {
       });
       return [targetOf(third)];
     },
+    problem: ({ third }) => new RegExp(`^warning/${third.name}/disks$`),
   },
   BalsaServerOverloaded: {
     async cause({ second }) {
       process.kill(second.pid, 'SIGUSR2');
       return [targetOf(second)];
     },
+    problem: ({ second }) => new RegExp(`^warning/${second.name}/api/fairness$`),
+    mend: async ({ second }) => process.kill(second.pid, 'SIGUSR2'),
   },
   BalsaStoreNearlyFull: {
     async cause({ first }) {
@@ -74,13 +88,16 @@ export const faults: Readonly<Record<string, Fault>> = {
       const filler = JSON.stringify({
         apiVersion: 'v1',
         kind: 'ConfigMap',
-        metadata: { generateName: 'filler-' },
+        metadata: { generateName: 'filler-', labels: { filler: '' } },
         data,
       });
       const count = Math.ceil((0.83 * maxStoredBytes - storedBytes) / (filler.length + 1024));
       await first.kubectl(['create', '--validate=false', '-f', '-'], { input: filler.repeat(count) });
       return [targetOf(first)];
     },
+    problem: () => /^warning\/api\/storage-limit$/,
+    mend: ({ first }) =>
+      first.kubectl(['delete', '--raw', '/api/v1/namespaces/default/configmaps?labelSelector=filler']),
   },
   BalsaUnreadableObjects: {
     // A rotation of the key leaves one server out.
@@ -94,6 +111,8 @@ export const faults: Readonly<Record<string, Fault>> = {
       await eventually('a Secret has the new key', isUnreadable, 180_000, 15_000);
       return [targetOf(third)];
     },
+    problem: ({ third }) => new RegExp(`^readyz/${third.name}/|^component/settings/`),
+    mend: async ({ third }) => writeKeys(third, 'new', 'old'),
   },
   BalsaPodTrafficLost: {
     // A firewall drops what comes from the first node's pods.
@@ -103,11 +122,20 @@ export const faults: Readonly<Record<string, Fault>> = {
       await spare.namespace.exec(['nft', input]);
       return [{ instance: first.name, peer: spare.name }];
     },
+    problem: () => /^node\/.*\/PodNetwork/,
+    mend: ({ spare }) => spare.namespace.exec(['nft', 'delete table ip firewall']),
   },
   BalsaCertificateNotRenewed: {
     async cause({ pebble }) {
       await pebble.dns('set-servfail', { host: 'shop.example' });
       return [{ namespace: 'default', secret: 'shop' }];
+    },
+    problem: () => /^ingress\/default\/shop$|^component\/acme$/,
+    // The renewal fails, and later the certificate is about to expire.
+    stages: 2,
+    async mend({ first, pebble }) {
+      await pebble.dns('clear-servfail', { host: 'shop.example' });
+      await first.kubectl(['annotate', 'ingress/shop', 'balsa.io/acme-retry=1']);
     },
   },
   BalsaVolumeNotProtected: {
@@ -116,6 +144,11 @@ export const faults: Readonly<Record<string, Fault>> = {
       await first.apply(reportedVolume({ gone: 'Current', away: 'Current' }));
       return [{ namespace: 'default', persistentvolumeclaim: 'data' }];
     },
+    problem: () => /^volume\/pvc-1$/,
+    async mend({ first }) {
+      await first.kubectl(['delete', 'pv/pvc-1', '--wait=false']);
+      await first.tryKubectl(['patch', 'pv/pvc-1', '--type=merge', '-p', '{"metadata":{"finalizers":null}}']);
+    },
   },
   BalsaVolumeBackupFailed: {
     // The volume's node is down.
@@ -123,6 +156,7 @@ export const faults: Readonly<Record<string, Fault>> = {
       await agent.kill();
       return [{ namespace: 'default', persistentvolumeclaim: 'files' }];
     },
+    problem: ({ agent }) => new RegExp(`^node/${agent.name}$`),
   },
   BalsaVolumeBackupInconsistent: {
     // The disk has no space for a second copy.
@@ -132,6 +166,8 @@ export const faults: Readonly<Record<string, Fault>> = {
       execFileSync('fallocate', ['-l', String(Math.round(bavail * bsize * 0.6)), join(path, 'large')]);
       return [{ namespace: 'default', persistentvolumeclaim: 'db' }];
     },
+    problem: () => /^warning\/volume-backups\/inconsistent$/,
+    mend: async ({ first }) => rmSync(join((await volumeOf(first, 'db')).path, 'large')),
   },
   BalsaBackupTaskFailed: {
     after: ['BalsaVolumeBackupFailed', 'BalsaVolumeBackupInconsistent'],
@@ -139,5 +175,7 @@ export const faults: Readonly<Record<string, Fault>> = {
       renameSync(repository, `${repository}.away`);
       return [{ task: 'open' }];
     },
+    problem: () => /^component\/volume-backups\//,
+    mend: async ({ repository }) => renameSync(`${repository}.away`, repository),
   },
 };

@@ -30,11 +30,11 @@ function blockWith(part: string): string {
   return found[0].text;
 }
 
-/** Returns a token that is bound to a pod, as a kubelet's are. The pod is never scheduled. */
+/** Returns a token that is bound to a pod, as a kubelet's are. The pod only sleeps. */
 async function createAccount(server: TestNode): Promise<string> {
   const metadata = { name: 'prometheus', namespace: 'monitoring' };
-  const containers = [{ name: 'prometheus', image: 'balsa.local/demo:v1' }];
-  const spec = { serviceAccountName: 'prometheus', schedulerName: 'none', containers };
+  const containers = [{ name: 'prometheus', image: 'balsa.local/demo:v1', command: ['sleep', '86400'] }];
+  const spec = { serviceAccountName: 'prometheus', nodeName: server.name, containers };
   await server.apply(
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'monitoring' } },
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata },

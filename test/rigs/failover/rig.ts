@@ -5,6 +5,8 @@
 // --kubernetes measures the kubelet, kube-proxy and Traefik instead, and fails on no goal. Its control plane is never
 // the victim, and it has neither a pool nor DNS. With its default timers, a replacement needs --patience 400.
 //
+// --notifications keeps each fault until a receiver at notify-url has its one message, and then waits for the all-clear.
+//
 // --minutes looks for false alarms instead: under saturated CPUs, 5% packet loss and 300 ms of delay, links drop for
 // 2 s, and balsad is restarted, killed, or taken to the last release and back. No pod or kept connection may end.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -13,6 +15,7 @@ import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
 import { sh } from '../../harness/commands.ts';
 import { enterOwnHost } from '../../harness/own-host.ts';
+import { type NotificationReceiver, startNotificationReceiver } from '../../harness/receiver.ts';
 import { programsIn } from '../../harness/test-node.ts';
 import { previousRelease, programsOf } from '../../stacks/release.ts';
 import { choose, finish, log, optionsOf, refuse } from '../program.ts';
@@ -34,7 +37,8 @@ const harmless = faultNames.filter((name) => name !== 'outage');
 const faults = choose(options.faults ?? harmless, faultNames).filter(
   (name) => name !== 'cpu' || !options['no-burners'],
 );
-if (timing && minutes > 0) refuse('--minutes does not go with --kubernetes');
+if ([timing, minutes > 0, options.notifications].filter(Boolean).length > 1)
+  refuse('choose one of --minutes, --kubernetes and --notifications');
 
 if (timing) fetchKubernetes();
 if (minutes > 0 && faults.includes('upgrade')) programsOf(previousRelease);
@@ -45,7 +49,7 @@ const system = timing ? `Kubernetes with ${timing} timers` : 'Balsa';
 const out = join(options.out, [minutes > 0 && 'false-alarms', timing, proxyMode, seed].filter(Boolean).join('-'));
 mkdirSync(out, { recursive: true });
 
-async function measureTable(cluster: Cluster): Promise<Row[]> {
+async function measureTable(cluster: Cluster, receiver?: NotificationReceiver): Promise<Row[]> {
   const random = new Random(seed);
   const rows: Row[] = [];
   for (const { name, once, run } of trials) {
@@ -53,6 +57,7 @@ async function measureTable(cluster: Cluster): Promise<Row[]> {
     for (const role of once && wanted.length > 0 ? [random.pick(wanted)] : wanted)
       await withCleanUp(async (scope) => {
         const trial = new Trial(scope, cluster, random.pick(cluster.nodesWith(role)), random, options.patience * 1000);
+        trial.receiver = receiver;
         log(`${name}, ${role}: the victim is ${trial.victim.name}, and clients use ${trial.entry.name}`);
         scope.teardown(() => {
           const bad = [...trial.traffic.values()].flat().filter(isBad);
@@ -79,6 +84,10 @@ const hasPassed = await withCleanUp(async (scope) => {
   const testbed = new Testbed(scope, programsIn(dist));
   const nodes = Array.from({ length: options.agent ? 4 : 3 }, (_, index) => testbed.host(`node-${index + 1}`));
   if (proxyMode) for (const node of nodes) node.configure(`--proxy-mode=${proxyMode}`);
+  const receiver = options.notifications
+    ? await startNotificationReceiver(testbed.host('receiver').namespace)
+    : undefined;
+  if (receiver) for (const server of nodes.slice(0, 3)) server.configure(receiver.flag);
   keepLogs(scope, nodes, out);
   log(`starting ${system} in ${nodes.map((node) => node.directory).join(', ')}; the logs go to ${out}`);
   const cluster = await (timing
@@ -89,7 +98,8 @@ const hasPassed = await withCleanUp(async (scope) => {
   await deploy(api, cluster);
   if (minutes > 0) return (await runFalseAlarms(scope, cluster, api, { seed, minutes, faults })) === 0;
 
-  const rows = await measureTable(cluster);
+  const rows = await measureTable(cluster, receiver);
+  for (const text of receiver?.texts() ?? []) log(text);
   if (rows.length === 0) throw new Error('--only matches no trial, such as "power cut, leader"');
   printTable(system, rows);
   return Boolean(timing) || rows.every(({ cells }) => Object.values(cells).every(({ isMet }) => isMet));

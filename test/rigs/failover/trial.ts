@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
+import type { NotificationReceiver } from '../../harness/receiver.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Random } from '../simulation/random.ts';
 import { type App, place } from './application.ts';
@@ -19,6 +20,8 @@ export class Trial {
   traffic: Traffic = new Map();
   /** Only what ends after this moment is measured. */
   faultAt = 0;
+  /** If set, a fault lasts until it is notified. */
+  receiver: NotificationReceiver | undefined;
   readonly #scope: Scope;
   readonly #patienceMs: number;
   readonly #leadInMs: number;
@@ -69,6 +72,19 @@ export class Trial {
   async watchUntilCalm(flows: readonly Flow[], patienceMs?: number): Promise<void> {
     await delay(calmMs);
     await this.watchUntil(() => flows.every((flow) => isCalm(this.samplesOf(flow))), patienceMs);
+  }
+
+  /** Ends a fault. With a receiver, the fault must give one message, and its end one all-clear. */
+  async withNotifications(mend: () => unknown): Promise<void> {
+    const next = () => this.receiver?.next().catch(() => ['none in time']);
+    const sent = await next();
+    await mend();
+    const cleared = await next();
+    if (sent === undefined) return;
+
+    const isMet = sent.length === 1 && sent[0].startsWith('+') && `${cleared}` === sent[0].replaceAll('+', '-');
+    const cell = { text: [...sent, ...cleared].join(', '), isMet };
+    this.rows.push({ title: 'notifications', goal: 'one, and its all-clear', cells: { 'node port': cell } });
   }
 
   measure(title: string, measure: Measure, flows: readonly Flow[]): void {

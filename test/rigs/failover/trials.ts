@@ -53,10 +53,11 @@ async function powerCut(trial: Trial): Promise<void> {
   trial.measure('connections to other pods', noneFails, spared);
   trial.measure('the only replica', rightAfter(20), single);
 
-  await measureReturn(trial, [...web, ...single], () => {
+  const plugIn = () => {
     victim.namespace.connect(true);
     return cluster.boot(victim);
-  });
+  };
+  await trial.withNotifications(() => measureReturn(trial, [...web, ...single], plugIn));
 }
 
 async function brokenPodNetwork(trial: Trial): Promise<void> {
@@ -67,7 +68,7 @@ async function brokenPodNetwork(trial: Trial): Promise<void> {
   trial.faultAt = Date.now();
   await trial.watchUntilCalm(web, 60_000);
   trial.measure('other replicas', rightAfter(5), web);
-  mend();
+  await trial.withNotifications(mend);
 }
 
 async function silentDaemon(trial: Trial, signal: 'SIGTERM' | 'SIGSTOP'): Promise<void> {
@@ -87,7 +88,7 @@ async function silentDaemon(trial: Trial, signal: 'SIGTERM' | 'SIGSTOP'): Promis
   trial.rows.push({ title: 'its replacement', goal: 'answers', cells: { 'node port': replacement } });
 
   const resume = () => (signal === 'SIGSTOP' ? process.kill(pid, 'SIGCONT') : cluster.startDaemon(victim));
-  await measureReturn(trial, [...web, ...single], resume);
+  await trial.withNotifications(() => measureReturn(trial, [...web, ...single], resume));
 }
 
 async function drain(trial: Trial): Promise<void> {
@@ -142,6 +143,11 @@ async function partition(trial: Trial): Promise<void> {
   await delay(30_000);
   await trial.watchUntilCalm(web);
   trial.measure('other replicas', rightAfter(3), web);
+  await trial.withNotifications(() => endPartition(trial, web, single));
+}
+
+async function endPartition(trial: Trial, web: readonly Flow[], single: readonly Flow[]): Promise<void> {
+  const { api, cluster, victim } = trial;
   await scheduleOnlyTo(api, cluster, undefined);
   await measureReturn(trial, [...web, ...single], () => victim.namespace.connect(true));
 
