@@ -43,5 +43,6 @@ t.test('a hung disk gets no second write, and a healthy one few', async (t) => {
   t.equal(state.writes, 1);
   for (; state.ms < 60_000; state.ms += 5000) health.check();
   t.strictSame([health.fault, state.writes], ['hangs', 2]);
+  t.match(await faultAfter(0), 'is slow', 'the end of the hung write does not end the fault');
   t.equal(await faultAfter(0), undefined);
 });

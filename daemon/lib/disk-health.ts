@@ -107,7 +107,10 @@ export class DiskHealth {
       this.#isWriting = false;
       this.#errorFault = faultOfError(error);
       this.hasDirectory = !missingDirectory.test(errorMessage(error));
-      this.#slowWrites = this.#now() - this.#startedAt > slowWriteMs ? this.#slowWrites + 1 : 0;
+      const tookMs = this.#now() - this.#startedAt;
+      // A disk that has hung is not well before a write is quick again.
+      const weight = tookMs >= hungAfterMs ? slowWritesInRow : 1;
+      this.#slowWrites = tookMs > slowWriteMs ? this.#slowWrites + weight : 0;
     };
     this.#write().then(() => ended(), ended);
   }
