@@ -99,6 +99,11 @@ const broken: readonly (readonly [object, string, RegExp])[] = [
     /targetPort 80, where nothing listens\n.*listens on 8080\n.*program's default.*\n.*\n.*"targetPort":8080/,
   ],
   [to('loopback', 'shy', 8080), 'TargetPort', /listens only on the loopback address/],
+  [
+    service('wrong-protocol', { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080, protocol: 'UDP' }] }),
+    'TargetPort',
+    /listens only on TCP\n.*set the port's protocol to TCP/,
+  ],
   [to('wrong-port-without-cat', 'bare', 81), 'TargetPort', /pod\/bare refuses a connection/],
   [ingress('second', { host: 'web.localhost', name: 'undeclared' }), 'RouteRejected', /PathConflict/],
 ];

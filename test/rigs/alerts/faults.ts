@@ -112,6 +112,8 @@ export const faults: Readonly<Record<string, Fault>> = {
       return [targetOf(third)];
     },
     problem: ({ third }) => new RegExp(`^readyz/${third.name}/|^component/settings/`),
+    // First the servers' files differ, and later a Secret is written with the new key.
+    stages: 2,
     mend: async ({ third }) => writeKeys(third, 'new', 'old'),
   },
   BalsaPodTrafficLost: {
@@ -130,9 +132,7 @@ export const faults: Readonly<Record<string, Fault>> = {
       await pebble.dns('set-servfail', { host: 'shop.example' });
       return [{ namespace: 'default', secret: 'shop' }];
     },
-    problem: () => /^ingress\/default\/shop$|^component\/acme$/,
-    // The renewal fails, and later the certificate is about to expire.
-    stages: 2,
+    problem: () => /^component\/acme$/,
     async mend({ first, pebble }) {
       await pebble.dns('clear-servfail', { host: 'shop.example' });
       await first.kubectl(['annotate', 'ingress/shop', 'balsa.io/acme-retry=1']);
