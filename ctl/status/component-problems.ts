@@ -20,6 +20,12 @@ export const isUrgentWarning = ({ name, state, message }: Component): boolean =>
 
 export const isFailingDisk = ({ name, state }: Component): boolean => name === 'disks' && state === 'unhealthy';
 
+/** Leaves out the backups and tasks that fail because the repository does. */
+export function withoutConsequences<Row extends Component>(failing: readonly Row[]): readonly Row[] {
+  const repository = failing.find(({ name }) => name === 'volume-backups/repository');
+  return failing.filter((one) => !repository || one === repository || !one.name.startsWith('volume-backups/'));
+}
+
 export function problemOfComponent(component: OfServer<Component>, lostNodes: readonly string[]): StatusProblem {
   const { server, name, state, message, isOfLeader } = component;
   const [row = '', namespace, object] = name.split('/');

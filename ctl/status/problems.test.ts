@@ -49,11 +49,16 @@ t.test('only a warning of harm is a problem', async (t) => {
 t.test('a lost node stands only for the components that name it', async (t) => {
   const rows = [
     row('a', 'volume-backups/shop/db', 'unhealthy', 'node c is down'),
-    row('a', 'volume-backups/repository', 'unhealthy', 'access is denied'),
+    row('a', 'volume-backups/prune', 'unhealthy', 'access is denied'),
   ];
-  const [, ofClaim, ofRepository] = problemsWith(rows, { silent: 'c' });
+  const [, ofClaim, ofPrune] = problemsWith(rows, { silent: 'c' });
   t.strictSame([ofClaim.mayFollowLostNode, ofClaim.namespace], [true, 'shop']);
-  t.strictSame([ofRepository.mayFollowLostNode, ofRepository.namespace], [false, undefined]);
+  t.strictSame([ofPrune.mayFollowLostNode, ofPrune.namespace], [false, undefined]);
+});
+
+t.test('a repository that is gone is one problem', async (t) => {
+  const rows = ['shop/db', 'repository', 'prune'].map((part) => row('a', `volume-backups/${part}`, 'unhealthy', 'no'));
+  t.strictSame(idsOf(problemsWith(rows)), ['component/a/volume-backups/repository']);
 });
 
 t.test("a cause quotes no log, and no chart's values", async (t) => {

@@ -12,7 +12,13 @@ import type { MissingVolume } from '../objects/missing-volumes.ts';
 import type { Decision } from '../volumes/decisions.ts';
 import type { ReplicatedVolume } from '../volumes/replication.ts';
 import type { Causes } from './causes.ts';
-import { isFailingDisk, isUrgentWarning, problemOfComponent, withoutLog } from './component-problems.ts';
+import {
+  isFailingDisk,
+  isUrgentWarning,
+  problemOfComponent,
+  withoutConsequences,
+  withoutLog,
+} from './component-problems.ts';
 
 export interface Findings {
   readonly reply: StatusResponse;
@@ -86,7 +92,9 @@ function ofNodes(findings: Findings): StatusProblem[] {
   );
   const failing = components.failing.filter(({ server }) => !lost.has(server));
   const warning = components.components.filter((one) => !lost.has(one.server) && isUrgentWarning(one));
-  problems.push(...[...failing, ...warning].map((one) => problemOfComponent(one, [...lost.keys()])));
+  problems.push(
+    ...[...withoutConsequences(failing), ...warning].map((one) => problemOfComponent(one, [...lost.keys()])),
+  );
 
   for (const { name, reason, problems: all } of reply.nodes.filter((node) => !lost.has(node.name) && node.reason)) {
     const hasOwnRow = (type: string) => type === componentsCondition && failing.some(({ server }) => server === name);

@@ -2,7 +2,7 @@
 // The tests of eviction and of the store's reserve have the other full disks.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, renameSync } from 'node:fs';
+import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { FailingDisk } from '../harness/failing-disk.ts';
@@ -103,6 +103,8 @@ for (const [name, disk] of Object.entries(ofAgent))
     await t.test(`the agent's ${name} is ${fault}`, { timeout: 600_000 }, async (t) => {
       const app = `${name.split('/')[0]}-${fault}`;
       t.teardown(() => disk.recover());
+      // A disk of volumes is checked only while it is in use.
+      writeFileSync(join(disk.directory, 'in-use'), app, { flush: true });
       disk.fail(fault);
       t.ok(await untilNamed(first, disk, fault, 'status'));
       t.ok(await untilNamed(first, disk, fault, 'why', `node/${agent.name}`));

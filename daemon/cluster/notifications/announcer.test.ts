@@ -85,6 +85,12 @@ t.test('a dead node is one message, until a workload outlasts its return', async
   t.strictSame(await lasts(3, [db, workload('blog', 'web')]), ['+shop/db -node/a']);
 });
 
+t.test("what a node's message stands for has until the node's all-clear to end", async (t) => {
+  const { lasts } = cluster();
+  t.strictSame(await lasts(3, [lostNode, problem('backup', { mayFollowLostNode: true })]), ['+node/a']);
+  t.strictSame([...(await lasts(0.5, [problem('backup')])), ...(await lasts(5, []))], ['-node/a']);
+});
+
 t.test('a problem that cannot be seen is not called off', async (t) => {
   const { lasts } = cluster();
   await lasts(2, [workload('a', 'web')]);

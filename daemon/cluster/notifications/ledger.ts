@@ -75,7 +75,7 @@ export class ProblemTimes {
     const began: OpenProblem[] = [];
     for (const problem of seen) {
       const { id, namespace } = problem;
-      if (!due.seen.has(id)) continue;
+      if (!due.seen.has(id) || open.has(open.get(id)?.coveredBy ?? '')) continue;
 
       const coveredBy = lostNodes.find((node) => follows(problem, node))?.id;
       if (coveredBy !== undefined) {

@@ -859,11 +859,11 @@ export const broken: Record<string, Setup> = {
     causes: ['Unschedulable'],
     says: /a limit without a request is also the request/,
   },
-  'job-that-loses-its-log': {
+  'job-without-its-pod': {
     ask: 'job/import',
     objects: [job('import', { restartPolicy: 'OnFailure', simulate: { exitCode: 1 } }, { backoffLimit: 1 })],
     causes: ['JobFailed'],
-    says: /again with restartPolicy: Never/,
+    says: /gave up at its backoffLimit of 1/,
   },
   'volume-of-another-class': {
     ask: 'pvc/data',
