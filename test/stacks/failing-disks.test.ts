@@ -104,7 +104,7 @@ for (const [name, disk] of Object.entries(ofAgent))
       const app = `${name.split('/')[0]}-${fault}`;
       t.teardown(() => disk.recover());
       // A disk of volumes is checked only while it is in use.
-      writeFileSync(join(disk.directory, 'in-use'), app, { flush: true });
+      for (let i = 0; i < 30; i++) writeFileSync(join(disk.directory, 'in-use'), app, { flush: true });
       disk.fail(fault);
       t.ok(await untilNamed(first, disk, fault, 'status'));
       t.ok(await untilNamed(first, disk, fault, 'why', `node/${agent.name}`));
