@@ -25,7 +25,8 @@ function collect(source: Readable, announced: string | undefined, limit: number)
     }
     // Mostly it has come with the head.
     if (source.readableLength > 0 && source.readableLength === Number(announced)) {
-      resolve(source.read());
+      // Without a size, Node.js 26 returns only the first chunk.
+      resolve(source.read(source.readableLength));
       source.resume();
       return;
     }
