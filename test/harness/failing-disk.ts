@@ -47,7 +47,8 @@ export class FailingDisk {
     const filler = join(directory, 'filler');
     const [begin, end] = {
       'read-only': [() => writeFileSync(`/sys/fs/ext4/${basename(source)}/trigger_fs_error`, 'test'), () => {}],
-      slow: [limitBytesPerSecond(4096), limitBytesPerSecond(0)],
+      // A test write of one block must take clearly more than a second.
+      slow: [limitBytesPerSecond(2048), limitBytesPerSecond(0)],
       hung: [() => run('fsfreeze', '-f', directory), () => run('fsfreeze', '-u', directory)],
       full: [() => spawnSync('fallocate', ['-l', '1G', filler]), () => rmSync(filler)],
     }[fault];
