@@ -1,11 +1,9 @@
 import { type Command, Option } from 'commander';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { checkCluster } from '../migrate/check/check.ts';
-import { type ExportFlags, exportCluster } from '../migrate/export/export.ts';
-import { type ReadCluster, readCluster } from '../migrate/export/read-cluster.ts';
-import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
-import { abortImport, type ImportFlags, importCluster } from '../migrate/import/import.ts';
+import type { ExportFlags } from '../migrate/export/export.ts';
+import type { ReadCluster } from '../migrate/export/read-cluster.ts';
+import type { ImportFlags } from '../migrate/import/import.ts';
 import { addCopyFlags, addVolumeFlags, type CopyFlags, copyAndTell } from '../migrate/volumes/index.ts';
 import { type OutputFlags, outputOption } from '../output/output.ts';
 
@@ -20,6 +18,8 @@ const fromOption = (): Option =>
   );
 
 async function readSource(program: Command, { from }: SourceFlags): Promise<ReadCluster> {
+  const { connectToSource, sourceContext } = await import('../migrate/export/source-api.ts');
+  const { readCluster } = await import('../migrate/export/read-cluster.ts');
   const { kubeconfig, context } = program.opts<ConnectionFlags>();
   const api = connectToSource(sourceContext(from ?? kubeconfig, context));
   try {
@@ -37,16 +37,20 @@ export function addMigrate(program: Command): void {
     .description('list what moves, what Balsa replaces and what will not work; changes nothing')
     .addOption(fromOption())
     .addOption(outputOption())
-    .action(async (flags: SourceFlags & OutputFlags) => checkCluster(await readSource(program, flags), flags));
+    .action(async (flags: SourceFlags & OutputFlags) => {
+      const { checkCluster } = await import('../migrate/check/check.ts');
+      return checkCluster(await readSource(program, flags), flags);
+    });
   migrate
     .command('export <file>')
     .description("write the old cluster's objects, charts and settings to a private file")
     .addOption(fromOption())
     .option('--skip-unreadable', 'leave behind what the old cluster fails to list')
     .addOption(outputOption())
-    .action(async (file: string, flags: SourceFlags & ExportFlags) =>
-      exportCluster(await readSource(program, flags), file, flags),
-    );
+    .action(async (file: string, flags: SourceFlags & ExportFlags) => {
+      const { exportCluster } = await import('../migrate/export/export.ts');
+      return exportCluster(await readSource(program, flags), file, flags);
+    });
   addVolumeFlags(migrate.command('import [file]'))
     .description(
       'load an export into a new cluster, and compare the result with the old cluster; if it is interrupted, repeat it',
@@ -60,7 +64,8 @@ export function addMigrate(program: Command): void {
     .option('--wait', 'wait for all that was ready, and exit with 1 if the clusters still differ')
     .option('--abort', 'give up an unfinished import, and remove the objects that it created')
     .addOption(outputOption())
-    .action((file: string | undefined, flags: ImportFlags & { abort?: boolean }) => {
+    .action(async (file: string | undefined, flags: ImportFlags & { abort?: boolean }) => {
+      const { abortImport, importCluster } = await import('../migrate/import/import.ts');
       if (flags.abort) return abortImport(program, flags);
       if (file === undefined) throw new UsageError('name the file that balsactl migrate export wrote');
       return importCluster(program, file, flags);
