@@ -109,11 +109,7 @@ async function requireUsableHost(optionsFile: string): Promise<void> {
 /** These faults do not keep a node from becoming Ready. */
 async function warnOfHost(optionsFile: string): Promise<void> {
   const { dataDir, runDir, role } = loadConfig({}, readOptions(optionsFile));
-  const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') }, [
-    'firewall',
-    'address ranges',
-    'Services',
-  ]);
+  const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') });
   const findings = [...network, ...examineSeLinux(), ...(await examineAppArmor())];
   for (const { check, verdict, found, advice } of findings)
     if (verdict === 'warning') warnOnStderr(`${check}: ${found} -> ${advice}`);

@@ -18,10 +18,16 @@ t.test('search domains that hide outside names, and resolvers that fail', async 
   });
   await once(socket.bind(0, '127.0.0.1'), 'listening');
   t.teardown(() => socket.close());
-  const check = (...searches: string[]) => checkDns(`127.0.0.1:${socket.address().port}`, searches);
+  const servers = ['192.0.2.53', '$(reboot)', 'fe80::1%eth0'];
+  const check = (...searches: string[]) =>
+    checkDns(`127.0.0.1:${socket.address().port}`, { servers, searches, options: [] });
   t.match(await check('good'), [{ verdict: 'ok' }]);
   t.match(await check('good', 'wild', 'empty', 'broken'), [
-    { verdict: 'warning', found: /wild has a wildcard .* 192.0.2.1/, advice: /--resolv-conf/ },
+    {
+      verdict: 'warning',
+      found: /wild has a wildcard .* 192.0.2.1/,
+      advice: /' 192.0.2.53 fe80::1%eth0 \| .* --resolv-conf/,
+    },
     { found: /empty gives ENODATA/ },
     { found: /broken gives ESERVFAIL/ },
   ]);

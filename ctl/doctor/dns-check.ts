@@ -1,15 +1,26 @@
 import { randomUUID } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import type { DNSConfig } from '../../proto/generated/cri/runtime/v1/api.ts';
 import type { Finding } from './checks.ts';
 
 type Judgement = Omit<Finding, 'check'>;
 
 /** The responder gives its upstreams 5 s. */
 const timeoutMs = 6000;
-const searchAdvice = 'give balsad a --resolv-conf file without this search domain, and recreate the pods';
+const fileWithoutSearch = '/etc/balsa/resolv-without-search.conf';
+
+function searchAdvice(nameservers: readonly string[]): string {
+  const addresses = nameservers.filter((address) => isIP(address) !== 0).join(' ');
+  const commands = [
+    `printf 'nameserver %s\\n' ${addresses || '127.0.0.1'} | install -Dm644 /dev/stdin ${fileWithoutSearch}`,
+    `balsactl install --resolv-conf ${fileWithoutSearch}`,
+  ];
+  return `to keep the host's search domains from new pods, run: ${commands.join(' && ')}`;
+}
 
 /** Asks the cluster DNS at `server` what a pod with the host's search domains asks on its way to a name outside the cluster. */
-export async function checkDns(server: string, searches: readonly string[]): Promise<Judgement[]> {
+export async function checkDns(server: string, { servers, searches }: DNSConfig): Promise<Judgement[]> {
   const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
   resolver.setServers([server]);
   const ask = (domain: string): Promise<{ domain: string; addresses?: string[]; code?: string | undefined }> =>
@@ -32,6 +43,6 @@ export async function checkDns(server: string, searches: readonly string[]): Pro
     found: addresses
       ? `the search domain ${domain} has a wildcard record, so pods resolve outside names to ${addresses.join(', ')}`
       : `the search domain ${domain} gives ${code} instead of NXDOMAIN, so pods with musl (Alpine) cannot resolve outside names`,
-    advice: searchAdvice,
+    advice: searchAdvice(servers),
   }));
 }

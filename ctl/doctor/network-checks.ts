@@ -169,12 +169,12 @@ const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judge
   DNS: async ({ running }) =>
     running === undefined || isDisabled(running, 'dns')
       ? []
-      : checkDns(running.clusterDns, (await inheritedDns(running)).searches),
+      : checkDns(running.clusterDns, await inheritedDns(running)),
   encryption: ({ dataDir, running }) => checkWireguard(dataDir, running !== undefined),
 };
 
 /** Firewalls, overlapping routes, and what a running node should have in the kernel. Changes nothing. */
-export async function examineNetwork(target: NetworkTarget, only = Object.keys(networkChecks)): Promise<Finding[]> {
+export async function examineNetwork(target: NetworkTarget): Promise<Finding[]> {
   const record = await readNetworkRecord(target.runDir);
   const subject: Subject = {
     dataDir: target.dataDir,
@@ -185,7 +185,6 @@ export async function examineNetwork(target: NetworkTarget, only = Object.keys(n
   };
   const findings: Finding[] = [];
   for (const [check, judge] of Object.entries(networkChecks)) {
-    if (!only.includes(check)) continue;
     const judgements = await judge(subject).catch((error: Error): Judgement[] => [
       {
         verdict: 'warning',
