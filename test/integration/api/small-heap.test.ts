@@ -11,6 +11,8 @@ t.setTimeout(900_000);
 
 const [node, ...balsad] = builtPrograms.balsad;
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
+/** The default of `--max-stored-bytes` for a heap of 256 MiB. */
+const limit = Number.parseInt(process.versions.node, 10) >= 26 ? '33Mi' : '32Mi';
 
 const until = eventuallyWithin(300_000);
 
@@ -40,7 +42,7 @@ await t.test('a server outlives a Deployment and readers that are too much for i
 
   await server.start();
   await fill();
-  t.ok((await pods()) > 40, 'the limit is 32Mi');
+  t.ok((await pods()) > 40, `the limit is ${limit}`);
   const before = peakMebibytes();
   const readers = fileURLToPath(new URL('stalled-readers.ts', import.meta.url));
   await server.namespace
@@ -60,7 +62,8 @@ await t.test('a server outlives a Deployment and readers that are too much for i
   await server.kill();
   programs.balsad = withHeap(256);
   await server.start();
-  t.match((await server.tryKubectl(['create', 'configmap', 'a'])).stderr, /storage limit of 32Mi is reached, and pods/);
+  const refusal = (await server.tryKubectl(['create', 'configmap', 'a'])).stderr;
+  t.match(refusal, `storage limit of ${limit} is reached, and pods`);
   await server.kubectl(['delete', 'deployment/huge']);
   await server.kubectl(['delete', 'pods', '--all', '--wait=false'], { timeout: 600_000 });
   await until('no ReplicaSets', async () => (await server.kubectl(['get', 'replicasets', '-o', 'name'])) === '');
