@@ -15,7 +15,7 @@ export interface RuntimeContainer {
 export interface PodRuntime {
   /** Newest first. */
   readonly sandboxes: readonly PodSandboxStatus[];
-  /** Newest first. */
+  /** Of each name, the newest comes first. */
   readonly containers: readonly RuntimeContainer[];
 }
 
@@ -50,7 +50,9 @@ export function hasStates({ sandboxes, containers }: PodRuntime, states: Readonl
   return all.length === states.size && all.every(({ id, state }) => states.get(id) === state);
 }
 
-const newestFirst = (a: bigint, b: bigint): number => (a < b ? 1 : a > b ? -1 : 0);
+/** The attempt comes before the time, because the host's clock may have been set back between two attempts. */
+const newestFirst = (a: PodSandboxStatus | ContainerStatus, b: PodSandboxStatus | ContainerStatus): number =>
+  (b.metadata?.attempt ?? 0) - (a.metadata?.attempt ?? 0) || Number(b.createdAt - a.createdAt);
 
 async function unlessGone<T>(read: Promise<T>): Promise<T | undefined> {
   try {
@@ -91,11 +93,9 @@ export async function readPodRuntime(
     ),
   ]);
   return {
-    sandboxes: sandboxStatuses
-      .filter((status) => status !== undefined)
-      .sort((a, b) => newestFirst(a.createdAt, b.createdAt)),
+    sandboxes: sandboxStatuses.filter((status) => status !== undefined).sort(newestFirst),
     containers: containerStatuses
       .filter((container) => container !== undefined)
-      .sort((a, b) => newestFirst(a.status.createdAt, b.status.createdAt)),
+      .sort((a, b) => newestFirst(a.status, b.status)),
   };
 }
