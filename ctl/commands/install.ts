@@ -21,6 +21,7 @@ import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubele
 import { UsageError } from '../command-line/usage-error.ts';
 import { examineAppArmor } from '../doctor/apparmor-check.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
+import { examinePressure } from '../doctor/pressure-check.ts';
 import { examineSeLinux, isConfinedByDefault } from '../doctor/selinux-check.ts';
 import {
   archiveCommand,
@@ -108,9 +109,10 @@ async function requireUsableHost(optionsFile: string): Promise<void> {
 
 /** These faults do not keep a node from becoming Ready. */
 async function warnOfHost(optionsFile: string): Promise<void> {
-  const { dataDir, runDir, role } = loadConfig({}, readOptions(optionsFile));
+  const config = loadConfig({}, readOptions(optionsFile));
+  const { dataDir, runDir, role } = config;
   const network = await examineNetwork({ dataDir, runDir, server: role.includes('server') });
-  const findings = [...network, ...examineSeLinux(), ...(await examineAppArmor())];
+  const findings = [...network, ...(await examinePressure(config)), ...examineSeLinux(), ...(await examineAppArmor())];
   for (const { check, verdict, found, advice } of findings)
     if (verdict === 'warning') warnOnStderr(`${check}: ${found} -> ${advice}`);
 }
