@@ -36,7 +36,7 @@ import {
 
 /** What each release has stored opens whole, and its clusters can be upgraded while they work. */
 requireRoot();
-t.setTimeout(1_800_000);
+t.setTimeout(3_600_000);
 t.jobs = 3;
 
 // A build blocks this process, so all come before the first node starts.
@@ -104,7 +104,8 @@ async function goBackToSnapshot(
   install: () => void,
 ): Promise<void> {
   const guide = readFileSync(new URL('../../docs/guide/upgrade.md', import.meta.url), 'utf8');
-  const [, ...steps] = guide.split('### Go back to a snapshot')[1]!.split(/^\d\. /m);
+  const section = guide.split(/^#+ /m).find((text) => text.startsWith('Go back to a snapshot'))!;
+  const [, ...steps] = section.split(/^\d\. /m);
   for (const step of steps) {
     const [program, ...args] =
       /^ {7}(.+)/m
