@@ -1,9 +1,10 @@
 // Three servers and an agent with a receiver: each fault gives one message and one all-clear, and routine work gives none.
+import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { joinFlags } from '../harness/cluster.ts';
 import { startNotificationReceiver } from '../harness/receiver.ts';
-import { createTestCluster, requireRoot } from '../harness/test-node.ts';
+import { createTestCluster, eventually, requireRoot } from '../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(3_600_000);
@@ -37,6 +38,16 @@ await t.test('a dead node is one message', async (t) => {
   await expectMessage(t, `+node/${agent.name}`);
   agent.namespace.connect(true);
   await expectMessage(t, `-node/${agent.name}`);
+});
+
+await t.test('a server that is cut off is one message, and says nothing itself when it returns', async (t) => {
+  third.namespace.connect(false);
+  await expectMessage(t, `+node/${third.name}`);
+  // Until the server has tried to report its own lack of a quorum.
+  const hasTried = () => readFileSync(third.log, 'utf8').includes('cannot send to notify-url');
+  await eventually('a failed notification', hasTried, 180_000);
+  third.namespace.connect(true);
+  await expectMessage(t, `-node/${third.name}`);
 });
 
 await t.test('a lost quorum is one message', async (t) => {
