@@ -1,10 +1,13 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { unmountBelow } from './namespace.ts';
 import { makeFileSystem, mountFileSystem } from './volumes.ts';
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim();
+
+const slowDiskScript = fileURLToPath(new URL('slow-disk.py', import.meta.url));
 
 export type DiskFault = 'read-only' | 'slow' | 'hung' | 'full';
 
@@ -15,7 +18,7 @@ export class FailingDisk {
   #recover = (): unknown => undefined;
 
   constructor(t: { teardown(handler: () => void): void }, directory: string, sizeMiB = 256) {
-    // The kernel does not throttle a journal, so `slow` throttles the disk below this one.
+    // `slow` holds up the file system below this one. A cgroup's throttle would not reach the journal.
     const scratch = mountFileSystem(t, 'ext4', 2 * sizeMiB);
     this.directory = directory;
     this.#image = join(scratch, 'image');
@@ -37,18 +40,18 @@ export class FailingDisk {
     run('mount', '-o', 'loop,errors=remount-ro', this.#image, this.directory);
   }
 
-  /** `slow` needs cgroup v1. */
   fail(fault: DiskFault): void {
     const { directory } = this;
     const source = run('findmnt', '-no', 'SOURCE', directory);
-    const device = run('findmnt', '-no', 'MAJ:MIN', '--target', this.#image);
-    const limitBytesPerSecond = (bytes: number) => () =>
-      writeFileSync('/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device', `${device} ${bytes}`);
+    let delayer: ChildProcess | undefined;
+    const delayWrites = (): void => {
+      const args = [slowDiskScript, dirname(this.#image), basename(source)];
+      delayer = spawn('python3', args, { stdio: ['pipe', 'ignore', 'inherit'] });
+    };
     const filler = join(directory, 'filler');
     const [begin, end] = {
       'read-only': [() => writeFileSync(`/sys/fs/ext4/${basename(source)}/trigger_fs_error`, 'test'), () => {}],
-      // A test write of one block must take clearly more than a second.
-      slow: [limitBytesPerSecond(2048), limitBytesPerSecond(0)],
+      slow: [delayWrites, () => delayer?.stdin?.destroy()],
       hung: [() => run('fsfreeze', '-f', directory), () => run('fsfreeze', '-u', directory)],
       full: [() => spawnSync('fallocate', ['-l', '1G', filler]), () => rmSync(filler)],
     }[fault];
