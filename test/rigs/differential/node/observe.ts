@@ -20,7 +20,7 @@ const accidents: readonly (readonly [RegExp, string])[] = [
   [/10\.244\.\d+\.\d+/g, '<pod IP>'],
   [/kube-api-access-\w{5}/g, 'kube-api-access'],
   [/(\bcontainers\/[\w-]+\/)[\da-f]{8}/g, '$1<any>'],
-  [/\/balsa-bench-\d+/g, ''],
+  [/\/balsa-bench-[\da-f]+/g, ''],
   [/"hostId":\d+/g, '"hostId":"<any>"'],
   [/("io\.kubernetes\.container\.hash":")\w+/g, '$1<any>'],
   [/import-\d{4}-\d\d-\d\d/g, 'import'],
