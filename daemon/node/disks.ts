@@ -80,7 +80,11 @@ export function watchDisks(
     const byDevice = groupBy(directories, (name) => deviceOf(pathOf(name)));
     byDevice.delete('');
     disks = [...byDevice.values()].map((names) => ({ names, health: healthOf.get(names[0]!)! }));
-    slowSyncs.record(syncs()?.count ?? 0, syncs()?.countAbove(slowSyncSeconds) ?? 0);
+    slowSyncs.record(
+      syncs()?.count ?? 0,
+      syncs()?.countAbove(slowSyncSeconds) ?? 0,
+      problemOf(['store']) !== undefined,
+    );
     const isStoreDiskProven = hasStoreSynced();
     for (const { names, health } of disks) health.check({ isNeeded: !(isStoreDiskProven && names.includes('store')) });
     const problem = problemOf(directories);

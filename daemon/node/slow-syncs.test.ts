@@ -19,3 +19,20 @@ t.test('a disk is slow after two minutes, and until it is clearly quick again', 
   [all, slow] = [0, 0];
   t.equal(after(60, 100), false, 'a restart of the store begins a new window');
 });
+
+t.test("a disk's lasting fault leaves no warning behind, but short ones do", async (t) => {
+  const warnsAfter = (hasFault) => {
+    const syncs = new SlowSyncs();
+    for (let check = 0; check < 40; check++) syncs.record(10 * check, 10 * check, hasFault(check));
+    syncs.record(400, 390, false);
+    return syncs.isSlow;
+  };
+  t.equal(
+    warnsAfter((check) => check > 20),
+    false,
+  );
+  t.equal(
+    warnsAfter((check) => check % 8 > 3),
+    true,
+  );
+});
