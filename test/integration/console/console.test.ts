@@ -420,6 +420,20 @@ await t.test("a Service has its ports, a node's pods their namespace, and a plot
   t.equal(await region('Usage').locator('.y-axis').first().textContent(), '100%50%0');
 });
 
+await t.test('a Deployment has its images, and a CronJob its schedule and runs', async (t) => {
+  await visit('object/Deployment/shop/web');
+  await region('Details').getByText('Images').waitFor();
+  t.match(await region('Details').textContent(), 'Imagesapp:1');
+
+  const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'main', image: 'report:2' }] } };
+  const metadata = { name: 'report', ...inShop };
+  const spec = { schedule: '30 3 * * *', suspend: true, jobTemplate: { spec: { template } } };
+  await cluster.apply({ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec });
+  await visit('object/CronJob/shop/report');
+  await region('Runs').getByText('It has no Job.').waitFor();
+  t.match(await region('Details').textContent(), '30 3 * * *');
+});
+
 await t.test('a claim has its size, class and pods', async (t) => {
   const metadata = { name: 'files', ...inShop };
   const spec = {
