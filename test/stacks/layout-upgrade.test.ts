@@ -19,6 +19,8 @@ requireRoot();
 // A build needs the real host.
 if (!isOnOwnHost()) for (const release of releases) programsOf(release);
 
+const withoutCustomaryPaths = ['0.1.0', '0.1.1', '0.2.0'];
+
 /** Starts a pod that has written its name to a volume. */
 async function run(node: TestNode, name: string): Promise<void> {
   const object = pod(name, {
@@ -55,14 +57,15 @@ if (onOwnHost(t, import.meta.url, 1_800_000)) {
       await switchTo(node, programsOf(release));
       await run(node, 'old');
       const old = await stateOf(node, 'old');
-      t.notOk(existsSync('/var/lib/kubelet'));
+      const hadPaths = !withoutCustomaryPaths.includes(release.version);
+      t.equal(existsSync('/var/lib/kubelet'), hadPaths);
 
       await switchTo(node, builtPrograms);
       await run(node, 'new');
       t.equal(await stateOf(node, 'old'), old);
       const uid = await node.kubectl(['get', 'pod', 'old', '-o=jsonpath={.metadata.uid}']);
       t.equal(readFileSync(`/var/lib/kubelet/pods/${uid}/volumes/kubernetes.io~empty-dir/data/file`, 'utf8'), 'old\n');
-      t.equal(podNamespaces().length, 1);
+      t.equal(podNamespaces().length, hadPaths ? 2 : 1);
 
       if (release === previousRelease) {
         const recent = await stateOf(node, 'new');
