@@ -50,6 +50,7 @@ t.test('the server that leads holds the address, and ends its connections before
     },
     disconnect: (from) => say(`disconnected ${from}`),
     netlink,
+    linger: async () => say('lingered'),
     logger: createLogger('test', 'silent'),
   });
   const lead = (now: boolean): void => {
@@ -60,7 +61,7 @@ t.test('the server that leads holds the address, and ends its connections before
   await said('announced');
   lead(false);
   await said('deleted');
-  t.same(story, ['held', 'announced', `disconnected ${address}`, 'deleted']);
+  t.same(story, ['held', 'announced', 'lingered', `disconnected ${address}`, 'deleted']);
   story.length = 0;
   lead(true);
   await said('announced');
@@ -72,6 +73,6 @@ t.test('the server that leads holds the address, and ends its connections before
   await said('announced');
   t.equal(holder.problem(), undefined);
   await holder.stop();
-  t.same(story, ['held', 'announced', `disconnected ${address}`, 'deleted'], 'who ends gives it up, too');
+  t.same(story, ['held', 'announced', 'lingered', `disconnected ${address}`, 'deleted'], 'who ends gives it up, too');
   t.same(present, [own]);
 });

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { fullPrefix } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
@@ -16,6 +17,11 @@ const holdSeconds = 5;
  * client that it has unsent data for: that client then takes the address to be there again.
  */
 const insistMs = 250;
+/**
+ * How long the address outlasts the lead, until the next leader's announcement has turned clients to that server. A connection
+ * that is still in the listener's backlog when the address goes gets no reset, and its client waits for its own timeout.
+ */
+const lingerMs = 400;
 
 export interface ApiAddressOptions {
   readonly address: string;
@@ -27,6 +33,7 @@ export interface ApiAddressOptions {
   readonly owningNode: () => string | undefined;
   readonly nodeName: string;
   readonly netlink?: Netlink;
+  readonly linger?: () => Promise<void>;
   readonly logger: Logger;
 }
 
@@ -40,7 +47,7 @@ export interface ApiAddressHolder {
  * the other nodes. So a client that knows this address alone waits no longer than for an election. A node's address is never claimed.
  */
 export function holdApiAddress(options: ApiAddressOptions): ApiAddressHolder {
-  const { address, nodeIps, nodeName, store, disconnect, owningNode, logger } = options;
+  const { address, nodeIps, nodeName, store, disconnect, owningNode, logger, linger = () => delay(lingerMs) } = options;
   const netlink = options.netlink ?? loadNetlink();
   const prefixLength = fullPrefix(address);
   const release = async (): Promise<void> => {
@@ -48,6 +55,7 @@ export function holdApiAddress(options: ApiAddressOptions): ApiAddressHolder {
     const held = (await netlink.addresses()).filter((each) => each.address === address);
     if (held.length === 0) return;
     logger.info({ address }, "releasing the API's virtual IP");
+    await linger();
     disconnect(address);
     for (const { index } of held)
       await netlink.addressDelete({ index, address, prefixLength }).catch((error: unknown) => {
