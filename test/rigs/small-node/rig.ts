@@ -1,6 +1,6 @@
 // One server on a machine with cgroup v2, little memory in all and no swap. It runs small probed pods behind an Ingress,
 // which a client outside calls every few seconds, and backs up a claim again and again. No pod may be evicted or
-// restarted, the kernel may kill no process, and every request and backup must succeed.
+// restarted, the kernel may kill no process, and every request and backup must succeed. Run it on an idle machine.
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -20,8 +20,9 @@ const options = optionsOf('small-node');
 const timeoutMs = 900_000;
 const requestEveryMs = 3000;
 const backupMinutes = 10;
-const largestProcesses = `awk '/^Name:/ { name = $2 } /^RssAnon:/ { sum[name] += $2 / 1024 }
-  END { for (name in sum) if (sum[name] > 2) printf "%s %d, ", name, sum[name] }' /proc/[0-9]*/status 2>&1 || true`;
+// awk stops at the file of a process that has just ended, and cat does not.
+const largestProcesses = `cat /proc/[0-9]*/status 2>/dev/null | awk '/^Name:/ { name = $2 } /^RssAnon:/ { sum[name] += $2 / 1024 }
+  END { for (name in sum) if (sum[name] > 2) printf "%s %d, ", name, sum[name] }'`;
 await enterSiteHost(import.meta.url);
 
 const statusAt = (host: string): Promise<number | string> =>
@@ -94,10 +95,12 @@ const findings = await withCleanUp(async (scope) => {
       counts.processes = await machine.sh(largestProcesses);
     }),
   ]);
-  const backups = (await balsactl('volume backups -n app-0')).match(/^data /gm)?.length ?? 0;
-  if (backups < Math.min(3, Math.ceil(options.minutes / backupMinutes))) found.add(`only ${backups} backups are kept`);
-  await balsactl('status').catch((error: Error) => found.add(error.message));
-  await checkPods();
+  const checkBackups = async (): Promise<void> => {
+    const kept = (await balsactl('volume backups -n app-0')).match(/^data /gm)?.length ?? 0;
+    if (kept < Math.min(3, Math.ceil(options.minutes / backupMinutes))) found.add(`only ${kept} backups are kept`);
+  };
+  for (const check of [checkBackups, () => balsactl('status'), checkPods])
+    await check().catch((error: Error) => found.add(error.message));
   if (!/^oom_kill 0$/m.test(await machine.sh('cat /proc/vmstat'))) found.add('the kernel has killed a process');
   log(`${counts.requests} requests; ${counts.leastAvailable} MiB were available at least, with these anonymous MiB:`);
   log(counts.processes);
