@@ -6,6 +6,13 @@ import { smallHostBytes } from '../lib/small-host.ts';
 /** As restic's manual advises for little memory: fewer workers with their buffers, and earlier garbage collections. */
 const smallHostVariables = { GOMAXPROCS: '1', GOGC: '20' };
 
+/**
+ * These commands derive several keys, each with 32 MiB. With the limit, Go frees one before it takes the next: 37 MiB instead of 69.
+ * A command that holds a repository's index would spend half of its time collecting garbage.
+ */
+const keyCommands = ['init', 'key'];
+const smallHostKeyVariables = { GOMEMLIMIT: '40MiB' };
+
 /** The first row that matches a variable names the only commands that get it. */
 const limitedVariables: readonly { name: RegExp; commands: readonly string[] }[] = [
   // This names the host of a new snapshot. Other commands would see only that host's snapshots.
@@ -25,9 +32,11 @@ export function variablesFor(
     const limit = limitedVariables.find(({ name }) => name.test(variable));
     return limit === undefined || limit.commands.includes(command);
   });
+  const isSmallHost = hostBytes <= smallHostBytes;
   // A backup that reports no progress counts as stalled.
   return {
-    ...(hostBytes <= smallHostBytes && smallHostVariables),
+    ...(isSmallHost && smallHostVariables),
+    ...(isSmallHost && keyCommands.includes(command) && smallHostKeyVariables),
     ...Object.fromEntries(passed),
     RESTIC_PROGRESS_FPS: '2',
   };

@@ -1,9 +1,9 @@
 import type { Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { backUpDirectory } from '../../../restic/back-up.ts';
-import { type Backup, type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
+import { type BackupFacts, listBackups, shortId, tagFlags } from '../../../restic/backups.ts';
 import { keepCacheAbove } from '../../../restic/cache.ts';
-import { knowsIncarnation, placeAfter } from '../../../restic/descent.ts';
+import { placeAfter } from '../../../restic/descent.ts';
 import type { BackupInput, BackupResult } from '../../../restic/job-messages.ts';
 import { requesterOf } from '../../../restic/requester.ts';
 import { type ResticOptions, runRestic, staleLockMs } from '../../../restic/run-restic.ts';
@@ -15,6 +15,7 @@ import { lock } from '../reading/locks.ts';
 import { type Comparison, withReadOnlyMount } from '../reading/read-volume.ts';
 import { countFiles, findMissedPaths } from './contents.ts';
 import { freezeRemedyFor } from './freeze-remedy.ts';
+import { openRepository } from './open-repository.ts';
 import { rememberOnDisk } from './remembered-backups.ts';
 
 const comparisonFlags: Readonly<Record<Comparison, readonly string[]>> = {
@@ -46,31 +47,6 @@ async function retag(repository: Repository, id: string, facts: BackupFacts, fro
   });
   const [backup] = await listBackups(repository, facts, options);
   return backup === undefined ? id : shortId(backup);
-}
-
-/**
- * Waits until the repository can be written, so that no backup hook runs in a pod while the repository is unreachable
- * or locked. Returns the earlier backups from which `placeAfter` computes the new backup's sequence number.
- */
-async function openRepository({ kubelet, signal, input }: JobContext, options: ResticOptions): Promise<Backup[]> {
-  const { repository, facts } = input as BackupInput;
-  // Removes stale locks, which would hold up a prune. restic leaves its lock behind when it is killed or loses its connection.
-  const unlocking = options.keepsLocks
-    ? undefined
-    : runRestic(repository, ['unlock'], { signal, requester: options.requester }).catch((err: unknown) =>
-        kubelet.logger.debug({ err }, 'cannot remove stale locks'),
-      );
-  const { cluster, volume } = facts;
-  const listing = listBackups(
-    repository,
-    [
-      { cluster, volume },
-      { cluster, kind: 'cluster' },
-    ],
-    { ...options, takesLock: true },
-  );
-  const [related] = await Promise.all([listing, unlocking]);
-  return knowsIncarnation(related, facts) ? related : listBackups(repository, { cluster }, options);
 }
 
 async function backUpVolume(context: JobContext, seat: GroupSeat | undefined): Promise<BackupResult> {
