@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream';
 import { within } from '../lib/bounded-wait.ts';
 import { spawnTethered } from '../lib/supervisor/spawn-child.ts';
 import { type Exit, ResticError } from './errors.ts';
+import { noteResticStart } from './start-up-memory.ts';
 
 const keptStderrLines = 20;
 const maxStderrLineLength = 8192;
@@ -41,6 +42,7 @@ export async function runProcess([program = '', ...args]: readonly string[], opt
   signal.throwIfAborted();
   const child = spawnTethered({ program, args, cwd, env });
   await once(child, 'spawn');
+  noteResticStart();
   const stderr: string[] = [];
   for (const stream of ['stdout', 'stderr'] as const) {
     limitLines(child[stream]!, maxLineBytes[stream], () =>

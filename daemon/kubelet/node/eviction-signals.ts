@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import type { EvictionSignal } from '../../config/kubelet-settings.ts';
 import type { FileSystems } from '../../host/file-systems.ts';
+import { resticStartUpBytes } from '../../restic/start-up-memory.ts';
 import type { Pressures } from './node-status.ts';
 
 /** How much is left of something that pods can use up. */
@@ -81,6 +82,10 @@ export async function readSignals(
     .flatMap((reading) => (reading.status === 'fulfilled' ? reading.value : []))
     .filter(({ capacity }) => capacity !== 0);
 }
+
+/** Counts the memory of a restic that has just started as available on the host. restic is outside the pods' cgroup. */
+export const withResticStartUpMemory = (reading: Reading): Reading =>
+  reading.signal === 'memory.available' ? { ...reading, available: reading.available + resticStartUpBytes() } : reading;
 
 export const isDiskFull = ({ condition, resource, available }: Shortage): boolean =>
   condition === 'disk' && available < (resource === 'inodes' ? full.inodes : full.bytes);

@@ -1,11 +1,13 @@
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { runProcess } from '../../restic/process.ts';
+import { noteResticStart } from '../../restic/start-up-memory.ts';
 import { pressureRefusal } from '../pods/pressure-admission.ts';
 import { settingsOf } from '../testing/settings.ts';
 import { EvictionManager } from './eviction.ts';
 import { evictionOrder } from './eviction-ranking.ts';
-import { readSignals } from './eviction-signals.ts';
+import { readSignals, withResticStartUpMemory } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
 
 const MI = 1024 * 1024;
@@ -167,4 +169,18 @@ t.test("a hard shortage of PIDs does not wait while pods' storage is measured", 
   }
   t.equal(await isMeasured('1'), true);
   t.equal(await isMeasured('1000000000'), false);
+});
+
+t.test("for 30 s, restic's start excuses a small shortage of the host's memory", async (t) => {
+  const isShort = (signal, mebibytes) => {
+    const reading = withResticStartUpMemory({ signal, available: mebibytes * MI, capacity: 512 * MI });
+    return new ThresholdTracker(settingsOf().eviction.thresholds).update([reading]).length > 0;
+  };
+  t.ok(isShort('memory.available', 80));
+  await runProcess(['true'], { env: {}, signal: new AbortController().signal, onLine() {} });
+  t.notOk(isShort('memory.available', 80));
+  t.ok(isShort('memory.available', 30));
+  t.ok(isShort('allocatableMemory.available', 80));
+  noteResticStart(performance.now() - 30_000);
+  t.ok(isShort('memory.available', 80));
 });

@@ -15,7 +15,14 @@ import type { Verdict } from '../pods/pod-state.ts';
 import type { PodWorker } from '../pods/pod-worker.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { evictionOrder, measurePods } from './eviction-ranking.ts';
-import { describeShortage, evictionMessage, isDiskFull, readSignals, type Shortage } from './eviction-signals.ts';
+import {
+  describeShortage,
+  evictionMessage,
+  isDiskFull,
+  readSignals,
+  type Shortage,
+  withResticStartUpMemory,
+} from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
@@ -109,7 +116,7 @@ export class EvictionManager {
     const sources = { ...(await fileSystems()), pods: limitBytes === 0 ? undefined : { limitBytes, workingSetBytes } };
     const readings = await readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
     await usageRecorder.offer(readings).catch(this.#warn("cannot record the node's usage"));
-    return this.#thresholds.update(readings);
+    return this.#thresholds.update(readings.map(withResticStartUpMemory));
   }
 
   #reportPressure(shortages: readonly Shortage[], fileSystems: FileSystems): void {
