@@ -1,4 +1,4 @@
-// The restic on the PATH against each kind of repository, locks and odd files. Also needs sshd, rclone and SeaweedFS's weed on the PATH.
+// The restic on the PATH against each kind of repository, locks and odd files.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,12 @@ import { runRestic } from '../../daemon/restic/run-restic.ts';
 import { startTestGateway } from '../../daemon/restic/testing/test-gateway.ts';
 import { copyBackup, folderOf, nodeKeyFor, openVolumeRepository } from '../../daemon/restic/volume-repositories.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
+import { condaEnvironment } from '../../scripts/lib/conda.ts';
+import { fetched } from '../harness/fetched-programs.ts';
 import { manifestOf, writeOddFiles } from '../harness/odd-files.ts';
+
+const weed = join(condaEnvironment(['seaweedfs']), 'bin/weed');
+const [sshdPackage, rclone] = [fetched.sshd(), join(fetched.rclone(), 'bin/rclone')];
 
 // The servers get no network but loopback, and their processes and files end with the test.
 if (process.pid !== 1) {
@@ -83,7 +88,8 @@ async function throughGateway(t, main) {
 }
 
 async function serve(t, port: number, program: string, ...args: string[]) {
-  const server = spawn(sh(`command -v ${program}`).trim(), args, { stdio: 'ignore', cwd: scratch() });
+  const env = { ...process.env, LD_LIBRARY_PATH: sh(`echo ${sshdPackage}/usr/lib/*-gnu`).trim() };
+  const server = spawn(program, args, { stdio: 'ignore', cwd: scratch(), env });
   t.teardown(() => server.kill('SIGKILL'));
   const answers = async () => {
     const socket = connect(port, '127.0.0.1');
@@ -113,7 +119,7 @@ await t.test('a REST server with its own CA', async (t) => {
   const pair = await issue(ca, { commonName: 'rest', names: ['127.0.0.1'], usages: ['server'], days: 1 }, new Date());
   for (const name of ['cert', 'key']) writeFileSync(`/run/${name}`, pair[name]);
   const flags = ['--addr=127.0.0.1:8000', '--user=u', '--pass=s3cret', '--cert=/run/cert', '--key=/run/key'];
-  await serve(t, 8000, 'rclone', 'serve', 'restic', '--config=/dev/null', ...flags, scratch());
+  await serve(t, 8000, rclone, 'serve', 'restic', '--config=/dev/null', ...flags, scratch());
   const location = 'rest:https://u:s3cret@127.0.0.1:8000/';
   await roundTrip(t, at(location, { caCert: ca.cert }));
   await failureOf(t, at(location), /unknown authority/);
@@ -134,17 +140,7 @@ await t.test('S3', async (t) => {
     '-master.volumeSizeLimitMB=64',
     '-filer.localSocket=/run/filer',
   ];
-  await serve(
-    t,
-    8333,
-    'weed',
-    'server',
-    '-dir=.',
-    ...flags,
-    '-s3',
-    '-s3.config=/run/s3.json',
-    '-s3.localSocket=/run/s3',
-  );
+  await serve(t, 8333, weed, 'server', '-dir=.', ...flags, '-s3', '-s3.config=/run/s3.json', '-s3.localSocket=/run/s3');
   const env = { AWS_ACCESS_KEY_ID: 'access', AWS_SECRET_ACCESS_KEY: 's3cret' };
   const location = 's3:http://127.0.0.1:8333/backups/one';
   await roundTrip(t, at(location, { env }));
@@ -159,7 +155,7 @@ await t.test('SFTP', async (t) => {
   await serve(
     t,
     22,
-    'sshd',
+    join(sshdPackage, 'usr/sbin/sshd'),
     '-D',
     '-f/dev/null',
     '-h/run/host',
