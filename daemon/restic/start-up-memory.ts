@@ -1,11 +1,11 @@
 // Every restic begins by deriving its key, which takes 37 MiB for some seconds. That must not cost a pod its life, so the kubelet
-// makes an allowance for it. If the host really runs out of memory, the kernel kills restic first.
+// makes an allowance for it. If the host really runs out of memory, the kernel kills restic as readily as a BestEffort pod.
 
 /** A long backup keeps its memory, and then counts like any other process. */
 const startUpMs = 30_000;
 /**
- * Below the default threshold of 100 MiB, so that pods are still evicted. It is not restic's measured size,
- * because MemAvailable shows the pages of a process as free only some seconds after its end.
+ * It is not restic's measured size, because MemAvailable can show the pages of a process as free only some seconds
+ * after its end.
  */
 const allowanceBytes = 64 << 20;
 

@@ -8,7 +8,7 @@ const smallHostVariables = { GOMAXPROCS: '1', GOGC: '20' };
 
 /**
  * These commands derive several keys, each with 32 MiB. With the limit, Go frees one before it takes the next: 37 MiB instead of 69.
- * A command that holds a repository's index would spend half of its time collecting garbage.
+ * A command that holds a repository's index could spend up to half of its time collecting garbage.
  */
 const keyCommands = ['init', 'key'];
 const smallHostKeyVariables = { GOMEMLIMIT: '40MiB' };

@@ -14,6 +14,8 @@ export interface Reading {
   readonly fileSystem?: keyof FileSystems;
   readonly available: number;
   readonly capacity: number;
+  /** How far `available` may fall below a threshold for now. */
+  readonly allowance?: number;
 }
 
 /** A signal that is below a threshold. */
@@ -83,9 +85,9 @@ export async function readSignals(
     .filter(({ capacity }) => capacity !== 0);
 }
 
-/** Counts the memory of a restic that has just started as available on the host. restic is outside the pods' cgroup. */
+/** Makes an allowance in the host's memory for a restic that has just started. restic is outside the pods' cgroup. */
 export const withResticStartUpMemory = (reading: Reading): Reading =>
-  reading.signal === 'memory.available' ? { ...reading, available: reading.available + resticStartUpBytes() } : reading;
+  reading.signal === 'memory.available' ? { ...reading, allowance: resticStartUpBytes() } : reading;
 
 export const isDiskFull = ({ condition, resource, available }: Shortage): boolean =>
   condition === 'disk' && available < (resource === 'inodes' ? full.inodes : full.bytes);

@@ -1,6 +1,9 @@
 import { amountOf, type EvictionThreshold } from '../../config/kubelet-settings.ts';
 import type { Reading, Shortage } from './eviction-signals.ts';
 
+/** Whoever may order backups can keep an allowance going, so it must not turn a low threshold off. */
+const maxAllowanceShare = 2 / 3;
+
 const watches = ({ signal }: EvictionThreshold, reading: Reading): boolean =>
   signal === (reading.signal === 'allocatableMemory.available' ? 'memory.available' : reading.signal);
 
@@ -25,7 +28,8 @@ export class ThresholdTracker {
         const { since = now, isDue: wasDue = false } = before.get(key) ?? {};
         const threshold = amountOf(one.amount, reading.capacity);
         const reclaim = wasDue ? amountOf(one.minimumReclaim, reading.capacity) : 0;
-        if (threshold === 0 || !(reading.available < threshold + reclaim)) continue;
+        const allowance = Math.min(reading.allowance ?? 0, threshold * maxAllowanceShare);
+        if (threshold === 0 || !(reading.available + allowance < threshold + reclaim)) continue;
         const isDue = now - since >= (one.gracePeriodMs ?? 0);
         this.#crossed.set(key, { since, isDue });
         shortages.push({ ...reading, threshold, isHard, isDue });

@@ -172,14 +172,17 @@ t.test("a hard shortage of PIDs does not wait while pods' storage is measured", 
 });
 
 t.test("for 30 s, restic's start excuses a small shortage of the host's memory", async (t) => {
-  const isShort = (signal, mebibytes) => {
+  const isShort = (signal, mebibytes, ...flags) => {
     const reading = withResticStartUpMemory({ signal, available: mebibytes * MI, capacity: 512 * MI });
-    return new ThresholdTracker(settingsOf().eviction.thresholds).update([reading]).length > 0;
+    return new ThresholdTracker(settingsOf(...flags).eviction.thresholds).update([reading]).length > 0;
   };
+  noteResticStart(Number.NEGATIVE_INFINITY);
   t.ok(isShort('memory.available', 80));
   await runProcess(['true'], { env: {}, signal: new AbortController().signal, onLine() {} });
   t.notOk(isShort('memory.available', 80));
-  t.ok(isShort('memory.available', 30));
+  t.notOk(isShort('memory.available', 36));
+  t.ok(isShort('memory.available', 35));
+  t.ok(isShort('memory.available', 15, '--eviction-hard=memory.available<50Mi'), 'a low threshold stays on');
   t.ok(isShort('allocatableMemory.available', 80));
   noteResticStart(performance.now() - 30_000);
   t.ok(isShort('memory.available', 80));
