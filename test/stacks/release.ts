@@ -31,6 +31,7 @@ export const releases: readonly Release[] = [
   { version: '0.2.0', commit: '9687bbc', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
   { version: '0.3.0', commit: 'fc1cb04', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
   { version: '0.4.0', commit: '0dd4a66', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
+  { version: '0.5.0', commit: '9630999', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
 ];
 
 export const previousRelease: Release = releases.at(-1)!;
