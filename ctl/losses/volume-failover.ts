@@ -1,6 +1,5 @@
 // What becomes of a pod with replicated volumes when their primary's node is lost. It asks the leader's own rules.
-import { nodeLossOf } from '../../daemon/apimachinery/balsa/node-loss.ts';
-import { isSilent } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import { isOnlyDaemonSilent, isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import type { Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { whyPodStaysBehind } from '../../daemon/local-path/rules/replication/following-pods.ts';
 import { replicationHealth } from '../../daemon/local-path/rules/replication/health.ts';
@@ -64,7 +63,7 @@ export function failoverOutlook(
   if (obstacle !== undefined) return staysDown(`it may not follow ${copy}: ${obstacle}`);
 
   const reason = 'ReplicatedVolume';
-  if (nodeLossOf(node) !== 'DaemonSilent') return { reason, returns: 'soon', message: `moves by itself to ${copy}` };
+  if (!isOnlyDaemonSilent(node)) return { reason, returns: 'soon', message: `moves by itself to ${copy}` };
   const message = `moves to ${copy} once it is evicted, or its machine is off`;
   return { reason, returns: 'late', message, next: `start balsad on ${node.metadata.name}` };
 }

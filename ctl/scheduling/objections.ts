@@ -1,6 +1,6 @@
 // The scheduler's reasons for refusing a node, in words and figures.
 
-import { isSilent } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { collide } from '../../daemon/apimachinery/host-ports.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../daemon/apimachinery/node-roles.ts';
 import { repellingEffects, untoleratedTaint } from '../../daemon/apimachinery/taints.ts';

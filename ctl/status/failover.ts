@@ -1,6 +1,7 @@
 // The part of `balsactl status` that says what becomes of the pods of silent nodes.
+
 import type { Command } from 'commander';
-import { isSilent } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';

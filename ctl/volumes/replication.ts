@@ -1,6 +1,5 @@
 // Shows the copies of replicated volumes, for `balsactl volume list` and `balsactl status`.
-import { nodeLossCondition } from '../../daemon/apimachinery/balsa/node-loss.ts';
-import { isSilent } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent, nodeLossCondition } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { lookupIn } from '../../daemon/local-path/rules/replication/copy-health.ts';

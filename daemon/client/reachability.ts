@@ -1,6 +1,4 @@
 // What a node's components ask its judge of reachability, which is in daemon/reachability/.
-import { nodeLossOf } from '../apimachinery/balsa/node-loss.ts';
-import type { Node } from '../apimachinery/types/core-v1.ts';
 
 /**
  * `suspected`: the other node's kernel has not answered for about two seconds. That may steer new traffic, which is
@@ -59,6 +57,3 @@ export interface PathJudge extends Reachability {
   /** The node did not answer while it was alive either, as behind NAT. Its silence then proves nothing. */
   isHidden(nodeName: string): boolean;
 }
-
-/** Whether the leader has declared the machine unreachable, alone or among many. */
-export const isDeclaredUnreachable = (node: Node): boolean => ![undefined, 'DaemonSilent'].includes(nodeLossOf(node));

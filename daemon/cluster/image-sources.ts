@@ -1,5 +1,6 @@
 // Decides which build an image name means, and finds the nodes that have that build.
 // Only the administrator's catalog and the servers say what a name means. Agents only supply content.
+
 import type {
   FoundImage,
   ImageOffer,
@@ -7,7 +8,7 @@ import type {
   ImportedBuild,
   RecordedImport,
 } from '../apimachinery/balsa/image-sharing.ts';
-import { isSilent } from '../apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../apimachinery/balsa/node-loss.ts';
 import { controlPlaneLabel } from '../apimachinery/node-roles.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../lib/errors.ts';

@@ -1,9 +1,9 @@
+import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../apimachinery/conditions.ts';
 import { validPort } from '../apimachinery/name-syntax.ts';
 import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { reachableOrAll } from '../client/endpoint-reachability.ts';
-import { isDeclaredUnreachable } from '../client/reachability.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 
 export type SourceName = 'ingress' | 'gateway';
@@ -104,15 +104,14 @@ function servingNodeOf(node: Node): ServingNode {
 
 /** The Ready ones of `nodes`, by name. Those declared unreachable count only if there are no others. */
 export function servingNodes(nodes: readonly Node[]): ServingNode[] {
-  return reachableOrAll(nodes.filter(isNodeReady), (node) => !isDeclaredUnreachable(node))
+  return reachableOrAll(nodes.filter(isNodeReady), (node) => !isSuspectedDown(node))
     .map(servingNodeOf)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** Whether a change of a Node makes no difference to `servingNodes`. */
 export const servesTheSame = (a: Node, b: Node): boolean =>
-  isDeclaredUnreachable(a) === isDeclaredUnreachable(b) &&
-  JSON.stringify(servingNodes([a])) === JSON.stringify(servingNodes([b]));
+  isSuspectedDown(a) === isSuspectedDown(b) && JSON.stringify(servingNodes([a])) === JSON.stringify(servingNodes([b]));
 
 /**
  * Returns a finding that two of `nodes` report alike, or that of the only node. Each node writes its own report, so one

@@ -1,10 +1,11 @@
 import { isIP } from 'node:net';
 import { drainedLabel } from '../apimachinery/balsa/drained-label.ts';
+import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { addressesInUse, internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
-import { isDeclaredUnreachable, type PathJudge, type ReachabilityWatch } from '../client/reachability.ts';
+import type { PathJudge, ReachabilityWatch } from '../client/reachability.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { AddressPool } from '../lib/address-pool.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
@@ -213,7 +214,7 @@ class Announcer {
       isDrained: node?.spec?.unschedulable === true && node.metadata.labels?.[drainedLabel] !== undefined,
       ...history.note(reachability.machineState(name), verdict, now),
       hasEverAnswered: reachability.hasEverAnswered(name),
-      isProvenAbsent: (node !== undefined && isDeclaredUnreachable(node)) || (isLost && unresolved.has(ip ?? '')),
+      isProvenAbsent: (node !== undefined && isSuspectedDown(node)) || (isLost && unresolved.has(ip ?? '')),
       report: () =>
         ip === undefined || serveReport === undefined ? 'none' : history.interpret(this.#reports.of(ip), now),
     };

@@ -1,12 +1,12 @@
 // Which nodes' addresses each LoadBalancer Service gets, when there is no pool. Pure.
 
+import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { findCondition } from '../apimachinery/conditions.ts';
 import { externalIpsOf, internalIpsOf, publicIpsOf } from '../apimachinery/node-addresses.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { reachableOrAll } from '../client/endpoint-reachability.ts';
-import { isDeclaredUnreachable } from '../client/reachability.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
 import { candidatesFor, eligibleNodes } from './announcing-node.ts';
@@ -116,7 +116,7 @@ function candidateNodes(nodes: readonly Node[]): Map<string, Candidate> {
           pools: poolsOf(node),
           addresses: publicIpsOf(node),
           ports: portStatesOf(node),
-          isReachable: !isDeclaredUnreachable(node),
+          isReachable: !isSuspectedDown(node),
         },
       ]),
   );

@@ -1,7 +1,9 @@
 // On a slow network, the time from one run's kubelet to the next one's can outlast the node's grace period.
 // The pods serve all the while, so a balsad that stops or starts renews its Lease itself, through the other servers.
+
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../apimachinery/conditions.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { formatMicroTime } from '../apimachinery/time.ts';
@@ -9,7 +11,6 @@ import type { Node } from '../apimachinery/types/core-v1.ts';
 import { leases, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { readKubeconfig } from '../client/kubeconfig.ts';
-import { isDeclaredUnreachable } from '../client/reachability.ts';
 import { readMembership, withMembership } from '../cluster/join/membership-file.ts';
 import { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
@@ -137,7 +138,7 @@ export class RestartHeartbeat {
   #isInService(node: Node): boolean {
     const isThisBoot = node.status?.nodeInfo?.bootID === bootId();
     const isThisAddress = internalIpsOf(node).includes(this.#options.config.nodeIp);
-    return isThisBoot && isThisAddress && isNodeReady(node) && !isDeclaredUnreachable(node);
+    return isThisBoot && isThisAddress && isNodeReady(node) && !isSuspectedDown(node);
   }
 }
 

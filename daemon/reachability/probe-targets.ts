@@ -1,6 +1,7 @@
 // The addresses and ports at which another node is probed.
+
 import { isIP } from 'node:net';
-import { nodeLossOf } from '../apimachinery/balsa/node-loss.ts';
+import { isAgreedDown } from '../apimachinery/balsa/node-loss.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
@@ -72,6 +73,6 @@ export function probeTargets(facts: PeerFacts): PeerTargets | undefined {
     machine: { usual: { to, port: probePort }, fallbacks },
     podPaths: new Map(paths.map((each) => [each.family, podPathTargets(each, facts)])),
     endpoints,
-    isDeclaredLost: nodeLossOf(node) === 'MachineUnreachable',
+    isDeclaredLost: isAgreedDown(node),
   };
 }

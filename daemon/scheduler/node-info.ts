@@ -1,4 +1,4 @@
-import { nodeLossOf } from '../apimachinery/balsa/node-loss.ts';
+import { isAgreedDown } from '../apimachinery/balsa/node-loss.ts';
 import type { HostPort } from '../apimachinery/host-ports.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node, Taint } from '../apimachinery/types/core-v1.ts';
@@ -60,10 +60,7 @@ export class NodeInfo {
     this.taints = node.spec?.taints ?? noTaints;
     // The node gets this taint only after the grace period, and until then it would attract its own pods' replacements.
     const key = 'node.kubernetes.io/unreachable';
-    if (
-      nodeLossOf(node) === 'MachineUnreachable' &&
-      !this.taints.some((one) => one.key === key && one.effect === 'NoSchedule')
-    )
+    if (isAgreedDown(node) && !this.taints.some((one) => one.key === key && one.effect === 'NoSchedule'))
       this.taints = [...this.taints, { key, effect: 'NoSchedule' }];
     this.#labels = new Map(Object.entries(node.metadata.labels ?? {}));
     this.allocatable = resourcesOf(node.status?.allocatable);

@@ -1,6 +1,7 @@
 // The failing components of nodes, and the objects that they matter to.
+
 import { componentReportOf, failuresIn, isFailing } from '../../../daemon/apimachinery/balsa/component-report.ts';
-import { isSilent } from '../../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
 import { findCondition, isNodeReady, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import {
   entriesOf,

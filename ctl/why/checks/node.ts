@@ -1,5 +1,6 @@
 import { componentsCondition } from '../../../daemon/apimachinery/balsa/component-report.ts';
-import { isSilent, nodeProblems, readinessWord } from '../../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
+import { nodeProblems, readinessWord } from '../../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';

@@ -1,4 +1,5 @@
-import { isSilent, nodeProblems } from '../../../daemon/apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
+import { nodeProblems } from '../../../daemon/apimachinery/balsa/node-problems.ts';
 import { isNodeReady, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';

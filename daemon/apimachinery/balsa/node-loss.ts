@@ -1,4 +1,11 @@
-// The leader's verdict on a node whose Lease is late, for controllers and for balsactl.
+// The leader's verdict on a node whose Lease is late, and what may be done about it.
+//
+// The harder a step is to undo, the more certainty it needs. There are three degrees.
+// 1. A suspicion may steer traffic: `isSuspectedDown`, or the finding of a node's own judge in daemon/reachability/.
+// 2. Replacing a pod needs agreement: `isAgreedDown`. The machine may only be cut off, with its pods still running,
+//    so the pod must also be one that may run twice.
+// 3. Moving a volume's writer needs proof that the old writer can acknowledge nothing. No verdict gives that proof.
+//    Agreement only lets the leader ask for a failover, and the arbiter of the replicated volume decides.
 import { findCondition } from '../conditions.ts';
 import type { Node } from '../types/core-v1.ts';
 
@@ -17,6 +24,24 @@ export function nodeLossOf(node: Node): NodeLoss | undefined {
   const condition = findCondition(node.status?.conditions, nodeLossCondition);
   return condition?.status === 'True' ? nodeLosses.find((loss) => loss === condition.reason) : undefined;
 }
+
+/** The node's heartbeats have stopped, so the status of its pods is out of date. The pods may well still serve. */
+export function isSilent(node: Node | null | undefined): boolean {
+  if (!node) return false;
+  return nodeLossOf(node) !== undefined || findCondition(node.status?.conditions, 'Ready')?.status === 'Unknown';
+}
+
+/** Only `balsad` is silent: the machine answers. */
+export const isOnlyDaemonSilent = (node: Node): boolean => nodeLossOf(node) === 'DaemonSilent';
+
+/** The machine does not answer, alone or among many. That is enough to steer traffic away from it. */
+export function isSuspectedDown(node: Node): boolean {
+  const loss = nodeLossOf(node);
+  return loss === 'MachineUnreachable' || loss === 'ManyNodesUnreachable';
+}
+
+/** The leader and its witnesses agree that the machine does not answer, and that the fault is not the network's. */
+export const isAgreedDown = (node: Node): boolean => nodeLossOf(node) === 'MachineUnreachable';
 
 /** Kubernetes has no field for a shutdown: its kubelet, like Balsa's, puts this into the Ready condition's message. */
 export const shutdownMessage = 'node is shutting down';

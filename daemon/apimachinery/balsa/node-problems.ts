@@ -6,7 +6,7 @@ import { findCondition, isPodTerminal } from '../conditions.ts';
 import type { Node, NodeCondition, Pod } from '../types/core-v1.ts';
 import { componentReportOf, componentsCondition, failuresIn } from './component-report.ts';
 import { duplicateConditionType } from './duplicate-node.ts';
-import { nodeLossCondition, nodeLossOf } from './node-loss.ts';
+import { nodeLossCondition } from './node-loss.ts';
 import { brokenPathsCondition } from './pod-network.ts';
 
 export interface NodeProblem {
@@ -16,12 +16,6 @@ export interface NodeProblem {
   readonly isFault: boolean;
   readonly message: string;
   readonly since?: string | null | undefined;
-}
-
-/** Whether the node's heartbeats have stopped, so that the status of its pods is out of date. */
-export function isSilent(node: Node | null | undefined): boolean {
-  if (!node) return false;
-  return nodeLossOf(node) !== undefined || findCondition(node.status?.conditions, 'Ready')?.status === 'Unknown';
 }
 
 /** The conditions that are faults while they are true, each with the taint that follows from it. */

@@ -1,8 +1,9 @@
 // Collects from the nodes the logs that they have kept of a namespace's deleted pods.
+
 import { type KeptLog, KeptLogsRequest, KeptLogsResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { HistoryPage } from '../../apimachinery/balsa/history.ts';
-import { isSilent } from '../../apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { SelfSubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';

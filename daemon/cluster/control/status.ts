@@ -8,7 +8,8 @@ import type {
 } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type ApiError, apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { componentReportOf, componentsCondition } from '../../apimachinery/balsa/component-report.ts';
-import { isSilent, nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
+import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
+import { nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
 import { routeJudge, routeKinds } from '../../apimachinery/balsa/route-health.ts';
 import { settingOverridesAnnotation } from '../../apimachinery/balsa/setting-overrides.ts';
 import {

@@ -1,5 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { type NodeLoss, nodeLossCondition, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { isSuspectedDown, type NodeLoss, nodeLossCondition, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
@@ -7,7 +7,7 @@ import type { Node, NodeCondition } from '../../apimachinery/types/core-v1.ts';
 import { leases, nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Informer, SharedInformers } from '../../client/informer.ts';
-import { isDeclaredUnreachable, type PathState } from '../../client/reachability.ts';
+import type { PathState } from '../../client/reachability.ts';
 import { createWorkQueue, type WorkQueue } from '../../client/work-queue.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -130,7 +130,7 @@ export class NodeLossMonitor {
       const node = this.#nodes.lister.get(name);
       heartbeat.askAt = now + Math.min((now - heartbeat.lateAt) / 2, askAgainMs.max);
       // That verdict stands until the Lease is renewed: a machine that answers again may have rebooted without its pods.
-      if (node !== undefined && !isDeclaredUnreachable(node)) suspects.push({ node, heartbeat });
+      if (node !== undefined && !isSuspectedDown(node)) suspects.push({ node, heartbeat });
     }
     return suspects;
   }
@@ -143,7 +143,7 @@ export class NodeLossMonitor {
     const names = suspects.map(({ node }) => nameOf(node));
     const allNodes = this.#nodes.lister.list();
     const readyNodes = allNodes.filter(isNodeReady);
-    const others = readyNodes.filter((node) => !isDeclaredUnreachable(node) && !names.includes(nameOf(node)));
+    const others = readyNodes.filter((node) => !isSuspectedDown(node) && !names.includes(nameOf(node)));
     const witnesses = chooseWitnesses(others, nodeName);
     const replies = new Map<string, readonly PathState[]>();
     const asked = witnesses.map((witness) =>
@@ -163,8 +163,7 @@ export class NodeLossMonitor {
         [...replies.values()].map((reply) => reply[index]!),
       ),
     );
-    const isLost = (node: Node): boolean =>
-      isDeclaredUnreachable(node) || states[names.indexOf(nameOf(node))] === 'silent';
+    const isLost = (node: Node): boolean => isSuspectedDown(node) || states[names.indexOf(nameOf(node))] === 'silent';
     // Leases run out up to 10 s apart. Witnesses that do not reply stand for the nodes whose turn is still to come.
     const missing = witnesses.length - replies.size;
     const alsoLost = missing > 1 ? (missing / witnesses.length) * others.length : missing;

@@ -1,14 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { Gauge } from 'prom-client';
+import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import {
-  isDeclaredUnreachable,
-  type PathJudge,
-  type PodPath,
-  type ReachabilityWatch,
-} from '../../client/reachability.ts';
+import type { PathJudge, PodPath, ReachabilityWatch } from '../../client/reachability.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { nodeMetrics } from '../../lib/metrics/metrics.ts';
@@ -153,7 +149,7 @@ export class PathMonitor {
     for (const { peer, family, route, state } of checked)
       pathUp.set({ peer, ip_family: family, route }, Number(state === 'up'));
     // No remedy for a path applies to a machine that is gone.
-    const gone = peers.filter(({ node }) => isDeclaredUnreachable(node)).map(({ node }) => node.metadata.name);
+    const gone = peers.filter(({ node }) => isSuspectedDown(node)).map(({ node }) => node.metadata.name);
     const broken = checked.filter(({ peer, state }) => state !== 'up' && !gone.includes(peer));
     const isComplete = checked.length === paths.length;
     // After a restart, the report stays as it is until every path has a result.
@@ -224,7 +220,7 @@ const outlineOf = ({ peers, isEncrypted, mtu, blocked }: NetworkState): string =
     mtu,
     blocked,
     peers.map(({ node, cidr, ownCidr, ip, route, probeVia, report }) => [
-      [node.metadata.name, cidr, ownCidr, ip, route, probeVia, report !== undefined, isDeclaredUnreachable(node)],
+      [node.metadata.name, cidr, ownCidr, ip, route, probeVia, report !== undefined, isSuspectedDown(node)],
       hasReached(report, ownCidr),
     ]),
   ]);

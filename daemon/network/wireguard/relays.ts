@@ -1,11 +1,12 @@
 // WireGuard takes a pod's packets only from the peer that it routes the pod to, so two nodes must choose the same relay.
 // Each lists on its Node the relays that it has a session with, and both compute their choice from the two lists.
+
 import { isIPv4 } from 'node:net';
 import { relaysAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
+import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { externalIpsOf, internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { isDeclaredUnreachable } from '../../client/reachability.ts';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';
 import type { WireguardPeer } from './peers.ts';
 
@@ -20,7 +21,7 @@ const isPublic = (ip: string): boolean => isIPv4(ip) && !privateRanges.some((ran
 
 /** Most important first. A relay sees the traffic, and no node can make itself a server. */
 const preferences: readonly ((node: Node) => boolean)[] = [
-  (node) => isNodeReady(node) && !isDeclaredUnreachable(node),
+  (node) => isNodeReady(node) && !isSuspectedDown(node),
   (node) => node.metadata.labels?.['node-role.kubernetes.io/control-plane'] !== undefined,
   (node) => externalIpsOf(node).length > 0 || internalIpsOf(node).some(isPublic),
 ];

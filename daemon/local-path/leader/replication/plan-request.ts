@@ -1,6 +1,6 @@
 // Decides whether a replicated volume should change its primary. Safety never depends on this: the nodes decide by the record.
 
-import { nodeLossOf, reportsShutdown } from '../../../apimachinery/balsa/node-loss.ts';
+import { isAgreedDown, isSilent, reportsShutdown } from '../../../apimachinery/balsa/node-loss.ts';
 import { findCondition } from '../../../apimachinery/conditions.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { tolerates } from '../../../apimachinery/taints.ts';
@@ -51,7 +51,7 @@ function whyPrimaryIsLost({ volume, record, view, doesPrimaryAnswer }: RequestFa
   const node = view.node(record.primary);
   if (node === undefined) return 'was deleted';
   if (isOutOfService(node)) return 'is out of service';
-  if (nodeLossOf(node) === 'MachineUnreachable') return 'is unreachable';
+  if (isAgreedDown(node)) return 'is unreachable';
 
   const hasStoppedReporting = findCondition(node.status?.conditions, 'Ready')?.status === 'Unknown';
   const pods = view.podsOf(volume);
@@ -60,7 +60,7 @@ function whyPrimaryIsLost({ volume, record, view, doesPrimaryAnswer }: RequestFa
 
   // The standby's word counts only together with something that the leader sees for itself.
   if (!hasStandbyLostPrimary(volume, record)) return undefined;
-  if (hasStoppedReporting || nodeLossOf(node) !== undefined) return 'has lost the other copy, and renews no Lease';
+  if (isSilent(node)) return 'has lost the other copy, and renews no Lease';
   // A new leader lets its predecessor's request stand until it has probed.
   const answers = doesPrimaryAnswer ?? record.request?.type !== 'Failover';
   return answers ? undefined : 'answers neither the other copy nor the leader';

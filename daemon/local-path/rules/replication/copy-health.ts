@@ -1,6 +1,5 @@
 // What is known of one copy of a replicated volume, from the record, its node's report and its Node.
-import { nodeLossOf } from '../../../apimachinery/balsa/node-loss.ts';
-import { isSilent } from '../../../apimachinery/balsa/node-problems.ts';
+import { isOnlyDaemonSilent, isSilent } from '../../../apimachinery/balsa/node-loss.ts';
 import { findCondition, isNodeReady } from '../../../apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { Copy, CopyState } from './record.ts';
@@ -35,7 +34,7 @@ export interface ObservedCopy extends Copy {
 function obstacleOf(copy: Copy, report: CopyReport, node: Node | null | undefined): ObservedCopy['obstacle'] {
   if (node === null) return 'Removed';
   if (node !== undefined && isSilent(node)) {
-    if (nodeLossOf(node) === 'DaemonSilent') return 'DaemonSilent';
+    if (isOnlyDaemonSilent(node)) return 'DaemonSilent';
     return findCondition(node.status?.conditions, 'Ready')?.status === 'Unknown' ? 'Lost' : 'Silent';
   }
 

@@ -1,6 +1,7 @@
 // Which classes ask for two copies, and which nodes can take one. The scheduler, the provisioner and the leader agree on this.
+
 import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
-import { nodeLossOf } from '../../../apimachinery/balsa/node-loss.ts';
+import { isSilent } from '../../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
@@ -34,7 +35,7 @@ export const isOutOfService = ({ spec }: Node): boolean =>
   spec?.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') ?? false;
 
 export const isNodeUp = (node: Node | undefined): boolean =>
-  node !== undefined && isNodeReady(node) && nodeLossOf(node) === undefined && !isOutOfService(node);
+  node !== undefined && isNodeReady(node) && !isSilent(node) && !isOutOfService(node);
 
 /** Why the node gets no new copy now. Free space is not looked at. */
 export function whyNodeTakesNoCopy(node: Node, storageClass?: StorageClass): string | undefined {
