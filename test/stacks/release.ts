@@ -36,6 +36,12 @@ export const releases: readonly Release[] = [
 
 export const previousRelease: Release = releases.at(-1)!;
 
+export function releaseNamed(version: string): Release {
+  const release = releases.find((one) => one.version === version);
+  if (release === undefined) throw new Error(`${version} is not a release`);
+  return release;
+}
+
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /**

@@ -64,6 +64,8 @@ export const script: readonly ScriptLine[] = [
 
   once('balsactl token create --role agent --ttl 1h --description ci -o json'),
   ...tableAndJson('balsactl token list'),
+  once('balsactl access grant ci --role view --to ci.kubeconfig -o json'),
+  once('balsactl access revoke ci -o json'),
   ...tableAndJson('balsactl member list'),
   ...tableAndJson('balsactl cert list'),
   ...tableAndJson('balsactl config list'),
@@ -94,6 +96,7 @@ export const script: readonly ScriptLine[] = [
   ...tableAndJson('balsactl status'),
   once('balsactl migrate check --from .kube/config -o json'),
 
+  once('balsactl node drain $NODE --dry-run -o json'),
   once('balsactl node drain $NODE --seconds 120 -o json'),
   once('balsactl run waiting --image balsa.local/demo:v1 -o json'),
   once('balsactl scale deployment/web --replicas 0 -o json'),

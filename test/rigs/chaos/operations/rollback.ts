@@ -2,6 +2,8 @@
 import { equal, match } from 'node:assert';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { version } from '../../../../daemon/lib/version.ts';
+import { skewProblem } from '../../../../daemon/lib/version-skew.ts';
 import { createRepository } from '../../../harness/restic-repository.ts';
 import { eventually, type Programs } from '../../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, localPathClass } from '../../../harness/volumes.ts';
@@ -64,14 +66,13 @@ export async function rollBack(cluster: Cluster, server: Host): Promise<void> {
   await server.balsactl('config', 'unset', 'backup-config');
 }
 
-/** The agent goes back to the last release that cannot enforce a size, and must get no such claim until it returns. */
+/** The agent goes back to the oldest release that the version skew allows, and enforces a size before and after its return. */
 export async function rollBackAgent(cluster: Cluster, agent: Host): Promise<void> {
   const server = cluster.serverOtherThan();
-  await switchTo(cluster, [agent], programsOf(releases.find(({ version }) => version === '0.2.0')));
+  const oldest = releases.find((release) => skewProblem('agent', release.version, version) === undefined)!;
+  await switchTo(cluster, [agent], programsOf(oldest));
   await withSizedClaim(cluster, async (name) => {
-    const conditions = async () =>
-      (await server.api('GET', `pods?labelSelector=app=${name}`)).items[0].status.conditions;
-    match(JSON.stringify(await eventually('the scheduler decides', conditions)), /cannot enforce the size/);
+    await requireEnforcedSize(server, name);
     await switchTo(cluster, [agent], cluster.programs);
     await requireEnforcedSize(server, name);
   });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../../../../scripts/lib/project-files.ts';
 import { volumeOf } from '../../../harness/volumes.ts';
-import { previousRelease, programsOf } from '../../../stacks/release.ts';
+import { programsOf, releaseNamed } from '../../../stacks/release.ts';
 import type { StorageMachine } from '../machine.ts';
 import type { App } from './app.ts';
 
@@ -105,13 +105,15 @@ async function readWithoutBalsa(app: App): Promise<void> {
   await app.protectedPair();
 }
 
+export const releaseWithoutReplication = releaseNamed('0.4.0');
+
 async function earlierRelease(app: App): Promise<void> {
   const { server, retry } = app.site;
   const { primary, standby } = await app.protectedPair();
   await standby.killDaemon();
   for (const machine of [primary, standby]) await machine.stopAll();
 
-  const [, program] = programsOf(previousRelease).balsad;
+  const [, program] = programsOf(releaseWithoutReplication).balsad;
   await primary.startDaemon(`/mnt${program}`);
   const events = () => server.kubectl(['get', 'events', '--field-selector=reason=FailedMount']);
   await retry('the earlier release refuses the volume', async () => /has lost its image/.test(await events()), 2000);

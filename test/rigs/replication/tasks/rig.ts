@@ -3,17 +3,17 @@
 // user, the rig runs the command that Balsa prints.
 import { errorMessage } from '../../../../daemon/lib/errors.ts';
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
-import { previousRelease, programsOf } from '../../../stacks/release.ts';
+import { programsOf } from '../../../stacks/release.ts';
 import { finish, log, optionsOf, refuse } from '../../program.ts';
 import { enterSiteHost, Site } from '../site.ts';
 import { App } from './app.ts';
 import { everydayTasks } from './everyday.ts';
-import { recoveryTasks } from './recoveries.ts';
+import { recoveryTasks, releaseWithoutReplication } from './recoveries.ts';
 
 const { dist, out, only, timeout } = optionsOf('replication-tasks');
 const tasks = Object.entries({ ...everydayTasks, ...recoveryTasks }).filter(([name]) => only.test(name));
 if (tasks.length === 0) refuse('--only matches no task');
-programsOf(previousRelease);
+programsOf(releaseWithoutReplication);
 await enterSiteHost(import.meta.url);
 
 let failures = 0;
