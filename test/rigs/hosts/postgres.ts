@@ -7,13 +7,13 @@ import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 
-const image = 'balsa.local/postgres:17';
+export const postgresImage = 'balsa.local/postgres:17';
 const file = (name: string, content: string | Buffer) => ({ name, mode: 0o755, content: Buffer.from(content) });
 
 /** Writes postgres.tar to `directory`. initdb runs on the host, where it is several times faster. */
 export async function writePostgresImage(directory: string): Promise<void> {
   const prefix = fetched.postgresql();
-  const programs = ['postgres', 'psql', 'pg_ctl'].map((name) => join(prefix, 'bin', name));
+  const programs = ['postgres', 'psql', 'pg_ctl', 'pg_isready'].map((name) => join(prefix, 'bin', name));
   const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
   const timeZones = readdirSync(join(prefix, 'share/timezonesets')).map(
     (name) => `${prefix}/share/timezonesets/${name}`,
@@ -33,8 +33,10 @@ export async function writePostgresImage(directory: string): Promise<void> {
     file('bin/busybox', readFileSync(staticBusybox())),
     ...['sh', 'tar', 'cat', 'sleep'].map((name) => ({ name: `bin/${name}`, type: 'symlink', linkname: 'busybox' })),
   ];
-  const config = { Env: [`PATH=${prefix}/bin:/bin`, 'PGDATA=/data/pgdata', 'PGHOST=127.0.0.1'], WorkingDir: '/data' };
-  const { archive } = await imageArchive([{ name: image, files, config }]);
+  const Env = [`PATH=${prefix}/bin:/bin`, 'PGDATA=/data/pgdata', 'PGHOST=127.0.0.1'];
+  // The official image's stop signal. After SIGTERM, PostgreSQL waits for its clients.
+  const config = { Env, WorkingDir: '/data', StopSignal: 'SIGINT' };
+  const { archive } = await imageArchive([{ name: postgresImage, files, config }]);
   writeFileSync(join(directory, 'postgres.tar'), archive);
 }
 
@@ -52,7 +54,7 @@ spec:
       securityContext: { runAsUser: 999, runAsGroup: 999, fsGroup: 999 }
       containers:
         - name: postgres
-          image: ${image}
+          image: ${postgresImage}
           command: [sh, -ec, 'test -e pgdata || tar xf /pgdata.tar; exec postgres']
           lifecycle: { preStop: { exec: { command: [sh, -c, kill -INT 1] } } }
           volumeMounts: [{ name: data, mountPath: /data }]

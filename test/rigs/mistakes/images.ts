@@ -33,7 +33,7 @@ const directory = (name: string, mode = 0o755) => ({ name, type: 'directory', mo
 const script = (name: string): Buffer => readFileSync(new URL(`programs/${name}.sh`, import.meta.url));
 
 /** Busybox, and Debian's `programs` in /usr/bin with their libraries. */
-function systemWith(debian: string, programs: readonly string[]) {
+export function systemWith(debian: string, programs: readonly string[]) {
   const triplet = readdirSync(join(debian, 'usr/lib')).find((name) => name.endsWith('-linux-gnu'))!;
   const libraries = join(debian, 'usr/lib', triplet);
   const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'))!;
