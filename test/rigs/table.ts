@@ -156,13 +156,14 @@ const rows = {
     },
   },
   failover: {
-    summary: 'what clients see when a node is lost, or only seems to be',
+    summary: 'what clients see when a node is lost, or only seems to be, and what happens to an only replica',
     subjects: ['cluster', 'network'],
     fullRun: [
       ['--agent'],
       ['--agent', '--notifications'],
       ['--proxy-mode=iptables', '--only=follower'],
       ['--agent', '--minutes=60'],
+      ...['one-machine', 'two-machines', 'server-and-agents'].map((layout) => [`--only-replicas=${layout}`]),
     ],
     options: {
       ...{ seed, dist, only, minutes: minutes(0), out: out('failover') },
@@ -172,6 +173,8 @@ const rows = {
       kubernetes: text('its timers: default or tuned'),
       patience: positive('seconds to wait for a recovery', 90),
       faults: list('of cpu, loss, delay, link, restart, kill and upgrade; or outage, which must fail'),
+      'only-replicas': text('the layout: one-machine, two-machines or server-and-agents'),
+      alone: flag('with --only-replicas: do not compare with Kubernetes'),
       'no-burners': flag('leave out the fault cpu, on a machine that is busy anyway'),
     },
   },

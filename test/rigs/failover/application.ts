@@ -1,4 +1,4 @@
-// Ordinary Deployments, without tolerations, spread constraints or preStop hooks.
+// Ordinary workloads, without tolerations, spread constraints or preStop hooks.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
@@ -11,6 +11,7 @@ import {
   nodes,
   pods,
   services,
+  statefulsets,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { dockerArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
@@ -24,6 +25,7 @@ export const apps = {
   single: { nodePort: 30002, clusterIP: '10.96.0.102' },
 };
 export type App = keyof typeof apps;
+export type Workload = App | 'client' | 'stateful';
 
 const namespace = 'default';
 const image = 'example.test/server:1';
@@ -37,22 +39,27 @@ export async function writeImage({ dataDir }: TestNode): Promise<string> {
   return archive;
 }
 
-export async function deploy(api: ApiClient, cluster: Cluster): Promise<void> {
-  const container = {
-    command: ['/server'],
-    env: [{ name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
-    readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 },
-  };
-  const port = { port: 80, targetPort: 8080 };
+const container = {
+  command: ['/server'],
+  env: [{ name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
+  readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 },
+};
+const port = { port: 80, targetPort: 8080 };
 
+/** The host's name is that of the Service. */
+function ruleFor(name: string) {
+  const path = { path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } } as const;
+  return { host: name, http: { paths: [path] } };
+}
+
+export async function deploy(api: ApiClient, cluster: Cluster): Promise<void> {
   for (const [name, { nodePort, clusterIP }] of Object.entries(apps)) {
     const metadata = { name, namespace };
     const replicas = name === 'web' ? cluster.nodes.length : 1;
     await api.create(deployments, workload(name, { replicas }, { image, container }));
     const spec = { clusterIP, selector: { app: name }, ports: [{ ...port, nodePort }] };
     await api.create(services, { metadata, spec: { type: 'NodePort', ...spec } });
-    const path = { path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } } as const;
-    await api.create(ingresses, { metadata, spec: { rules: [{ host: name, http: { paths: [path] } }] } });
+    await api.create(ingresses, { metadata, spec: { rules: [ruleFor(name)] } });
   }
   for (const [index, loadBalancerIP] of cluster.poolAddresses.entries())
     await api.create(services, {
@@ -62,16 +69,43 @@ export async function deploy(api: ApiClient, cluster: Cluster): Promise<void> {
   await api.create(daemonsets, workload('client', {}, { image, container: { command: ['/server', 'client'] } }));
 }
 
+/**
+ * Adds the StatefulSet `stateful` with a replica on each node, and an Ingress of Traefik's class for it and `web`.
+ * Returns the function that removes them.
+ */
+export async function deployBehindTraefik(api: ApiClient, cluster: Cluster): Promise<() => Promise<void>> {
+  const name = 'stateful';
+  const key = { name, namespace };
+  const selector = { app: name };
+  await api.create(statefulsets, workload(name, { serviceName: name, replicas: 0 }, { image, container }));
+  for (const [index, node] of cluster.nodes.entries()) {
+    await scheduleOnlyTo(api, cluster, node);
+    await api.patch(statefulsets, key, { spec: { replicas: index + 1 } }, { type: 'merge' });
+    await settledPods(api, name, index + 1);
+  }
+  await scheduleOnlyTo(api, cluster, undefined);
+
+  await api.create(services, { metadata: key, spec: { selector, ports: [port] } });
+  const annotations = { 'kubernetes.io/ingress.class': 'traefik' };
+  await api.create(ingresses, { metadata: { ...key, annotations }, spec: { rules: ['web', name].map(ruleFor) } });
+  return async () => {
+    await api.delete(ingresses, key);
+    await api.delete(services, key);
+    await api.delete(statefulsets, key);
+    await settledPods(api, name, 0);
+  };
+}
+
 export const patchDeployment = (api: ApiClient, name: App, spec: object): Promise<unknown> =>
   api.patch(deployments, { namespace, name }, { spec }, { type: 'merge' });
 
-export const podsOf = async (api: ApiClient, app: App | 'client'): Promise<readonly Pod[]> =>
+export const podsOf = async (api: ApiClient, app: Workload): Promise<readonly Pod[]> =>
   (await api.list(pods, { namespace, labelSelector: `app=${app}` })).items;
 
 export const isServing = ({ metadata, status }: Pod): boolean =>
   !metadata.deletionTimestamp && findCondition(status?.conditions, 'Ready')?.status === 'True';
 
-export const settledPods = (api: ApiClient, app: App | 'client', count: number): Promise<readonly Pod[]> =>
+export const settledPods = (api: ApiClient, app: Workload, count: number): Promise<readonly Pod[]> =>
   waitUntil(`${app} has ${count} pods, all Ready`, async () => {
     const found = await podsOf(api, app);
     return found.length === count && found.every(isServing) && found;

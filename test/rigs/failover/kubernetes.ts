@@ -1,18 +1,20 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { createHttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { apiUrl, ControlPlane, kubernetesVersions, startKubernetes } from '../../bench/common/control-planes.ts';
+import { ControlPlane, kubernetesVersions, startKubernetes } from '../../bench/common/control-planes.ts';
 import { prepareKubernetesNode, startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { startServer } from '../../bench/common/processes.ts';
-import { benchAddresses, shieldSysctls, type Testbed } from '../../bench/common/testbed.ts';
+import { shieldSysctls, type Testbed } from '../../bench/common/testbed.ts';
 import { startKubelet, startRuntime } from '../../bench/node/kubelet.ts';
-import { fetched } from '../../harness/fetched-programs.ts';
 import { makeCgroups } from '../../harness/own-cgroups.ts';
 import type { TestNode } from '../../harness/test-node.ts';
+import { programPath } from '../differential/programs.ts';
 import { writeImage } from './application.ts';
-import type { Cluster } from './cluster.ts';
+import { type Cluster, timeoutMs } from './cluster.ts';
+import { startTraefik } from './traefik.ts';
 
 export const timers = {
   default: { apiserver: [], controllerManager: [], kubelet: {} },
@@ -28,21 +30,27 @@ export const timers = {
 export function fetchKubernetes(): void {
   kubernetesVersions();
   prepareKubernetesNode();
-  fetched.traefik();
 }
 
-function startTraefik(node: TestNode, kubeconfig: string): Promise<unknown> {
-  const command = [
-    ...['env', '-i', `KUBECONFIG=${kubeconfig}`, join(fetched.traefik(), 'bin/traefik')],
-    '--global.checkNewVersion=false',
-    '--global.sendAnonymousUsage=false',
-    '--entryPoints.web.address=:80',
-    '--providers.kubernetesIngress',
-  ];
-  return startServer(...node.namespace.enter(command), node.directory, 'traefik');
+/** Runs in the network of a node, so that it shares the faults of that node's link. It ends with the node. */
+class ControlPlaneOnNode extends ControlPlane {
+  readonly #node: TestNode;
+
+  constructor(node: TestNode) {
+    super(node.dataDir);
+    this.#node = node;
+  }
+
+  override async start(program: string, args: readonly string[]): Promise<void> {
+    await startServer(...this.#node.namespace.enter([program, ...args]), this.#node.directory, basename(program));
+  }
+
+  override kubectl(command: string): Promise<string> {
+    return this.#node.kubectl(command.split(' '), { program: programPath('kubectl'), timeout: timeoutMs });
+  }
 }
 
-/** Starts a control plane beside the nodes. Each node gets the kubelet, kube-proxy, and routes to the others' pods. */
+/** Starts a control plane on the first node. Each node gets the kubelet, kube-proxy, and routes to the others' pods. */
 export async function startUpstream(
   scope: Scope,
   { wires }: Testbed,
@@ -53,12 +61,17 @@ export async function startUpstream(
   // Each program waits for the exit of this process.
   process.setMaxListeners(30);
   shieldSysctls(scope);
-  const plane = ControlPlane.create(scope);
+  const plane = new ControlPlaneOnNode(nodes[0]!);
   await startKubernetes(plane, timers[timing]);
-  const connect = () => createHttpsClient({ servers: [apiUrl], tls: readKubeconfig(plane.kubeconfig) });
+  const apiUrl = `https://${nodes[0]!.namespace.address}:6443`;
+  const tls = {
+    ...readKubeconfig(plane.kubeconfig),
+    checkServerIdentity: (_: string, certificate: PeerCertificate) => checkServerIdentity('127.0.0.1', certificate),
+  };
+  const connect = () => createHttpsClient({ servers: [apiUrl], tls });
 
   const config = JSON.parse(readFileSync(plane.kubeconfig, 'utf8'));
-  const fromNodes = { server: `https://${benchAddresses[0]}:6443`, 'tls-server-name': '127.0.0.1' };
+  const fromNodes = { server: apiUrl, 'tls-server-name': '127.0.0.1' };
   Object.assign(config.clusters[0].cluster, fromNodes);
   const server = { client: connect(), kubeconfig: plane.file('nodes.kubeconfig', JSON.stringify(config)) };
   scope.teardown(() => server.client.close());
@@ -81,17 +94,20 @@ export async function startUpstream(
   }
 
   async function boot(node: TestNode): Promise<void> {
+    await node.namespace.exec(['sysctl', '--write', 'net.ipv4.ip_forward=1']);
     for (const other of nodes.filter((other) => other !== node))
       await node.namespace.exec(['ip', 'route', 'add', layoutOf(other).podCidr, 'via', other.namespace.address]);
     const socket = await startRuntime(node, [], 'runc', layoutOf(node));
-    await node.namespace.exec(['ctr', '-n=k8s.io', `--address=${socket}`, 'images', 'import', await writeImage(node)]);
+    const images = dirname(await writeImage(node));
+    for (const archive of readdirSync(images))
+      await node.namespace.exec(['ctr', '-n=k8s.io', `--address=${socket}`, 'images', 'import', join(images, archive)]);
     await startDaemon(node);
     await startKubeProxy(node, server, { mode: proxyMode, nftables: {} });
   }
 
   for (const { name } of nodes) makeCgroups(name);
   await Promise.all(nodes.map(boot));
-  await startTraefik(nodes[0]!, server.kubeconfig);
+  await startTraefik(nodes[0]!, 80);
   return {
     wires,
     nodes,

@@ -4,13 +4,13 @@ import type { Scope } from '../../bench/common/clean-up.ts';
 import { procFile } from '../../bench/common/processes.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
-import { type App, apps } from './application.ts';
+import { type App, apps, type Workload } from './application.ts';
 import { type Cluster, waitUntil } from './cluster.ts';
 
 export const paths = ['node port', 'Ingress', 'pool address', 'from a pod'] as const;
 
 export interface Target {
-  readonly app: App;
+  readonly app: Workload;
   readonly path: (typeof paths)[number];
   readonly host: string;
   readonly port: number;

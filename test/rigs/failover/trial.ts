@@ -22,12 +22,12 @@ export class Trial {
   faultAt = 0;
   /** If set, a fault lasts until it is notified. */
   receiver: NotificationReceiver | undefined;
-  readonly #scope: Scope;
+  readonly scope: Scope;
   readonly #patienceMs: number;
   readonly #leadInMs: number;
 
   constructor(scope: Scope, cluster: Cluster, victim: TestNode, random: Random, patienceMs: number) {
-    this.#scope = scope;
+    this.scope = scope;
     this.#patienceMs = patienceMs;
     // Shifts the fault against the nodes' heartbeats.
     this.#leadInMs = random.below(3000);
@@ -51,7 +51,7 @@ export class Trial {
   }
 
   async start(flows: readonly Flow[]): Promise<void> {
-    this.traffic = await startTraffic(this.#scope, this.entry, flows);
+    this.traffic = await startTraffic(this.scope, this.entry, flows);
     await delay(this.#leadInMs);
     this.faultAt = Date.now();
   }

@@ -2,10 +2,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { log } from '../program.ts';
-import { isServing, patchDeployment, podsOf, scheduleOnlyTo, settledPods } from './application.ts';
+import { deployBehindTraefik, isServing, patchDeployment, podsOf, scheduleOnlyTo, settledPods } from './application.ts';
 import { poolHolders, pullPlug, waitUntil } from './cluster.ts';
 import { isCalm, longestWait, noneFails, notYet, resetWithin, rightAfter, within } from './measures.ts';
 import { breakPodNetwork } from './network-faults.ts';
+import { startTraefik } from './traefik.ts';
 import { type Flow, flowTo, keptFlows, type Target } from './traffic.ts';
 import type { Trial } from './trial.ts';
 
@@ -58,6 +59,38 @@ async function powerCut(trial: Trial): Promise<void> {
     return cluster.boot(victim);
   };
   await trial.withNotifications(() => measureReturn(trial, [...web, ...single], plugIn));
+}
+
+/** Traefik runs beside the cluster's own Ingress controller, on the node that the clients use. */
+async function powerCutBehindTraefik(trial: Trial): Promise<void> {
+  const { api, cluster, victim, entry } = trial;
+  const port = 8000;
+  await trial.prepare('web');
+  const removeStatefulSet = await deployBehindTraefik(api, cluster);
+  const traefik = await startTraefik(entry, port);
+  trial.scope.teardown(() => traefik.stop());
+  const through = (app: Target['app']) =>
+    flowTo({ app, path: 'Ingress', host: entry.namespace.address, port }, 'new', 100);
+  const flows = { 'a Deployment': through('web'), 'a StatefulSet': through('stateful') };
+  const all = Object.values(flows);
+  await trial.start(all);
+  for (const flow of all)
+    await waitUntil(`Traefik sends requests for ${flow.app} to the victim`, () =>
+      trial.samplesOf(flow).some(({ node }) => node === victim.name),
+    );
+
+  trial.faultAt = await pullPlug(victim);
+  await trial.watchUntilCalm(all);
+  for (const [title, flow] of Object.entries(flows)) trial.measure(title, rightAfter(5), [flow]);
+
+  await trial.withNotifications(() =>
+    measureReturn(trial, all, async () => {
+      victim.namespace.connect(true);
+      await cluster.boot(victim);
+      await settledPods(api, 'stateful', cluster.nodes.length);
+    }),
+  );
+  await removeStatefulSet();
 }
 
 async function brokenPodNetwork(trial: Trial): Promise<void> {
@@ -171,4 +204,5 @@ export const trials: readonly { name: string; once?: boolean; run(trial: Trial):
   { name: 'daemon hangs', run: (trial) => silentDaemon(trial, 'SIGSTOP') },
   { name: 'daemon stops', run: (trial) => silentDaemon(trial, 'SIGTERM'), once: true },
   { name: 'partition', run: partition, once: true },
+  { name: 'Traefik', run: powerCutBehindTraefik },
 ];
