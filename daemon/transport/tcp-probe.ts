@@ -13,6 +13,8 @@ export type ProbeOutcome = 'accepted' | 'refused' | 'unanswered' | 'unsent';
 
 /** The discard port. Nothing listens there, so a probe wakes no program, and its refusal leaves no conntrack entry. */
 export const probePort = 9;
+/** The echo port, which is as closed as the discard port. Pods are probed there. */
+export const secondProbePort = 7;
 
 const outcomeOfError: Readonly<Record<string, ProbeOutcome>> = {
   ECONNREFUSED: 'refused',

@@ -1,7 +1,13 @@
 import { createHash } from 'node:crypto';
 import { addressBytes, isIpv6, parsePrefix } from '../../lib/ip.ts';
 import type { IpFamily } from '../../netlink/ip-families.ts';
-import type { Netlink, NftablesExpression, NftablesOperation, NftablesVerdict } from '../../netlink/netlink.ts';
+import {
+  isNetlinkError,
+  type Netlink,
+  type NftablesExpression,
+  type NftablesOperation,
+  type NftablesVerdict,
+} from '../../netlink/netlink.ts';
 import {
   accept,
   anyBit,
@@ -20,6 +26,7 @@ import {
   loadMeta,
   lookUpVerdict,
   priorities,
+  rejectWithTcpReset,
   returns,
   setFlags,
   verdict,
@@ -29,15 +36,28 @@ import { PacketFields } from '../../netlink/nftables/packet-fields.ts';
 import { withSecondPass } from '../../netlink/nftables/second-pass.ts';
 import type { Protocol } from '../../netlink/protocols.ts';
 import { protocolNumbers } from '../../netlink/protocols.ts';
+import { secondProbePort } from '../../transport/tcp-probe.ts';
 import { type AddressRange, intervalElements, rangesOfAddresses, subtractRanges } from '../intervals.ts';
 import type { Direction, DirectionRules, IpBlock, PolicyRule, PolicyRules, PortRange } from './policy-rules.ts';
 
 export const tableName = 'balsa-policy';
 const icmpv6 = 58;
 const self = 'self';
+const denyIngress = 'deny-ingress';
 const baseChains = (['forward', 'output'] as const).flatMap((hook) =>
   withSecondPass(hook, priorities.filter).map((chain) => ({ ...chain, hook })),
 );
+
+/**
+ * Other nodes probe a closed port of this node's pods when a host firewall drops their usual probes. If a policy dropped
+ * those too, a node whose pods serve would look dead. So a denied probe is refused, and still never reaches the pod.
+ */
+const refuseProbes: readonly NftablesExpression[] = [
+  ...isProtocol(protocolNumbers.TCP),
+  loadDestinationPort(firstRegister),
+  compare(firstRegister, 'equal', Buffer.from([0, secondProbePort])),
+  rejectWithTcpReset,
+];
 
 /** A set as it should be: how it is made, and how it is filled. */
 interface WantedSet {
@@ -60,6 +80,7 @@ export class PolicyTable {
   readonly #family: IpFamily;
   readonly #fields: PacketFields;
   readonly #withoutIpvs: boolean;
+  #canReject = true;
   /** The rules in the kernel, as text for comparison. Undefined if unknown. */
   #written: { readonly sets: Map<string, string>; readonly chains: Map<string, string> } | undefined;
 
@@ -107,7 +128,14 @@ export class PolicyTable {
       if (!after.sets.has(set)) operations.push({ operation: 'deleteSet', ...this.#table, set });
     }
     this.#written = undefined;
-    if (operations.length > 0) await this.#netlink.nftablesCommit(operations);
+    try {
+      if (operations.length > 0) await this.#netlink.nftablesCommit(operations);
+    } catch (error) {
+      // Policies must hold also on a kernel without nft_reject.
+      if (present !== undefined || !this.#canReject || !isNetlinkError(error, 'ENOENT')) throw error;
+      this.#canReject = false;
+      return this.sync(rules);
+    }
     this.#written = after;
   }
 
@@ -167,6 +195,7 @@ export class PolicyTable {
     this.#addSet(wanted, self, [this.#addressType, this.#addressType], 2 * this.#addressLength, {
       keys: Buffer.concat(isolated.flatMap((ip) => [addressBytes(ip), addressBytes(ip)])),
     });
+    wanted.chains.set(denyIngress, [...(this.#canReject ? [refuseProbes] : []), [verdict(drop)]]);
     for (const direction of ['egress', 'ingress'] as const) this.#addDirection(wanted, direction, rules[direction]);
     const established = [loadCt('state', r), ...anyBit(r, ctState.established | ctState.related), verdict(accept)];
     const checks = [
@@ -194,7 +223,7 @@ export class PolicyTable {
     for (const [group, ips] of podsOf) {
       const chain = `${direction}/${digest(group)}`;
       const rules = (groups.get(group) ?? []).flatMap((rule) => this.#rulesFor(wanted, direction, rule));
-      wanted.chains.set(chain, [...rules, [verdict(drop)]]);
+      wanted.chains.set(chain, [...rules, [verdict(direction === 'ingress' ? jumpTo(denyIngress) : drop)]]);
       fill.push(this.#elements(direction, this.#addressLength, { keys: Buffer.concat(ips), verdict: jumpTo(chain) }));
     }
     wanted.sets.set(direction, {

@@ -9,6 +9,7 @@ import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { loadNetlink, type Netlink } from '../../../daemon/netlink/netlink.ts';
 import { removeNetworkPolicy, startNetworkPolicy } from '../../../daemon/network/policy/network-policy.ts';
 import { NftablesBackend } from '../../../daemon/proxy/nftables/nftables-backend.ts';
+import { secondProbePort } from '../../../daemon/transport/tcp-probe.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { rulesOf } from './lab/fixtures.ts';
 import { type Agent, Lab, nodeIp, outsideIp, podCidr, podCidr6, run } from './lab/lab.ts';
@@ -103,6 +104,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await clear();
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside']);
     t.notMatch(run('nft', 'list', 'tables'), /balsa-policy/);
+  });
+
+  await t.test("another node's probe of an isolated pod is refused, and does not reach the pod", async (t) => {
+    await web.listen(secondProbePort, 'TCP', '::');
+    await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside'], secondProbePort);
+    await isolate({ podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] });
+    await expectReaching(t, ['pod0', 'pod1', 'node'], secondProbePort);
+    for (const ip of [Lab.podIp(0), Lab.podIp6(0)])
+      t.match(await lab.outside.request(ip, secondProbePort), { error: 'ECONNREFUSED' });
+    await clear();
   });
 
   await t.test('peers by pod and namespace', async (t) => {
@@ -213,5 +224,21 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await second.stop();
     await removeNetworkPolicy(netlink);
     t.equal(run('nft', 'list', 'ruleset'), '');
+  });
+
+  await t.test('policies hold on a kernel that cannot reject', async (t) => {
+    await isolate({ podSelector: webPods });
+    const missing = Object.assign(new Error('no such expression'), { code: 'ENOENT', errno: 2 });
+    const nftablesCommit: Netlink['nftablesCommit'] = (operations) =>
+      JSON.stringify(operations).includes('"reject"') ? Promise.reject(missing) : netlink.nftablesCommit(operations);
+    const limited = await startNetworkPolicy({
+      client,
+      nodeName: 'node0',
+      netlink: { ...netlink, nftablesCommit },
+      logger,
+    });
+    await expectReaching(t, ['pod0', 'node']);
+    await limited.stop();
+    await clear();
   });
 }
