@@ -2,7 +2,8 @@
 
 /**
  * `suspected`: the other node's kernel has not answered for about two seconds. That may steer new traffic, which is
- * easily undone. `lost`: it has not answered for about ten seconds. That may also reset connections.
+ * easily undone. `lost`: it has answered nowhere for about ten seconds while this node was connected, or the leader
+ * agrees. That may also reset connections.
  */
 export type Silence = 'suspected' | 'lost';
 
@@ -54,6 +55,6 @@ export interface PathJudge extends Reachability {
   machineState(nodeName: string): PathState;
   /** If not, a firewall may drop the probes. */
   hasEverAnswered(nodeName: string): boolean;
-  /** The node did not answer while it was alive either, as behind NAT. Its silence then proves nothing. */
-  isHidden(nodeName: string): boolean;
+  /** What this node tells the leader of a node whose Lease is late. `unknown`: it abstains. */
+  testimonyOn(nodeName: string): PathState;
 }

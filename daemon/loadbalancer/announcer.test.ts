@@ -34,7 +34,14 @@ t.test("a node's address is never announced, and none before the node can forwar
     healthPort: 1,
     forwarding: new Promise<void>((resolve) => (startForwarding = resolve)),
     serveReport: (current) => (report = current),
-    reachability: new ReachabilityJudge({ client, nodeName: 'own', daemonPorts: [], clusterPodCidrs: [], logger }),
+    reachability: new ReachabilityJudge({
+      client,
+      nodeName: 'own',
+      daemonPorts: [],
+      clusterPodCidrs: [],
+      probeGateway: async () => true,
+      logger,
+    }),
     netlink: {
       links: async () => [{ index: 2, name: 'eth0', mtu: 1500 }],
       addresses: async () => [

@@ -209,10 +209,11 @@ class Announcer {
     const history = this.#histories.get(name) ?? new PeerHistory(now);
     this.#histories.set(name, history);
 
-    const isLost = verdict?.silence === 'lost' || !reachability.hasEverAnswered(name);
+    const findings = history.note(reachability.machineState(name), verdict, now);
+    const isLost = history.isLongSilent(now) || !reachability.hasEverAnswered(name);
     return {
       isDrained: node?.spec?.unschedulable === true && node.metadata.labels?.[drainedLabel] !== undefined,
-      ...history.note(reachability.machineState(name), verdict, now),
+      ...findings,
       hasEverAnswered: reachability.hasEverAnswered(name),
       isProvenAbsent: (node !== undefined && isSuspectedDown(node)) || (isLost && unresolved.has(ip ?? '')),
       report: () =>

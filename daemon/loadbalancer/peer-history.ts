@@ -5,6 +5,8 @@ import type { ReportOrReason } from './announcer-reports.ts';
 
 /** A move breaks connections, so an heir waits beyond the suspicion until a link's drop of 2 s is ruled out. */
 const takeoverDelayMs = 1150;
+/** With the judge's own delay, nine seconds. The judge's `lost` would not do: it also needs a gateway that answers. */
+const longSilenceMs = 7800;
 /** After a mere cut, a node's pods answer as soon as its machine does. */
 const rebootedAfterMs = 5000;
 /** A node whose balsad is down does not stay Ready for so long. */
@@ -36,6 +38,11 @@ export class PeerHistory {
       mayHaveRebooted: isReturning && verdict.part === 'machine',
       mayHaveLostAddresses: isReturning || silence.wasReboot || now - silence.since > holdSeconds * 1000,
     };
+  }
+
+  isLongSilent(now: number): boolean {
+    const silence = this.#silence;
+    return silence !== undefined && silence.endedAt === undefined && now - silence.since >= longSilenceMs;
   }
 
   /** Tells a health port that is closed for good, as by a rejecting firewall, from that of a stopped balsad. */

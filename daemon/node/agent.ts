@@ -44,6 +44,7 @@ import { releaseLeakedAddresses } from '../network/pod-attachments.ts';
 import { type NetworkPolicyEnforcer, startNetworkPolicy } from '../network/policy/network-policy.ts';
 import { startProxy } from '../proxy/proxy.ts';
 import { reservedBy } from '../proxy/reserved-addresses.ts';
+import { gatewayProbe } from '../reachability/gateway-probe.ts';
 import { ReachabilityJudge } from '../reachability/judge.ts';
 import type { AgentAccess } from './agent-access.ts';
 import { refuseLostRootUnderPods } from './copied-data.ts';
@@ -223,6 +224,7 @@ export function startReachabilityJudge({ access }: Needs, { config, logger }: Co
     nodeName: config.nodeName,
     daemonPorts: [config.proxyHealthPort, config.kubeletPort],
     clusterPodCidrs: config.podCidr.split(','),
+    probeGateway: gatewayProbe(config.nodeIp),
     logger,
   });
 }

@@ -1,9 +1,11 @@
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import type { PathState } from '../client/reachability.ts';
 import { NodeLossMonitor } from '../cluster/node-loss/node-loss-monitor.ts';
 import { askWitness } from '../cluster/node-loss/witness.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { systemClock } from '../lib/clock.ts';
+import { gatewayProbe } from '../reachability/gateway-probe.ts';
 import { isAnswer, probeTcpPatiently } from '../transport/tcp-probe.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import type { TcpAddress } from '../transport/tunnel/tunnel.ts';
@@ -20,12 +22,23 @@ export function kubeletAddressOf(node: Node): TcpAddress | undefined {
   return host !== undefined && port > 0 && port < 65_536 ? { host, port } : undefined;
 }
 
+/** One handshake with the kubelet port. The kernel answers it even while balsad is stopped. */
+export async function probeMachine(node: Node, signal: AbortSignal): Promise<PathState> {
+  const address = kubeletAddressOf(node);
+  if (address === undefined) return 'unknown';
+
+  const outcome = await probeTcpPatiently({ to: address.host, port: address.port }, signal);
+  if (outcome === 'unsent') return 'unknown';
+  return isAnswer(outcome) ? 'answers' : 'silent';
+}
+
 export function startNodeLossMonitor(
   { certificates: { pki }, api, leader, informers }: NodeNeeds<'certificates' | 'api' | 'leader' | 'informers'>,
   { config, logger, signal, onStop }: NodeContext,
 ): NodeLossMonitor {
   const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
   onStop(() => agent.destroy());
+  const probeGateway = gatewayProbe(config.nodeIp);
   return new NodeLossMonitor({
     client: leader.clientFor({ ...administrator, name: 'system:balsa-node-loss' }),
     informers,
@@ -36,16 +49,8 @@ export function startNodeLossMonitor(
       const dialer = api.kubeletDialer(witness.metadata.name ?? '', address);
       return askWitness({ ...address, dialer, agent, signal }, suspects);
     },
-    async probe(suspect) {
-      const address = kubeletAddressOf(suspect);
-      if (address === undefined) return 'unknown';
-      const outcome = await probeTcpPatiently(
-        { to: address.host, port: address.port },
-        withTimeout(signal, probeTimeoutMs),
-      );
-      if (outcome === 'unsent') return 'unknown';
-      return isAnswer(outcome) ? 'answers' : 'silent';
-    },
+    probe: (suspect) => probeMachine(suspect, withTimeout(signal, probeTimeoutMs)),
+    probeGateway: () => probeGateway(signal),
     clock: systemClock,
     logger,
   });

@@ -7,14 +7,13 @@ import type { Stoppable } from '../lib/components/component.ts';
 import type { Kubelets } from '../local-path/leader/operations/node-jobs.ts';
 import { replicateOnDemand } from '../local-path/leader/replication/on-demand.ts';
 import { requestText } from '../transport/http/client.ts';
-import { isAnswer, probeTcpPatiently } from '../transport/tcp-probe.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
-import { kubeletAddressOf } from './server-node-loss.ts';
+import { kubeletAddressOf, probeMachine } from './server-node-loss.ts';
 
 /** Includes a SYN that the kernel repeats. A primary that is alive also has this long to outdate its peer. */
 const probeTimeoutMs = 2000;
 
-/** The kernel answers a handshake even while balsad is stopped. A node behind NAT answers only through its tunnel. */
+/** A node behind NAT answers only through its tunnel. */
 async function doesMachineAnswer(node: Node, { agent, dialerFor }: Kubelets, signal: AbortSignal): Promise<boolean> {
   const address = kubeletAddressOf(node);
   if (address === undefined) return true;
@@ -22,13 +21,13 @@ async function doesMachineAnswer(node: Node, { agent, dialerFor }: Kubelets, sig
   const dialer = dialerFor(node.metadata.name ?? '', address);
   const request = { ...address, dialer, agent, signal, path: '/healthz', timeoutMs: probeTimeoutMs, maxBytes: 4096 };
   const [handshake, hasReplied] = await Promise.all([
-    probeTcpPatiently({ to: address.host, port: address.port }, signal),
+    probeMachine(node, signal),
     requestText(request).then(
       () => true,
       () => false,
     ),
   ]);
-  return hasReplied || handshake === 'unsent' || isAnswer(handshake);
+  return hasReplied || handshake !== 'silent';
 }
 
 export function startVolumeReplication(

@@ -6,7 +6,7 @@ import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { ReachabilityJudge } from './judge.ts';
 
-t.test('a newly followed node is hidden if it reports broken paths and has never answered', async (t) => {
+t.test('a witness abstains on a newly followed node that reports broken paths and has never answered', async (t) => {
   const client = new FakeClient();
   const conditionsOf = { dead: [], 'behind-nat': [brokenPathsCondition], neighbour: [brokenPathsCondition] };
   const names = Object.keys(conditionsOf);
@@ -20,14 +20,15 @@ t.test('a newly followed node is hidden if it reports broken paths and has never
     daemonPorts: [],
     clusterPodCidrs: [],
     probe: async ({ to }) => (to === '192.0.2.3' ? 'refused' : 'unanswered'),
+    probeGateway: async () => true,
     logger: createLogger('test', 'silent'),
   });
   t.teardown(() => judge.stop());
 
   judge.watch(() => {}).follow(names);
-  await eventually('the first answer', () => judge.hasEverAnswered('neighbour'));
+  await eventually('the silence', () => ['dead', 'behind-nat'].every((name) => judge.machineState(name) === 'silent'));
   t.same(
-    names.filter((name) => judge.isHidden(name)),
-    ['behind-nat'],
+    names.map((name) => judge.testimonyOn(name)),
+    ['silent', 'unknown', 'answers'],
   );
 });

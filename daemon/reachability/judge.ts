@@ -12,6 +12,7 @@ import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 import { guarded, inBackground } from '../lib/uncaught-errors.ts';
 import { probeTcp } from '../transport/tcp-probe.ts';
+import type { GatewayProbe } from './gateway-probe.ts';
 import type { PeerTargets } from './peer-state.ts';
 import { defaultIntervalMs, ProbeSchedule } from './probe-schedule.ts';
 import { type PeerFacts, probeTargets } from './probe-targets.ts';
@@ -21,6 +22,7 @@ export interface JudgeOptions extends Pick<PeerFacts, 'daemonPorts' | 'clusterPo
   readonly client: ApiClient;
   readonly nodeName: string;
   readonly probe?: typeof probeTcp;
+  readonly probeGateway: GatewayProbe;
   readonly logger: Logger;
 }
 
@@ -39,6 +41,7 @@ export class ReachabilityJudge implements PathJudge {
   #announced: UnreachableNodes = this.#schedule.unreachable;
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
+  #isProbingGateway = false;
   #isStopped = false;
 
   constructor(options: JudgeOptions) {
@@ -81,11 +84,12 @@ export class ReachabilityJudge implements PathJudge {
     return this.#schedule.peer(nodeName)?.hasEverAnswered ?? false;
   }
 
-  isHidden(nodeName: string): boolean {
+  testimonyOn(nodeName: string): PathState {
     // A witness may have begun to follow the node only now. The node's own checks show that it was cut off while it ran.
     const node = this.#objects?.nodes.lister.get(nodeName);
-    if (node !== undefined && brokenPathsOf(node)?.status === 'True') return !this.hasEverAnswered(nodeName);
-    return this.#schedule.peer(nodeName)?.isHidden ?? false;
+    const hasBrokenPaths = node !== undefined && brokenPathsOf(node)?.status === 'True';
+    if (hasBrokenPaths && !this.hasEverAnswered(nodeName)) return 'unknown';
+    return this.#schedule.peer(nodeName)?.testimony ?? 'unknown';
   }
 
   async stop(): Promise<void> {
@@ -135,6 +139,16 @@ export class ReachabilityJudge implements PathJudge {
         this.#settle();
       });
       inBackground(logger, noted);
+    }
+    if (this.#schedule.needsGateway && !this.#isProbingGateway) inBackground(logger, this.#probeGateway(probes.signal));
+  }
+
+  async #probeGateway(signal: AbortSignal): Promise<void> {
+    this.#isProbingGateway = true;
+    try {
+      if (await this.#options.probeGateway(signal)) this.#schedule.noteAnswer();
+    } finally {
+      this.#isProbingGateway = false;
     }
   }
 

@@ -15,8 +15,8 @@ export interface PeerTargets {
   readonly podPaths: ReadonlyMap<string, PathTargets>;
   /** The ports of a few of the node's ready endpoints. */
   readonly endpoints: () => readonly TcpProbe[];
-  /** Whether the leader has declared the machine unreachable. */
-  readonly isDeclaredLost: boolean;
+  /** The leader's verdict on the machine. */
+  readonly declared: { readonly isSuspectedDown: boolean; readonly isAgreedDown: boolean };
 }
 
 export interface PlannedProbe {
@@ -36,17 +36,35 @@ const maxReturnMs = 30_000;
 /** A node that stays in use for longer than Kubernetes' own timers, without any answer, is behind a firewall. */
 const firewalledAfterMs = 60_000;
 
+/** The time since a node was last probed, and whether this host was connected meanwhile. */
+interface Wait {
+  readonly ms: number;
+  readonly isConnected: boolean;
+}
+
+interface Reboot {
+  readonly machineDownAt: number;
+  podsDownAt: number;
+  /** False if the pod network was silent before the machine, as behind a firewall. Its silence then shows no reboot. */
+  readonly tookPodNetworkAlong: boolean;
+  readonly endpoints: ProbeOutcome[];
+}
+
 class ProbedPath {
   hasEverAnswered = false;
   isWaiting = false;
   silentMs = 0;
+  /** The part of the silence during which this host was connected. */
+  provenSilentMs = 0;
   #turn = 0;
   #answeringFallback: TcpProbe | undefined;
 
-  plan({ usual, fallbacks }: PathTargets, waitedMs: number): PlannedProbe[] {
+  plan({ usual, fallbacks }: PathTargets, wait: Wait): PlannedProbe[] {
     let fallback = this.#answeringFallback;
     if (this.isWaiting) {
-      this.silentMs += Math.min(waitedMs, maxWaitMs);
+      const countedMs = Math.min(wait.ms, maxWaitMs);
+      this.silentMs += countedMs;
+      if (wait.isConnected) this.provenSilentMs += countedMs;
       const all = fallbacks();
       fallback = all[this.#turn++ % all.length];
     }
@@ -60,6 +78,7 @@ class ProbedPath {
   endSilence(): void {
     this.isWaiting = false;
     this.silentMs = 0;
+    this.provenSilentMs = 0;
     this.#turn = 0;
   }
 
@@ -84,20 +103,31 @@ export class PeerState {
   readonly #machine = new ProbedPath();
   #podPaths = new Map<string, ProbedPath>();
   #firstProbedAt: number | undefined;
-  #isDeclaredLost = false;
+  #declared: PeerTargets['declared'] = { isSuspectedDown: false, isAgreedDown: false };
   /** Set while the node may have rebooted: its kernel answers long before the pods that the API still lists. */
-  #reboot: { machineDownAt: number; podsDownAt: number; endpoints: ProbeOutcome[] } | undefined;
+  #reboot: Reboot | undefined;
 
   /** Whether a probe is unanswered, and the node is not yet lost. */
   get isInDoubt(): boolean {
-    return this.#paths.some(({ isWaiting, silentMs }) => isWaiting && silentMs < lostAfterMs);
+    return [this.#machine, ...this.#podPaths.values()].some(
+      ({ isWaiting, silentMs }) => isWaiting && silentMs < lostAfterMs,
+    );
+  }
+
+  get isAnswering(): boolean {
+    return this.hasEverAnswered && this.#silentMs === 0;
+  }
+
+  get mayBecomeLost(): boolean {
+    return this.hasEverAnswered && this.#machine.silentMs > 0 && !this.#isLost;
   }
 
   get hasEverAnswered(): boolean {
     return this.#machine.hasEverAnswered || this.#paths.some((path) => path.hasEverAnswered);
   }
 
-  get isHidden(): boolean {
+  /** The node did not answer while it was alive either, as behind NAT. Its silence then proves nothing. */
+  get #isHidden(): boolean {
     return !this.hasEverAnswered && this.probedAt - (this.#firstProbedAt ?? Infinity) >= firewalledAfterMs;
   }
 
@@ -110,32 +140,46 @@ export class PeerState {
     return this.#podPaths.get(family)?.stateAfter(suspectedAfterMs) ?? 'unknown';
   }
 
+  /**
+   * A machine that answers is alive, even if its pod network does not answer: a firewall may drop only those probes.
+   * The exception is a machine that has just rebooted, and has no pod network yet. Once the leader has declared a
+   * machine unreachable, it takes signs of its pods to speak for it, because it may have come back without them.
+   */
+  get testimony(): PathState {
+    if (this.#isHidden) return 'unknown';
+    const isBackWithoutPods =
+      this.#isBooting && this.#reboot?.tookPodNetworkAlong && this.#silentMs >= suspectedAfterMs;
+    if (isBackWithoutPods || this.machineState === 'silent') return 'silent';
+    return this.#declared.isSuspectedDown && this.verdict !== undefined ? 'unknown' : this.machineState;
+  }
+
   get verdict(): Unreachable | undefined {
     const isMachineSilent = this.machineState === 'silent';
     const part = isMachineSilent ? 'machine' : 'pod-network';
     if (this.#reboot !== undefined && !isMachineSilent) {
-      const isBooting = this.probedAt - this.#reboot.machineDownAt < maxReturnMs;
-      if (isBooting || this.#silentMs < suspectedAfterMs) return { silence: 'suspected', part: 'machine' };
+      if (this.#isBooting || this.#silentMs < suspectedAfterMs) return { silence: 'suspected', part: 'machine' };
     }
 
-    const provenPaths = this.#paths.filter((path) => path.hasEverAnswered || this.#isDeclaredLost);
+    const provenPaths = this.#paths.filter((path) => path.hasEverAnswered || this.#declared.isAgreedDown);
     if (provenPaths.length > 0) {
-      // While one IP family works, its connections must not be reset.
-      if (this.#silentMs >= lostAfterMs) return { silence: 'lost', part };
+      if (this.#isLost) return { silence: 'lost', part };
       const isAnySilent = provenPaths.some(({ silentMs }) => silentMs >= suspectedAfterMs);
       return isAnySilent ? { silence: 'suspected', part } : undefined;
     }
 
-    const isFirewalled = this.#podPaths.size === 0 && this.isHidden;
+    const isFirewalled = this.#podPaths.size === 0 && this.#isHidden;
     return this.#silentMs < suspectedAfterMs || isFirewalled ? undefined : { silence: 'suspected', part };
   }
 
   /** Counts the wait since the last call against the paths that have not answered, and returns the next probes. */
-  plan(targets: PeerTargets, now: number): PlannedProbe[] {
-    const waitedMs = now - this.probedAt;
+  plan(targets: PeerTargets, now: number, isConnected: boolean): PlannedProbe[] {
+    const wait = { ms: now - this.probedAt, isConnected };
+    // This node has not seen the outage, and has no pod network by which to tell whether it was a reboot.
+    if (this.#firstProbedAt === undefined && targets.declared.isSuspectedDown && targets.podPaths.size === 0)
+      this.#reboot = { machineDownAt: now, podsDownAt: now, tookPodNetworkAlong: false, endpoints: [] };
     this.probedAt = now;
     this.#firstProbedAt ??= now;
-    this.#isDeclaredLost = targets.isDeclaredLost;
+    this.#declared = targets.declared;
 
     const planned: PlannedProbe[] = [];
     const known = this.#podPaths;
@@ -143,20 +187,24 @@ export class PeerState {
     for (const [family, pathTargets] of targets.podPaths) {
       const path = known.get(family) ?? new ProbedPath();
       this.#podPaths.set(family, path);
-      planned.push(...path.plan(pathTargets, waitedMs));
+      planned.push(...path.plan(pathTargets, wait));
     }
 
-    if (this.#podPaths.size === 0 || this.#silentMs > 0) planned.push(...this.#machine.plan(targets.machine, waitedMs));
+    if (this.#podPaths.size === 0 || this.#silentMs > 0) planned.push(...this.#machine.plan(targets.machine, wait));
     else this.#machine.endSilence();
     return [...planned, ...this.#planReturn(targets, now)];
   }
 
   #planReturn(targets: PeerTargets, now: number): PlannedProbe[] {
-    if (this.#machine.silentMs >= mayHaveRebootedAfterMs)
-      this.#reboot = { machineDownAt: now, podsDownAt: now, endpoints: [] };
+    if (this.#machine.silentMs >= mayHaveRebootedAfterMs) {
+      const tookPodNetworkAlong = this.#silentMs - this.#machine.silentMs < suspectedAfterMs;
+      this.#reboot = { machineDownAt: now, podsDownAt: now, tookPodNetworkAlong, endpoints: [] };
+    }
     const reboot = this.#reboot;
     if (reboot === undefined) return [];
-    if (this.#silentMs >= suspectedAfterMs) reboot.podsDownAt = now;
+    // Without Balsa's pod network, only the endpoints can show that a machine under a verdict has its pods.
+    const awaitsEndpoints = this.#podPaths.size === 0 && this.#declared.isSuspectedDown;
+    if (this.#silentMs >= suspectedAfterMs || awaitsEndpoints) reboot.podsDownAt = now;
     if (this.#silentMs > 0) return [];
 
     const endpoints = targets.endpoints();
@@ -167,6 +215,20 @@ export class PeerState {
       return [];
     }
     return endpoints.map((probe) => ({ probe, onOutcome: (outcome) => reboot.endpoints.push(outcome) }));
+  }
+
+  get #isBooting(): boolean {
+    return this.#reboot !== undefined && this.probedAt - this.#reboot.machineDownAt < maxReturnMs;
+  }
+
+  /**
+   * A lost node's connections are reset, so any sign of life spares it: one IP family that works, or an answer at its
+   * own address while a firewall drops the probes of its pod network. The machine's probes begin one wait later.
+   */
+  get #isLost(): boolean {
+    const lagMs = this.#podPaths.size === 0 ? 0 : maxWaitMs;
+    const isMachineGone = this.#machine.provenSilentMs >= lostAfterMs - lagMs;
+    return this.#silentMs >= lostAfterMs && (isMachineGone || this.#declared.isAgreedDown);
   }
 
   /** The paths that the node's traffic takes. */

@@ -8,6 +8,8 @@ import { ProbeSchedule } from './probe-schedule.ts';
 import { probeTargets } from './probe-targets.ts';
 
 const [nodeIp, podIp, podPort] = ['192.0.2.2', '10.244.2.5', 8080];
+const neighbourIp = '192.0.2.3';
+const declared = { type: 'HeartbeatLost', status: 'True', reason: 'MachineUnreachable' };
 const pathTo = (family: PodPath['family'], cidr: string, first: string, last: string): PodPath => ({
   ...{ peer: 'b', route: 'direct', family, cidr },
   ...{ from: 'own', to: last, tunnelEnds: { from: 'own', to: first } },
@@ -35,6 +37,9 @@ class Simulation {
   sent = 0;
   roundTripMs = 1;
   isDeleted = false;
+  doesGatewayAnswer = true;
+  gatewayProbes = 0;
+  slices = [sliceWith('198.51.100.1'), sliceWith(podIp)];
   readonly conditions: { type: string; status: string; reason: string }[] = [];
   readonly seen = new Set<string | undefined>();
   readonly schedule: ProbeSchedule;
@@ -42,12 +47,18 @@ class Simulation {
 
   constructor(paths = [ipv4], names = ['b']) {
     const status = { addresses: [{ type: 'InternalIP', address: nodeIp }], conditions: this.conditions };
-    const slices = () => [sliceWith('198.51.100.1'), sliceWith(podIp)];
+    const slices = () => this.slices;
     const facts = { paths, slices, daemonPorts: [10256, 10250], clusterPodCidrs: ['10.244.0.0/16'] };
-    this.schedule = new ProbeSchedule((name) =>
-      this.isDeleted ? undefined : probeTargets({ ...facts, node: { metadata: { name }, spec: {}, status } }),
-    );
+    const neighbour = { metadata: {}, spec: {}, status: { addresses: [{ type: 'InternalIP', address: neighbourIp }] } };
+    this.schedule = new ProbeSchedule((name) => {
+      if (name === 'neighbour') return probeTargets({ ...facts, paths: [], node: neighbour });
+      return this.isDeleted ? undefined : probeTargets({ ...facts, node: { metadata: { name }, spec: {}, status } });
+    });
     this.schedule.follow(this, new Set(names), 1000, 0);
+  }
+
+  get testimony(): string {
+    return this.schedule.peer('b')!.testimony;
   }
 
   /** Returns the verdict at the end. */
@@ -64,6 +75,8 @@ class Simulation {
         this.sent++;
         this.#replies.push({ at: next + this.roundTripMs, deliver: () => onOutcome(outcome) });
       }
+      if (this.schedule.needsGateway) this.gatewayProbes++;
+      if (this.schedule.needsGateway && this.doesGatewayAnswer) this.schedule.noteAnswer();
       this.seen.add(this.schedule.unreachable.get('b')?.silence);
     }
     this.now = end;
@@ -101,7 +114,14 @@ t.test('loss, delay, flaps and stalls lose no node, and delay no verdict on a de
 
 t.test('the verdict on each lasting fault', async (t) => {
   const faults: [string, PodPath[], Network, string][] = [
-    ['the pod path breaks', [ipv4], dropping(({ to }) => to !== nodeIp), 'lost pod-network'],
+    ['the pod path breaks', [ipv4], dropping(({ to }) => to !== nodeIp), 'suspected pod-network'],
+    [
+      'a firewall passes only the kubelet port',
+      [ipv4],
+      dropping(({ port }) => port !== 10250),
+      'suspected pod-network',
+    ],
+    ["only a pod's closed port answers", [ipv4], dropping(({ to, port }) => to !== podIp || port !== 7), 'reachable'],
     ['only IPv6 breaks', [ipv4, ipv6], dropping(({ to }) => to.includes(':')), 'suspected pod-network'],
     ['a firewall closes port 9', [ipv4], dropping(({ port }) => port === 9), 'reachable'],
     ['a firewall passes only pods', [ipv4], dropping(({ to }) => to !== podIp), 'reachable'],
@@ -112,7 +132,91 @@ t.test('the verdict on each lasting fault', async (t) => {
     const simulation = afterHealthyStart(paths);
     t.equal(simulation.run(90_000, network), verdict, what);
     t.equal(simulation.seen.has('suspected'), verdict !== 'reachable', `${what}: a suspicion`);
+    t.notOk(simulation.seen.has('lost'), `${what}: never lost`);
+    t.equal(simulation.testimony, 'answers', `${what}: the testimony`);
   }
+});
+
+t.test('the pods of a UDP Service are probed too', async (t) => {
+  const simulation = afterHealthyStart();
+  simulation.slices = [{ ...sliceWith(podIp), ports: [{ port: 53, protocol: 'UDP' }] }];
+  t.equal(
+    simulation.run(
+      20_000,
+      dropping(({ to }) => to !== podIp),
+    ),
+    'reachable',
+  );
+});
+
+t.test('a node behind a firewall is lost when it dies, and not for a short outage', async (t) => {
+  const simulation = afterHealthyStart();
+  const firewalled = dropping(({ port }) => port !== 10250);
+  simulation.run(20_000, firewalled);
+  simulation.run(7000, dead);
+  simulation.run(2000, firewalled);
+  t.equal(simulation.testimony, 'answers', 'the silent pod network is not taken for a reboot');
+  simulation.run(70_000, firewalled);
+  t.notOk(simulation.seen.has('lost'));
+  t.equal(simulation.run(10_250, dead), 'lost machine');
+});
+
+t.test('a node that is itself cut off loses no other, also while its link comes back', async (t) => {
+  const simulation = afterHealthyStart();
+  t.equal(simulation.gatewayProbes, 0, 'the gateway is left alone while the nodes answer');
+  simulation.doesGatewayAnswer = false;
+  t.equal(simulation.run(40_000, dead), 'suspected machine');
+  simulation.doesGatewayAnswer = true;
+  simulation.run(5000, dead);
+  t.equal(simulation.run(3000, healthy), 'reachable');
+  t.notOk(simulation.seen.has('lost'));
+});
+
+t.test('without a gateway, a node that is seldom probed shows as quickly that this one is connected', async (t) => {
+  const simulation = new Simulation();
+  simulation.doesGatewayAnswer = false;
+  simulation.schedule.follow({}, new Set(['neighbour']), 10_000, 0);
+  simulation.run(3000, healthy);
+  t.equal(
+    simulation.run(
+      10_250,
+      dropping(({ to }) => to !== neighbourIp),
+    ),
+    'lost machine',
+  );
+});
+
+t.test('a machine that is back speaks for itself only with signs of its pods', async (t) => {
+  const withoutPods = dropping(({ to }) => to !== nodeIp);
+  const rebooted = afterHealthyStart();
+  rebooted.run(7000, dead);
+  rebooted.run(5000, withoutPods);
+  t.equal(rebooted.testimony, 'silent', 'a quick reboot');
+  rebooted.conditions.push(declared);
+  t.equal(rebooted.run(90_000, withoutPods), 'lost pod-network');
+  t.equal(rebooted.testimony, 'unknown');
+  rebooted.run(4000, healthy);
+  t.equal(rebooted.testimony, 'answers');
+
+  const isolated = afterHealthyStart();
+  isolated.run(20_000, dead);
+  isolated.run(
+    2000,
+    dropping(({ port }) => port === podPort),
+  );
+  t.equal(isolated.testimony, 'answers', 'after a mere cut, a NetworkPolicy does not prolong the silence');
+
+  const newlyFollowed = new Simulation([]);
+  newlyFollowed.conditions.push(declared);
+  newlyFollowed.slices[1].endpoints[0].conditions = { ready: false };
+  newlyFollowed.run(90_000, withoutPods);
+  t.equal(
+    newlyFollowed.testimony,
+    'unknown',
+    'on another pod network, and with endpoints that the verdict made unready',
+  );
+  newlyFollowed.run(3000, healthy);
+  t.equal(newlyFollowed.testimony, 'answers');
 });
 
 t.test('a node that has never answered is avoided, and lost only if the leader agrees', async (t) => {
@@ -120,7 +224,7 @@ t.test('a node that has never answered is avoided, and lost only if the leader a
   t.equal(simulation.run(2250, dead), 'suspected machine');
   t.equal(simulation.run(70_000, dead), 'reachable', 'it is taken to be behind a firewall');
   t.notOk(simulation.seen.has('lost'));
-  simulation.conditions.push({ type: 'HeartbeatLost', status: 'True', reason: 'MachineUnreachable' });
+  simulation.conditions.push(declared);
   t.equal(simulation.run(1000, dead), 'lost machine');
 });
 

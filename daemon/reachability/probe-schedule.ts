@@ -1,6 +1,7 @@
 // Which nodes are probed when, within a fixed budget. No I/O and no clock.
 import { isDeepStrictEqual } from 'node:util';
 import type { Unreachable, UnreachableNodes } from '../client/reachability.ts';
+import { isAnswer } from '../transport/tcp-probe.ts';
 import { PeerState, type PeerTargets, type PlannedProbe } from './peer-state.ts';
 
 export const defaultIntervalMs = 1000;
@@ -8,6 +9,11 @@ const nodesPerRound = 24;
 /** The pace and the budget for nodes with an unanswered probe. */
 const retryMs = 250;
 const nodesPerRetry = 12;
+/**
+ * To a node that is cut off, every other node is silent. So a silence counts towards `lost` only while something else
+ * has answered within `connected`. To keep that evidence fresh, another node is probed out of turn, and then the gateway.
+ */
+const sinceLastAnswerMs = { askNode: 500, askGateway: 1000, connected: 2500 };
 
 /** The nodes of one watch. Each watch has its own budget, so a long list does not slow down a short one. */
 interface Demand {
@@ -28,6 +34,7 @@ export class ProbeSchedule {
   /** Nodes that are probed out of turn. */
   readonly #doubted = new Set<string>();
   #steppedAt = 0;
+  #answeredAt = Number.NEGATIVE_INFINITY;
 
   constructor(targetsOf: (name: string) => PeerTargets | undefined) {
     this.#targetsOf = targetsOf;
@@ -59,6 +66,16 @@ export class ProbeSchedule {
     if (this.#peers.has(name)) this.#doubted.add(name);
   }
 
+  /** Whether the caller should probe the gateway after this step, and report its answer with `noteAnswer`. */
+  get needsGateway(): boolean {
+    return this.#needsEvidence(sinceLastAnswerMs.askGateway);
+  }
+
+  /** Something outside this host has answered. */
+  noteAnswer(): void {
+    this.#answeredAt = this.#steppedAt;
+  }
+
   /** When `step` has work. Infinity: never. */
   get dueAt(): number {
     const rounds = [...this.#demands.values()].map(({ dueAt }) => dueAt);
@@ -77,7 +94,16 @@ export class ProbeSchedule {
       due.push(...this.#longestWaiting(demand.names, nodesPerRound));
     }
     this.#steppedAt = now;
+    if (this.#needsEvidence(sinceLastAnswerMs.askNode)) {
+      const answering = [...this.#peers].flatMap(([name, peer]) => (peer.isAnswering ? name : []));
+      due.push(...this.#longestWaiting(answering, 1));
+    }
     return [...new Set(due)].flatMap((name) => this.#plan(name, now));
+  }
+
+  #needsEvidence(afterMs: number): boolean {
+    if (this.#steppedAt - this.#answeredAt < afterMs) return false;
+    return [...this.#doubted, ...this.unreachable.keys()].some((name) => this.#peers.get(name)?.mayBecomeLost);
   }
 
   #longestWaiting(names: Iterable<string>, count: number): string[] {
@@ -90,13 +116,15 @@ export class ProbeSchedule {
     // An endpoint may name a node that does not exist. That node has no verdict, unless it was lost before its deletion.
     if (targets === undefined && this.unreachable.get(name)?.silence !== 'lost') this.#peers.set(name, new PeerState());
     const peer = this.#peers.get(name)!;
-    const planned = targets === undefined ? [] : peer.plan(targets, now);
+    const isConnected = now - this.#answeredAt < sinceLastAnswerMs.connected;
+    const planned = targets === undefined ? [] : peer.plan(targets, now, isConnected);
     peer.probedAt = now;
     this.#review(name);
 
     return planned.map(({ probe, onOutcome }) => ({
       probe,
       onOutcome: (outcome) => {
+        if (isAnswer(outcome)) this.noteAnswer();
         onOutcome(outcome);
         this.#review(name);
       },

@@ -1,13 +1,13 @@
 // The addresses and ports at which another node is probed.
 
 import { isIP } from 'node:net';
-import { isAgreedDown } from '../apimachinery/balsa/node-loss.ts';
+import { isAgreedDown, isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
+import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { PodPath } from '../client/reachability.ts';
 import { parsePrefix, prefixContains } from '../lib/ip.ts';
-import { probePort, type TcpProbe } from '../transport/tcp-probe.ts';
+import { probePort, secondProbePort, type TcpProbe } from '../transport/tcp-probe.ts';
 import type { PathTargets, PeerTargets } from './peer-state.ts';
 
 export interface PeerFacts {
@@ -20,38 +20,46 @@ export interface PeerFacts {
   readonly clusterPodCidrs: readonly string[];
 }
 
-/** The echo port, which is as closed as the discard port. */
-const secondProbePort = 7;
 const sampledEndpoints = 4;
 
-/** Returns ready TCP endpoints of the node. Anybody who writes an EndpointSlice chooses its addresses, so only those in `cidr` count. */
-function endpointsIn(cidr: string, { node, slices }: PeerFacts, from?: string): TcpProbe[] {
-  const range = parsePrefix(cidr);
-  const found: TcpProbe[] = [];
-  for (const slice of slices()) {
-    const port = slice.ports?.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port ?? 0;
-    const endpoint = slice.endpoints?.find(
-      ({ nodeName, conditions }) => nodeName === node.metadata.name && conditions?.ready !== false,
-    );
-    const to = endpoint?.addresses[0] ?? '';
-    if (port > 0 && port < 65_536 && range && isIP(to) && prefixContains(range, to)) found.push({ from, to, port });
-    if (found.length === sampledEndpoints) break;
-  }
-  return found;
+interface SampledPod {
+  /** A probe of a closed port, which does not reach the application. */
+  readonly closed: TcpProbe;
+  /** Absent if the Service has no TCP port. */
+  readonly open: TcpProbe | undefined;
 }
 
-/** A pod's closed port comes first, because a probe of it does not reach the application. */
-const podFallbacks = (endpoints: readonly TcpProbe[]): TcpProbe[] =>
-  endpoints.flatMap((endpoint) => [{ ...endpoint, port: secondProbePort }, endpoint]);
+/**
+ * Returns some of the node's ready endpoints. Anybody who writes an EndpointSlice chooses its addresses, so only those
+ * in `cidr` count. The leader's verdict makes endpoints unready, so under that verdict the unready ones count too.
+ */
+function podsIn(cidr: string, { node, slices }: PeerFacts, from?: string): SampledPod[] {
+  const range = parsePrefix(cidr);
+  const mayServe = ({ conditions }: Endpoint): boolean =>
+    conditions?.ready !== false || (isAgreedDown(node) && conditions.terminating !== true);
+
+  const found: SampledPod[] = [];
+  for (const slice of slices()) {
+    const endpoint = slice.endpoints?.find((each) => each.nodeName === node.metadata.name && mayServe(each));
+    const to = endpoint?.addresses[0] ?? '';
+    if (!range || !isIP(to) || !prefixContains(range, to)) continue;
+
+    const port = slice.ports?.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port ?? 0;
+    const open = port > 0 && port < 65_536 ? { from, to, port } : undefined;
+    found.push({ closed: { from, to, port: secondProbePort }, open });
+  }
+  // Those with a TCP port come first, because only they can show that a rebooted node serves again.
+  return found.sort((a, b) => Number(!a.open) - Number(!b.open)).slice(0, sampledEndpoints);
+}
+
+const podFallbacks = (pods: readonly SampledPod[]): TcpProbe[] =>
+  pods.flatMap(({ closed, open }) => (open === undefined ? [closed] : [closed, open]));
 
 function podPathTargets(path: PodPath, facts: PeerFacts): PathTargets {
   const { from, to, cidr, tunnelEnds } = path;
   return {
     usual: { from, to, port: probePort },
-    fallbacks: () => [
-      { ...tunnelEnds, port: secondProbePort },
-      ...podFallbacks(endpointsIn(cidr, facts, tunnelEnds.from)),
-    ],
+    fallbacks: () => [{ ...tunnelEnds, port: secondProbePort }, ...podFallbacks(podsIn(cidr, facts, tunnelEnds.from))],
   };
 }
 
@@ -61,18 +69,18 @@ export function probeTargets(facts: PeerFacts): PeerTargets | undefined {
   if (to === undefined) return undefined;
 
   const [path] = paths;
-  const endpoints = (): TcpProbe[] =>
+  const pods = (): SampledPod[] =>
     path === undefined
-      ? clusterPodCidrs.flatMap((cidr) => endpointsIn(cidr, facts))
-      : endpointsIn(path.cidr, facts, path.tunnelEnds.from);
+      ? clusterPodCidrs.flatMap((cidr) => podsIn(cidr, facts))
+      : podsIn(path.cidr, facts, path.tunnelEnds.from);
   const fallbacks = (): TcpProbe[] => [
     ...daemonPorts.map((port) => ({ to, port })),
-    ...(path === undefined ? podFallbacks(endpoints()) : []),
+    ...(path === undefined ? podFallbacks(pods()) : []),
   ];
   return {
     machine: { usual: { to, port: probePort }, fallbacks },
     podPaths: new Map(paths.map((each) => [each.family, podPathTargets(each, facts)])),
-    endpoints,
-    isDeclaredLost: isAgreedDown(node),
+    endpoints: () => pods().flatMap(({ open }) => open ?? []),
+    declared: { isSuspectedDown: isSuspectedDown(node), isAgreedDown: isAgreedDown(node) },
   };
 }

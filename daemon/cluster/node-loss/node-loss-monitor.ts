@@ -11,7 +11,7 @@ import type { PathState } from '../../client/reachability.ts';
 import { createWorkQueue, type WorkQueue } from '../../client/work-queue.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { agreedState, areMany } from './verdict.ts';
+import { type Inquiry, verdictsOf } from './verdict.ts';
 import { maxSuspects } from './witness.ts';
 
 export interface NodeLossOptions {
@@ -22,6 +22,8 @@ export interface NodeLossOptions {
   readonly ask: (witness: Node, suspects: readonly string[]) => Promise<readonly PathState[]>;
   /** The probe of a leader that has no Node, and therefore no judge of reachability. */
   readonly probe: (suspect: Node) => Promise<PathState>;
+  /** Resolves with whether the gateway of the leader's link answers now. */
+  readonly probeGateway: () => Promise<boolean>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -31,14 +33,24 @@ interface Heartbeat {
   readonly renewTime: string | undefined;
   /** False until this leader has seen the Lease change. */
   readonly wasRenewed: boolean;
+  readonly seenAt: number;
   readonly lateAt: number;
   askAt: number;
+  /** When the node was last found to be one of many that are lost. At first, when this leader saw the Lease. */
+  amongManyAt: number;
 }
 
 interface Suspect {
   readonly node: Node;
   readonly heartbeat: Heartbeat;
 }
+
+/**
+ * The nodes without a verdict on their machine, and those with one. Each group has inquiries of its own, because an
+ * inquiry takes seconds, and reconsidering a node that has long been off must not delay the verdict on the next.
+ */
+const groups = ['late', 'declared'] as const;
+type Group = (typeof groups)[number];
 
 const leaseNamespace = 'kube-node-lease';
 /** A kubelet renews its Lease four times within the Lease's duration. */
@@ -48,6 +60,11 @@ const headStartMs = 2200;
 /** A busy node, or one that changes its server, is this late without being reported. */
 const daemonSilentAfterMs = 4000;
 const askAgainMs = { min: 500, max: 10_000 };
+/**
+ * After a fault of the network, switch ports come up one by one, and the agents' connections have backed off. This
+ * counts from the last inquiry that saw the fault, so the fault may have lasted one pause between inquiries longer.
+ */
+const reconnectMs = 30_000 + askAgainMs.max;
 const maxWitnesses = 5;
 
 const findings: Readonly<Record<NodeLoss, string>> = {
@@ -66,6 +83,7 @@ export class NodeLossMonitor {
   readonly #inquiries: WorkQueue;
   readonly #returns: WorkQueue;
   readonly #subscriptions: (() => void)[];
+  #cutOffAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: NodeLossOptions) {
     const { informers, clock, logger } = options;
@@ -81,7 +99,7 @@ export class NodeLossMonitor {
       informers.informer(leases).addHandler({ logger, onAdd: onLease, onUpdate: onLease, onDelete }),
       this.#nodes.addHandler({ logger, onUpdate: (node) => nodeLossOf(node) && this.#returns.add(nameOf(node)) }),
     ];
-    this.#inquiries.run(() => this.#inquire().finally(() => this.#planInquiry()), 1);
+    this.#inquiries.run((group) => this.#inquire(group as Group).finally(() => this.#planInquiries()), groups.length);
     this.#returns.run((name) => this.#withdrawVerdict(name), 1);
   }
 
@@ -101,25 +119,34 @@ export class NodeLossMonitor {
     const lateAt = now + lateAfterMs(lease);
     const isOwn = name === this.#options.nodeName;
     const askAt = isOwn ? Infinity : lateAt - (wasRenewed ? 0 : headStartMs);
-    this.#heartbeats.set(name, { renewTime, wasRenewed, lateAt, askAt });
-    if (!isOwn) this.#inquiries.addAfter('all', askAt - now);
+    this.#heartbeats.set(name, { renewTime, wasRenewed, seenAt: now, lateAt, askAt, amongManyAt: now });
+    if (!isOwn) for (const group of groups) this.#inquiries.addAfter(group, askAt - now);
 
     const node = this.#nodes.lister.get(name);
     if (node !== undefined && nodeLossOf(node) !== undefined) this.#returns.add(name);
   }
 
-  #planInquiry(): void {
+  #groupOf(name: string): Group {
+    const node = this.#nodes.lister.get(name);
+    return node !== undefined && isSuspectedDown(node) ? 'declared' : 'late';
+  }
+
+  /** A verdict moves its node to the other group, so both groups look. */
+  #planInquiries(): void {
     let askAt = Infinity;
     for (const heartbeat of this.#heartbeats.values()) askAt = Math.min(askAt, heartbeat.askAt);
-    if (askAt < Infinity)
-      this.#inquiries.addAfter('all', Math.max(askAgainMs.min, askAt - this.#options.clock.elapsed()));
+    if (askAt === Infinity) return;
+
+    const delayMs = Math.max(askAgainMs.min, askAt - this.#options.clock.elapsed());
+    for (const group of groups) this.#inquiries.addAfter(group, delayMs);
   }
 
   /** Returns the nodes that have waited longest for an inquiry, and sets the time of their next one. */
-  #takeSuspects(now: number): Suspect[] {
+  #takeSuspects(group: Group, now: number): Suspect[] {
     // All that are late are asked about together, so that a mass failure is seen as one.
     const due = [...this.#heartbeats].filter(
-      ([name, { askAt, lateAt }]) => name !== this.#options.nodeName && Math.min(askAt, lateAt) <= now,
+      ([name, { askAt, lateAt }]) =>
+        name !== this.#options.nodeName && Math.min(askAt, lateAt) <= now && this.#groupOf(name) === group,
     );
     if (!due.some(([, { askAt }]) => askAt <= now)) return [];
     due.sort(([, a], [, b]) => a.askAt - b.askAt);
@@ -129,22 +156,46 @@ export class NodeLossMonitor {
       if (suspects.length === maxSuspects) break;
       const node = this.#nodes.lister.get(name);
       heartbeat.askAt = now + Math.min((now - heartbeat.lateAt) / 2, askAgainMs.max);
-      // That verdict stands until the Lease is renewed: a machine that answers again may have rebooted without its pods.
-      if (node !== undefined && !isSuspectedDown(node)) suspects.push({ node, heartbeat });
+      if (node !== undefined) suspects.push({ node, heartbeat });
     }
     return suspects;
   }
 
-  async #inquire(): Promise<void> {
-    const { nodeName, ask, probe, clock, logger } = this.#options;
-    const suspects = this.#takeSuspects(clock.elapsed());
+  async #inquire(group: Group): Promise<void> {
+    const { probeGateway, clock, logger } = this.#options;
+    const suspects = this.#takeSuspects(group, clock.elapsed());
     if (suspects.length === 0) return;
 
+    const [hadGateway, inquiry] = await Promise.all([probeGateway(), this.#askAbout(suspects)]);
+
+    // To a leader that is cut off, every other machine is silent. So silence counts only with evidence that the leader
+    // was connected meanwhile: another node has testified, or the gateway has answered before and after the probes.
+    const isAnySilent = inquiry.testimonies.some(({ leader }) => leader === 'silent');
+    if (isAnySilent && !inquiry.hasOtherTestified && !(hadGateway && (await probeGateway()))) {
+      if (clock.elapsed() - this.#cutOffAt > reconnectMs)
+        logger.warn(
+          "neither another node nor the gateway answers this server, so Kubernetes' times apply to lost nodes",
+        );
+      this.#cutOffAt = clock.elapsed();
+      return;
+    }
+
+    const verdicts = verdictsOf(inquiry);
+    for (const [index, suspect] of suspects.entries())
+      await this.#declare(suspect, verdicts[index], inquiry.probers).catch((err: unknown) => {
+        if (!isTooLate(err)) logger.warn({ err, node: nameOf(suspect.node) }, 'cannot record that a node is silent');
+      });
+  }
+
+  async #askAbout(suspects: readonly Suspect[]): Promise<Inquiry & { probers: string[]; hasOtherTestified: boolean }> {
+    const { nodeName, ask, probe, logger } = this.#options;
     const names = suspects.map(({ node }) => nameOf(node));
     const allNodes = this.#nodes.lister.list();
-    const readyNodes = allNodes.filter(isNodeReady);
-    const others = readyNodes.filter((node) => !isSuspectedDown(node) && !names.includes(nameOf(node)));
-    const witnesses = chooseWitnesses(others, nodeName);
+    const eligible = allNodes.filter(
+      (node) => isNodeReady(node) && !isSuspectedDown(node) && !names.includes(nameOf(node)),
+    );
+    const witnesses = chooseWitnesses(eligible, nodeName);
+
     const replies = new Map<string, readonly PathState[]>();
     const asked = witnesses.map((witness) =>
       ask(witness, names).then(
@@ -152,43 +203,46 @@ export class NodeLossMonitor {
         (err: unknown) => logger.debug({ err, node: nameOf(witness) }, 'a witness does not reply'),
       ),
     );
-    const isWitness = witnesses.some((witness) => nameOf(witness) === nodeName);
-    const probed = await Promise.all(isWitness ? [] : suspects.map(({ node }) => probe(node)));
+    const isLeaderWitness = witnesses.some((witness) => nameOf(witness) === nodeName);
+    const probed = await Promise.all(isLeaderWitness ? [] : suspects.map(({ node }) => probe(node)));
     await Promise.all(asked);
 
     const own = replies.get(nodeName) ?? probed;
-    const states = names.map((_, index) =>
-      agreedState(
-        own[index] ?? 'unknown',
-        [...replies.values()].map((reply) => reply[index]!),
+    return {
+      testimonies: suspects.map(({ node }, index) => ({
+        node,
+        leader: own[index] ?? 'unknown',
+        witnesses: [...replies.values()].map((reply) => reply[index]!),
+        isLeaderWitness,
+      })),
+      allNodes,
+      witnesses: { eligible: eligible.length, asked: witnesses.length, missing: witnesses.length - replies.size },
+      probers: [...new Set([nodeName, ...replies.keys()])].sort(),
+      hasOtherTestified: [...replies].some(
+        ([name, reply]) => name !== nodeName && reply.some((state) => state !== 'unknown'),
       ),
-    );
-    const isLost = (node: Node): boolean => isSuspectedDown(node) || states[names.indexOf(nameOf(node))] === 'silent';
-    // Leases run out up to 10 s apart. Witnesses that do not reply stand for the nodes whose turn is still to come.
-    const missing = witnesses.length - replies.size;
-    const alsoLost = missing > 1 ? (missing / witnesses.length) * others.length : missing;
-    const lossAmong = (group: readonly Node[]): NodeLoss | undefined => {
-      const lost = group.filter(isLost).length;
-      if (areMany(lost, group.length)) return 'ManyNodesUnreachable';
-      return areMany(lost + alsoLost, group.length) ? undefined : 'MachineUnreachable';
     };
+  }
 
-    const probers = [...new Set([nodeName, ...replies.keys()])].sort();
-    for (const [index, suspect] of suspects.entries()) {
-      // NotReady nodes were lost earlier than a Ready one. But in a mass failure, a node may be NotReady before its turn.
-      const silent = lossAmong(isNodeReady(suspect.node) ? readyNodes : allNodes);
-      const verdicts = { silent, answers: 'DaemonSilent', unknown: undefined } as const;
-      await this.#declare(suspect, verdicts[states[index]!], probers).catch((err: unknown) => {
-        if (!isTooLate(err)) logger.warn({ err, node: names[index] }, 'cannot record that a node is silent');
-      });
+  /** When the node may get this verdict. After a fault of the network, a late Lease is not yet held against a node. */
+  #dueAt({ node, heartbeat: { seenAt, lateAt, amongManyAt } }: Suspect, loss: NodeLoss): number {
+    const reconnectedAt = seenAt <= this.#cutOffAt ? this.#cutOffAt + reconnectMs : lateAt;
+    switch (loss) {
+      case 'ManyNodesUnreachable':
+        return lateAt;
+      case 'DaemonSilent':
+        return Math.max(lateAt + daemonSilentAfterMs, isSuspectedDown(node) ? lateAt : reconnectedAt);
+      case 'MachineUnreachable':
+        return Math.max(lateAt, reconnectedAt, isSuspectedDown(node) ? amongManyAt + reconnectMs : lateAt);
     }
   }
 
-  async #declare({ node, heartbeat }: Suspect, loss: NodeLoss | undefined, probers: readonly string[]): Promise<void> {
+  async #declare(suspect: Suspect, loss: NodeLoss | undefined, probers: readonly string[]): Promise<void> {
+    const { node, heartbeat } = suspect;
     const { client, clock, logger } = this.#options;
     const name = nameOf(node);
-    const dueAt = heartbeat.lateAt + (loss === 'DaemonSilent' ? daemonSilentAfterMs : 0);
-    if (loss === undefined || loss === nodeLossOf(node) || clock.elapsed() < dueAt) return;
+    if (loss === 'ManyNodesUnreachable') heartbeat.amongManyAt = clock.elapsed();
+    if (loss === undefined || loss === nodeLossOf(node) || clock.elapsed() < this.#dueAt(suspect, loss)) return;
 
     // The cache may be stale while the node is fine.
     const lease = await client.get(leases, { namespace: leaseNamespace, name });

@@ -19,21 +19,30 @@ async function startCluster(t, size: number, leader = 'n0') {
     client.seed(nodes, { metadata: { name }, status: { conditions: [{ type: 'Ready', status: 'True' }] } });
     client.seed(leases, { metadata: { name, namespace }, spec: { renewTime: '0' } });
   }
-  const [dead, stopped, lies] = [new Set(), new Set(), new Map()];
-  const stateOf = (name: string) => (dead.has(name) ? 'silent' : 'answers');
-  const cluster = { client, dead, stopped, lies, questions: 0, seen: new Set(), pass, elect };
+  /** `rebooted`: the machine answers, without balsad and without its pods. `slow`: an inquiry about it takes 8 s. */
+  const [dead, stopped, rebooted, slow, lies] = [new Set(), new Set(), new Set(), new Set(), new Map()];
+  const link = { isUp: true, hasGateway: true, onProbed: () => {} };
+  const cluster = { client, dead, stopped, rebooted, slow, lies, link, questions: 0, seen: new Set(), pass, elect };
+  const isCutFromLeader = (name: string) => dead.has(name) || (!link.isUp && name !== leader);
+  const isHeard = (name: string) => !isCutFromLeader(name) && !stopped.has(name) && !rebooted.has(name);
+  const stateOf = (name: string) => (isCutFromLeader(name) ? 'silent' : 'answers');
   const ask = async ({ metadata: { name } }, suspects) => {
     cluster.questions++;
-    if (dead.has(name) || stopped.has(name)) throw new Error('no reply');
-    return suspects.map((suspect) => lies.get(name) ?? stateOf(suspect));
+    if (!isHeard(name)) throw new Error('no reply');
+    if (suspects.some((suspect) => slow.has(suspect))) await new Promise<void>((resolve) => clock.after(8000, resolve));
+    const states = suspects.map((suspect) => lies.get(name) ?? (rebooted.has(suspect) ? 'unknown' : stateOf(suspect)));
+    link.onProbed();
+    return states;
   };
-  const probe = async ({ metadata }) => stateOf(metadata.name);
+  const probe = async ({ metadata }) => lies.get(leader) ?? stateOf(metadata.name);
+  const probeGateway = async () => link.isUp && link.hasGateway;
 
   let stop = async () => {};
   async function elect(nodeName: string) {
     await stop();
+    leader = nodeName;
     const informers = createSharedInformers(client, logger);
-    const monitor = new NodeLossMonitor({ client, informers, nodeName, ask, probe, clock, logger });
+    const monitor = new NodeLossMonitor({ client, informers, nodeName, ask, probe, probeGateway, clock, logger });
     stop = () => monitor.stop().then(() => informers.stop());
     await informers.start();
   }
@@ -44,7 +53,7 @@ async function startCluster(t, size: number, leader = 'n0') {
     let verdicts = [];
     for (const end = second + seconds; second < end; second++) {
       for (const [index, name] of names.entries()) {
-        if ((index * 3) % 10 !== second % 10 || dead.has(name) || stopped.has(name)) continue;
+        if ((index * 3) % 10 !== second % 10 || !isHeard(name)) continue;
         const lease = await client.get(leases, { name, namespace });
         await client.update(leases, { ...lease, spec: { renewTime: `${second + 1}` } });
       }
@@ -66,7 +75,7 @@ async function startCluster(t, size: number, leader = 'n0') {
   return cluster;
 }
 
-t.test('a dead machine is declared, and stays so until its Lease is renewed', async (t) => {
+t.test('a dead machine is declared, and stays so if it comes back without its pods', async (t) => {
   const cluster = await startCluster(t, 3);
   await cluster.pass(30);
   t.strictSame([cluster.questions, cluster.seen.size], [0, 0], 'nobody is asked in a healthy cluster');
@@ -74,11 +83,124 @@ t.test('a dead machine is declared, and stays so until its Lease is renewed', as
   cluster.dead.add('n2');
   t.strictSame(await cluster.pass(12), ['n2 MachineUnreachable']);
   cluster.dead.clear();
-  cluster.stopped.add('n2');
+  cluster.rebooted.add('n2');
   await cluster.elect('n1');
   t.strictSame(await cluster.pass(30), ['n2 MachineUnreachable'], 'rebooted without balsad, under a new leader');
-  cluster.stopped.clear();
+  cluster.rebooted.clear();
   t.strictSame(await cluster.pass(11), []);
+});
+
+for (const leader of ['n0', 'a server without a Node']) {
+  t.test(`${leader} reconsiders a machine that answers again while balsad is down`, async (t) => {
+    const cluster = await startCluster(t, 3, leader);
+    cluster.dead.add('n2');
+    await cluster.pass(30);
+    cluster.dead.clear();
+    cluster.rebooted.add('n2');
+    t.strictSame(await cluster.pass(30), ['n2 MachineUnreachable'], 'without its pods');
+    cluster.rebooted.clear();
+    cluster.stopped.add('n2');
+    t.strictSame(await cluster.pass(11), ['n2 DaemonSilent'], 'with its pods');
+  });
+
+  for (const size of [2, 3, 7])
+    t.test(`${leader} declares none of ${size} nodes while it is cut off, or while they reconnect`, async (t) => {
+      const cluster = await startCluster(t, size, leader);
+      cluster.link.isUp = false;
+      await cluster.pass(40);
+      cluster.link.isUp = true;
+      for (let index = 1; index < size; index++) cluster.stopped.add(`n${index}`);
+      await cluster.pass(15);
+      cluster.stopped.clear();
+      await cluster.pass(30);
+      t.strictSame([...cluster.seen], []);
+    });
+}
+
+t.test("an agent gets time to return after the leader's own outage, and no more", async (t) => {
+  const cluster = await startCluster(t, 2);
+  cluster.link.isUp = false;
+  await cluster.pass(20);
+  cluster.link.isUp = true;
+  cluster.dead.add('n1');
+  t.strictSame(await cluster.pass(15), []);
+  t.strictSame(await cluster.pass(30), ['n1 MachineUnreachable']);
+});
+
+t.test("an agent that has returned after the leader's own outage is judged as quickly as ever", async (t) => {
+  const cluster = await startCluster(t, 2);
+  cluster.link.isUp = false;
+  await cluster.pass(20);
+  cluster.link.isUp = true;
+  await cluster.pass(10);
+  cluster.dead.add('n1');
+  t.strictSame(await cluster.pass(12), ['n1 MachineUnreachable']);
+});
+
+for (const isUp of [false, true])
+  t.test(`a link that goes ${isUp ? 'up' : 'down'} during the probes leaves no verdict`, async (t) => {
+    const cluster = await startCluster(t, 2);
+    cluster.dead.add('n1');
+    cluster.link.isUp = !isUp;
+    cluster.link.onProbed = () => (cluster.link.isUp = isUp);
+    t.strictSame(await cluster.pass(20), []);
+  });
+
+t.test('without a gateway that answers, only a witness shows that the leader is connected', async (t) => {
+  for (const [size, verdicts] of [
+    [2, []],
+    [3, ['n1 MachineUnreachable']],
+  ] as const) {
+    const cluster = await startCluster(t, size);
+    cluster.link.hasGateway = false;
+    cluster.dead.add('n1');
+    t.strictSame(await cluster.pass(12), verdicts);
+  }
+});
+
+t.test('one lost node becomes one of many, and is alone again once the others have had time to return', async (t) => {
+  const cluster = await startCluster(t, 6);
+  cluster.dead.add('n1');
+  t.strictSame(await cluster.pass(12), ['n1 MachineUnreachable']);
+  cluster.dead.add('n2').add('n3');
+  t.strictSame(
+    await cluster.pass(25),
+    ['n1', 'n2', 'n3'].map((name) => `${name} ManyNodesUnreachable`),
+  );
+  await cluster.pass(40);
+  for (const name of ['n2', 'n3']) cluster.dead.delete(name);
+  t.strictSame(await cluster.pass(20), ['n1 ManyNodesUnreachable']);
+  t.strictSame(await cluster.pass(30), ['n1 MachineUnreachable']);
+});
+
+t.test('a node that has long been off neither delays the verdict on the next, nor makes it one of many', async (t) => {
+  const cluster = await startCluster(t, 4);
+  const turnNotReady = async (name: string) => {
+    const node = await cluster.client.get(nodes, { name });
+    const conditions = node.status.conditions.map((one) =>
+      one.type === 'Ready' ? { ...one, status: 'Unknown' } : one,
+    );
+    cluster.client.seed(nodes, { ...node, status: { conditions } });
+  };
+  cluster.dead.add('n1');
+  await cluster.pass(50);
+  await turnNotReady('n1');
+  cluster.slow.add('n1');
+
+  const both = ['n1 MachineUnreachable', 'n2 MachineUnreachable'];
+  cluster.dead.add('n2');
+  t.strictSame(await cluster.pass(8), both, 'the Lease of n2 is late after 6.5 s');
+  await turnNotReady('n2');
+  t.strictSame(await cluster.pass(30), both);
+  cluster.slow.clear();
+  await cluster.pass(10);
+});
+
+t.test('one agent cannot have a node behind NAT declared dead before a server without a Node', async (t) => {
+  const cluster = await startCluster(t, 3, 'server');
+  cluster.lies.set('server', 'silent').set('n0', 'unknown').set('n1', 'silent');
+  cluster.stopped.add('n2');
+  t.strictSame(await cluster.pass(30), []);
 });
 
 for (const leader of ['n0', 'a server without a Node'])
@@ -131,10 +253,8 @@ t.test('a witness reports only a state that lasts', async (t) => {
   let isStopped = false;
   const judge = {
     watch: () => ({ follow() {}, unreachable: () => new Map(), stop: () => (isStopped = true) }),
-    isHidden: (name) => name === 'behindNat',
-    machineState: (name) => (isSilent[name](looks[name]++) ? 'silent' : 'answers'),
+    testimonyOn: (name) => (isSilent[name](looks[name]++) ? 'silent' : 'answers'),
   };
   t.strictSame(await observe(judge, Object.keys(looks), 1), ['silent', 'answers', 'unknown']);
   t.ok(isStopped);
-  t.strictSame(await observe({ ...judge, machineState: () => 'silent' }, ['behindNat'], 1), ['unknown']);
 });

@@ -1,19 +1,72 @@
-// What the witnesses' replies prove about a node whose Lease is late.
+// What the replies about nodes whose Lease is late prove. No I/O and no clock.
+import { isAgreedDown, isSuspectedDown, type NodeLoss } from '../../apimachinery/balsa/node-loss.ts';
+import { isNodeReady } from '../../apimachinery/conditions.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { PathState } from '../../client/reachability.ts';
 
 /** A loss of more nodes than this is a mass failure in a cluster of any size. */
 const maxLostNodes = 10;
 
-/**
- * Silence needs the leader's own probes and a majority of the witnesses, so no agent can have a node declared dead.
- * `witnesses` includes the leader's node, if it has one.
- */
-export function agreedState(leader: PathState, witnesses: readonly PathState[]): PathState {
+/** What was said about one node. */
+export interface Testimony {
+  readonly node: Node;
+  readonly leader: PathState;
+  /** Includes the leader's node, if that is a witness. */
+  readonly witnesses: readonly PathState[];
+  /** Otherwise `leader` is the result of a bare handshake, which knows neither the node's past nor its pods. */
+  readonly isLeaderWitness: boolean;
+}
+
+export interface Inquiry {
+  readonly testimonies: readonly Testimony[];
+  readonly allNodes: readonly Node[];
+  /** How many nodes could have been witnesses, how many were asked, and how many of those have not replied. */
+  readonly witnesses: { readonly eligible: number; readonly asked: number; readonly missing: number };
+}
+
+/** Silence needs the leader's own probes and a majority of the witnesses, so no agent can have a node declared dead. */
+function agreedState({ node, leader, witnesses, isLeaderWitness }: Testimony): PathState {
   const count = (state: PathState): number => witnesses.filter((each) => each === state).length;
-  if (leader === 'silent' && count('silent') > count('answers')) return 'silent';
+  // A bare handshake also fails with a live node behind NAT, on which honest witnesses abstain.
+  const dissent = count('answers') + (isLeaderWitness ? 0 : count('unknown'));
+  if (leader === 'silent' && count('silent') > dissent) return 'silent';
+
+  // A machine that answers again may have rebooted without its pods. Only a witness can tell, and abstains if so.
+  if (isSuspectedDown(node)) return leader !== 'unknown' && count('answers') > 0 ? 'answers' : 'unknown';
   return leader === 'answers' || count('answers') > 0 ? 'answers' : 'unknown';
 }
 
 /** When so many nodes go at once, the network is the likelier cause, and the rest could not take their pods. */
-export const areMany = (lostNodes: number, allNodes: number): boolean =>
+const areMany = (lostNodes: number, allNodes: number): boolean =>
   lostNodes > maxLostNodes || (lostNodes >= 2 && lostNodes >= allNodes / 2);
+
+/** Returns the verdict for each testimony. Undefined: nothing is proven, and the node's verdict stays as it is. */
+export function verdictsOf({ testimonies, allNodes, witnesses }: Inquiry): (NodeLoss | undefined)[] {
+  const states = new Map(testimonies.map((testimony) => [testimony.node.metadata.name, agreedState(testimony)]));
+  function isLost(node: Node): boolean {
+    const state = states.get(node.metadata.name);
+    return state === 'silent' || (isSuspectedDown(node) && state !== 'answers');
+  }
+
+  // When many nodes fail together, their Leases become late up to 10 s apart, so the first inquiry sees only some of
+  // them. A witness that does not reply is probably lost too. If several do not reply, assume that the same share of
+  // the other nodes is lost. If that would be a mass failure, give no verdict yet.
+  const { eligible, asked, missing } = witnesses;
+  const alsoLost = missing > 1 ? (missing / asked) * eligible : missing;
+  function lossAmong(group: readonly Node[]): NodeLoss | undefined {
+    const lost = group.filter(isLost).length;
+    if (areMany(lost, group.length)) return 'ManyNodesUnreachable';
+    return areMany(lost + alsoLost, group.length) ? undefined : 'MachineUnreachable';
+  }
+
+  return testimonies.map(({ node }) => {
+    const state = states.get(node.metadata.name);
+    if (state !== 'silent') return state === 'answers' ? 'DaemonSilent' : undefined;
+
+    // Nodes that are lost one by one make no mass failure, so a Ready node is counted among the Ready ones, and a
+    // node that was lost alone until it became NotReady stays so. Any other NotReady node is counted among all,
+    // because in a mass failure a node may be NotReady before its turn.
+    if (isNodeReady(node)) return lossAmong(allNodes.filter(isNodeReady));
+    return isAgreedDown(node) ? 'MachineUnreachable' : lossAmong(allNodes);
+  });
+}

@@ -2,7 +2,7 @@
 
 import type { Agent } from 'node:https';
 import { apiError } from '../../apimachinery/api-error.ts';
-import type { PathJudge, PathState, ReachabilityWatch } from '../../client/reachability.ts';
+import type { PathJudge, PathState } from '../../client/reachability.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { requestText } from '../../transport/http/client.ts';
 import { type AdministratorRoute, administratorRoute, type KubeletTarget } from '../administrator-route.ts';
@@ -14,14 +14,7 @@ const looksInARow = 10;
 const maxLooks = 24;
 const replyTimeoutMs = 8000;
 
-type Judge = Pick<PathJudge, 'watch' | 'machineState' | 'isHidden'>;
-
-function stateOf(name: string, judge: Judge, watch: ReachabilityWatch): PathState {
-  if (judge.isHidden(name)) return 'unknown';
-  const unreachable = watch.unreachable().get(name);
-  if (unreachable === undefined) return judge.machineState(name);
-  return unreachable.part === 'machine' || unreachable.silence === 'lost' ? 'silent' : 'unknown';
-}
+type Judge = Pick<PathJudge, 'watch' | 'testimonyOn'>;
 
 /** Follows the nodes for a few seconds. A state that has not lasted is `unknown`. */
 export async function observe(
@@ -34,7 +27,7 @@ export async function observe(
   let looks = 0;
   const look = async (): Promise<boolean> => {
     for (const node of seen) {
-      const state = stateOf(node.name, judge, watch);
+      const state = judge.testimonyOn(node.name);
       node.looks = state === node.state && state !== 'unknown' ? node.looks + 1 : 1;
       node.state = state;
     }

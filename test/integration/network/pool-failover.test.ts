@@ -89,8 +89,9 @@ await settledOn(holder);
 await t.test('a cut between the holder and its heir, and a broken tunnel, move nothing', async (t) => {
   await dropAt(heir, from(holder), 'udp dport 8472');
   await dropAt(third, 'tcp dport 9');
-  await Promise.all([loses(heir, holder), loses(heir, third)]);
-  t.same([heir.verdicts[holder.name].part, heir.verdicts[third.name].part], ['machine', 'pod-network']);
+  await loses(heir, holder);
+  t.equal(heir.verdicts[holder.name].part, 'machine');
+  t.same(heir.verdicts[third.name], { silence: 'suspected', part: 'pod-network' });
   t.equal(holder.verdicts[third.name], undefined, 'a firewall that drops the probes is no loss');
   t.equal(await holders(), holder.name);
   await Promise.all([dropAt(heir), dropAt(third)]);
@@ -100,7 +101,8 @@ await t.test('a cut between the holder and its heir, and a broken tunnel, move n
 await t.test('a node whose cable is pulled takes no address, and a hung daemon loses none', async (t) => {
   holder.daemon.kill('SIGSTOP');
   heir.host.connect(false);
-  await loses(heir, holder);
+  await loses(third, heir);
+  t.same(heir.verdicts[holder.name], { silence: 'suspected', part: 'machine' });
   t.equal(third.verdicts[holder.name], undefined);
   t.equal(await holders(), holder.name);
   holder.daemon.kill('SIGCONT');

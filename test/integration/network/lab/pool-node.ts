@@ -5,6 +5,7 @@ import { FakeClient } from '../../../../daemon/client/testing/fake-client.ts';
 import { startAnnouncer } from '../../../../daemon/loadbalancer/announcer.ts';
 import { startNetwork } from '../../../../daemon/network/network.ts';
 import { startProxy } from '../../../../daemon/proxy/proxy.ts';
+import { gatewayProbe } from '../../../../daemon/reachability/gateway-probe.ts';
 import { ReachabilityJudge } from '../../../../daemon/reachability/judge.ts';
 import { cniBinDir } from './cni.ts';
 import type { Change } from './node-data-plane.ts';
@@ -17,7 +18,12 @@ process.on('message', ({ resource, object }: Change) => client.seed(resource, ob
 process.on('disconnect', () => process.exit(0));
 
 const node = { client, nodeName, nodeIps: [address], clusterPodCidr, logger };
-const reachability = new ReachabilityJudge({ ...node, daemonPorts: [healthPort], clusterPodCidrs: [clusterPodCidr] });
+const reachability = new ReachabilityJudge({
+  ...node,
+  daemonPorts: [healthPort],
+  clusterPodCidrs: [clusterPodCidr],
+  probeGateway: gatewayProbe(address),
+});
 const watch = reachability.watch(() => process.send?.(Object.fromEntries(watch.unreachable())));
 await startNetwork({ ...node, reachability, dataDir, cniConfDir: dataDir, cniBinDir });
 const proxy = await startProxy({ ...node, reachability, backend: 'nftables', metricsServer: null });
