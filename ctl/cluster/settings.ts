@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { standardNodeTimes } from '../../daemon/apimachinery/balsa/pod-replacement.ts';
+import { asksForPatience } from '../../daemon/apimachinery/balsa/early-replacement.ts';
 import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { findOption, flagOf } from '../../daemon/config/cluster-settings.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
@@ -34,8 +34,10 @@ export async function readFastFailover(program: Command): Promise<boolean | unde
   if (listed === undefined) return undefined;
 
   const values = new Map(listed.options.map(({ name, value }) => [name, value]));
-  const graceMs = parseDuration(values.get('node-monitor-grace-period') ?? '') ?? 0;
-  const isOverruled = graceMs > standardNodeTimes.monitorGraceMs || values.get('node-eviction-rate') === '0';
+  const isOverruled = asksForPatience({
+    nodeMonitorGraceMs: parseDuration(values.get('node-monitor-grace-period') ?? '') ?? 0,
+    nodeEvictionRate: Number.parseFloat(values.get('node-eviction-rate') ?? ''),
+  });
   return isOverruled ? undefined : values.get('fast-failover') === 'true';
 }
 

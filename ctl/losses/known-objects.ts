@@ -1,5 +1,4 @@
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
-import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
 import type { NodeLookup } from '../../daemon/local-path/rules/replication/copy-health.ts';
 
@@ -12,7 +11,10 @@ export interface Objects {
     name: string,
     options: { optional: true },
   ): T | null | undefined;
-  list(resource: Resource<Pod>, selection: { nodeName?: string }): readonly Pod[] | undefined;
+  list<T extends KubernetesObject>(
+    resource: Resource<T>,
+    selection: { nodeName?: string; namespace?: string; optional?: true },
+  ): readonly T[] | undefined;
 }
 
 export const nodesIn =

@@ -33,6 +33,14 @@ t.test('each kind of pod is told when it moves, or what moves it', async (t) => 
   t.match(say({ fastFailover: false, on: lostNode() }), /5m after the node turns NotReady.*set fast-failover=true/);
   t.match(say({ on: lostNode('ManyNodesUnreachable', 'Unknown') }), /5m at the earliest.*many nodes/);
   t.match(say({ deployments: [owner('Deployment', { strategy: { type: 'Recreate' } })] }), /about 4m.*Recreate.*twice/);
+  const onShare = { volumes: [{ name: 'data', nfs: {} }], container: { volumeMounts: [{ name: 'data' }] } };
+  t.match(say({ pod: appPod(onShare), on: node('b') }), /^late.*only replica that writes to a persistent volume/);
+  t.match(say({ pod: appPod({ schedulerName: 'other' }), on: lostNode() }), /once the node is NotReady/);
+  const local = {
+    metadata: { namespace: 'default' },
+    spec: { selector: { app: 'app' }, externalTrafficPolicy: 'Local' },
+  };
+  t.match(say({ services: [local] }), /^late.*clients reach at its node's address/);
   t.match(say({ pod: jobPod }), /about 4m.*a Job/);
   t.match(say({ pod: jobPod, jobs: [owner('Job', { podReplacementPolicy: 'Failed' })] }), release);
   t.match(say({ pod: appPod({ tolerations: [{ ...unreachable, tolerationSeconds: 600 }] }) }), /9m.*own toleration/);

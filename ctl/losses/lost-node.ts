@@ -1,12 +1,17 @@
 // What becomes of each pod of a lost node, and what moves it: for status, why, the console and a drain's dry run.
 
-import { type NodeLoss, nodeLossOf } from '../../daemon/apimachinery/balsa/node-loss.ts';
+import { type EarlyReplacement, earlyReplacementOf } from '../../daemon/apimachinery/balsa/early-replacement.ts';
+import {
+  isAgreedDown,
+  isOnlyDaemonSilent,
+  type NodeLoss,
+  nodeLossOf,
+} from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { staysWithNode } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import {
   isBeingReplaced,
   type ReplacementObstacle,
   replacementObstacles,
-  whyNotReplaceable,
 } from '../../daemon/apimachinery/balsa/pod-replacement.ts';
 import { isNodeReady, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
@@ -15,6 +20,7 @@ import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import { tolerates } from '../../daemon/apimachinery/taints.ts';
 import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { mapSelector } from '../../daemon/client/label-index.ts';
 import { groupBy } from '../../daemon/lib/group-by.ts';
 import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
@@ -26,7 +32,9 @@ interface Situation {
   readonly pod: Pod;
   readonly node: Node;
   readonly objects: Objects;
-  readonly obstacle: ReplacementObstacle | undefined;
+  /** What the failover controller does, if fast-failover is on. */
+  readonly when: EarlyReplacement['when'];
+  readonly obstacle: ReplacementObstacle | 'ManyNodesUnreachable' | undefined;
   /** Undefined if the setting is not known. */
   readonly fastFailover: boolean | undefined;
 }
@@ -91,7 +99,7 @@ function evictionTime({ pod, node, objects }: Situation): string {
 
 /** While the machine answers, the old pod runs, and a step that moves it would start a second writer. */
 const unlessRunning = (node: Node, step: string): string =>
-  nodeLossOf(node) === 'DaemonSilent'
+  isOnlyDaemonSilent(node)
     ? `start balsad on ${node.metadata.name}; to move the pod instead, switch the machine off and ask again`
     : step;
 
@@ -220,7 +228,7 @@ const terminating: Rule = (situation) => {
   if (!situation.pod.metadata.deletionTimestamp) return undefined;
   const outlook = { reason: 'Terminating', returns: 'soon' } as const;
   const message = 'stays Terminating until the node returns or is removed';
-  return situation.obstacle === undefined
+  return situation.obstacle === undefined || situation.obstacle === 'ManyNodesUnreachable'
     ? { ...outlook, message: `${message}; its replacement does not wait for that` }
     : {
         ...outlook,
@@ -233,23 +241,22 @@ const endlessToleration: Rule = (situation) =>
   toleratedMs(situation.pod, unreachableTaint) === Infinity &&
   waitsForRelease(situation, 'OwnToleration', 'it tolerates a lost node without a time limit');
 
-const notReplaceable: Rule = (situation) =>
-  situation.obstacle && movesLate(situation, situation.obstacle, `it ${replacementObstacles[situation.obstacle]}`);
-
-const manyNodes: Rule = (situation) =>
-  nodeLossOf(situation.node) === 'ManyNodesUnreachable' &&
-  movesLate(situation, 'ManyNodesUnreachable', 'many nodes were lost at once');
+const notReplaceable: Rule = (situation) => {
+  const { obstacle } = situation;
+  if (obstacle === 'ManyNodesUnreachable') return movesLate(situation, obstacle, 'many nodes were lost at once');
+  return obstacle && movesLate(situation, obstacle, `it ${replacementObstacles[obstacle]}`);
+};
 
 const turnOn = 'run balsactl config set fast-failover=true to replace such pods at once';
 
 const settingOff: Rule = (situation) =>
   situation.fastFailover === false && movesLate(situation, 'FastFailoverOff', 'fast-failover is off', turnOn);
 
-const settingOn: Rule = ({ node, fastFailover }) => {
-  const loss = nodeLossOf(node);
-  if (!fastFailover || (loss !== 'MachineUnreachable' && !isNodeReady(node))) return undefined;
-  const when = loss === 'DaemonSilent' ? 'once the node is NotReady' : 'within seconds, if the machine is down';
-  return { reason: 'FastFailover', returns: 'soon', message: `is replaced ${when}` };
+const settingOn: Rule = ({ node, when, fastFailover }) => {
+  // A node that is NotReady without a verdict, or whose pod should have been replaced by now, promises nothing.
+  if (!fastFailover || (!isAgreedDown(node) && !isNodeReady(node))) return undefined;
+  const time = when === 'onceTainted' ? 'once the node is NotReady' : 'within seconds, if the machine is down';
+  return { reason: 'FastFailover', returns: 'soon', message: `is replaced ${time}` };
 };
 
 const notRequested: Rule = (situation) => ({
@@ -263,21 +270,26 @@ const notRequested: Rule = (situation) => ({
 const rules: readonly Rule[] = [
   ...[beingReplaced, localVolume, barePod, pinned, unknownVolume, replicatedVolume, released],
   ...[statefulSet, waitingJob, heldVolume, terminating, endlessToleration],
-  ...[notReplaceable, manyNodes, settingOff, settingOn, notRequested],
+  ...[notReplaceable, settingOff, settingOn, notRequested],
 ];
 
 /** Returns undefined for a pod that is not meant to move. For a node that still reports, it supposes the loss. */
 export function outlookOf(pod: Pod, node: Node, objects: Objects, fastFailover?: boolean): Outlook | undefined {
   if (staysWithNode(pod) || isPodTerminal(pod)) return undefined;
 
-  const obstacle = whyNotReplaceable(pod, {
+  const early = earlyReplacementOf(pod, node, {
+    servicesOf: ({ metadata: { namespace, labels } }) =>
+      (objects.list(resources.services, { namespace, ...optional }) ?? []).filter((one) =>
+        mapSelector(one).matches(labels),
+      ),
     replicaSet: (namespace, name) => objects.get(resources.replicasets, namespace, name, optional),
     deployment: (namespace, name) => objects.get(resources.deployments, namespace, name, optional),
     claim: (namespace, name) => objects.get(resources.persistentvolumeclaims, namespace, name, optional),
     volume: (name) => objects.get(resources.persistentvolumes, undefined, name, optional),
   });
+  const obstacle = early.when === 'never' ? early.obstacle : undefined;
   for (const rule of rules) {
-    const outlook = rule({ pod, node, objects, obstacle, fastFailover });
+    const outlook = rule({ pod, node, objects, when: early.when, obstacle, fastFailover });
     if (outlook) return outlook;
   }
   return undefined;

@@ -18,7 +18,12 @@ import { startInProcessCluster } from './testing/in-process-cluster.ts';
 
 t.setTimeout(600_000);
 const namespace = 'default';
-const onlyOnN1 = { nodeSelector: { 'kubernetes.io/hostname': 'n1' } };
+/** It fits on no other node, although it is not pinned to its own. */
+const notOnN2 = { key: 'kubernetes.io/hostname', operator: 'NotIn', values: ['n2'] };
+const nodeSelectorTerms = [{ matchExpressions: [notOnN2] }];
+const onlyOnN1 = {
+  affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
+};
 
 /** Starts the node n1, which leads. A pod becomes Ready only through `makeReady`. */
 async function setUp(t: Test, fastFailover = true) {

@@ -98,3 +98,11 @@ t.test('certificates and keys that no server could use', async (t) => {
   t.same(pair(authority.cert, authority.key), []);
   t.same(pair(authority.cert, other.key), ['tls: private key does not match public key']);
 });
+
+t.test('balsa.io/fast-failover in the wrong place, or with a wrong value', async (t) => {
+  const annotated = (value: string) => ({ name: 'x', annotations: { 'balsa.io/fast-failover': value } });
+  const spec = (value: string) => ({ template: { metadata: annotated(value), spec: { containers: [container] } } });
+  t.same(warnings('deployments', { spec: spec('true') }, 'apps'), []);
+  t.match(warnings('deployments', { spec: spec('yes') }, 'apps'), [/must be "true" or "false"/]);
+  t.match(warnings('deployments', { metadata: annotated('false'), spec: spec('false') }, 'apps'), [/pod template/]);
+});

@@ -1,3 +1,4 @@
+import { fastFailoverAnnotation } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
@@ -28,14 +29,21 @@ type Warn = (object: never, old: never | undefined) => string[];
 
 const betaStorageClass = 'volume.beta.kubernetes.io/storage-class';
 const betaMountOptions = 'volume.beta.kubernetes.io/mount-options';
+const misplacedFastFailover = `metadata.annotations[${fastFailoverAnnotation}]: has no effect here; put it into the annotations of the pod template`;
 
 /** Returns a workload's warnings: all on create, and on update only if the change is relevant. `names`: its pods are named after it. */
 function ofWorkload<T extends KubernetesObject>(warn: (object: T) => string[], names = true): Warn {
   return (object: T, old: T | undefined) => {
+    const [value, oldValue] = [object, old].map((one) => one?.metadata?.annotations?.[fastFailoverAnnotation]);
+    const misplaced = value === undefined || value === oldValue ? [] : [misplacedFastFailover];
     if (old === undefined) {
-      return [...(names ? warnOfPodName(object.metadata!, 'Pod names and hostnames') : []), ...warn(object)];
+      return [
+        ...(names ? warnOfPodName(object.metadata!, 'Pod names and hostnames') : []),
+        ...misplaced,
+        ...warn(object),
+      ];
     }
-    return object.metadata?.generation === old.metadata?.generation ? [] : warn(object);
+    return object.metadata?.generation === old.metadata?.generation ? misplaced : [...misplaced, ...warn(object)];
   };
 }
 

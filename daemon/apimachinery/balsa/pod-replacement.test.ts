@@ -10,6 +10,8 @@ interface Setup {
   readonly deployment?: object;
   readonly admittedSeconds?: number;
   readonly volume?: PersistentVolumeSpec;
+  readonly annotations?: Record<string, string>;
+  readonly service?: object;
   readonly reason?: ReplacementReason;
 }
 
@@ -20,7 +22,7 @@ const ownedBy = (kind: string) => [{ apiVersion: 'apps/v1', kind, name: 'web', u
 
 function obstacleOf(setup: Setup): ReplacementObstacle | undefined {
   const pod = {
-    metadata: { ownerReferences: ownedBy(setup.owner ?? 'ReplicaSet') },
+    metadata: { annotations: setup.annotations, ownerReferences: ownedBy(setup.owner ?? 'ReplicaSet') },
     spec: { containers: [], tolerations: unreachable(setup.admittedSeconds ?? 300), ...setup.template },
   } as Pod;
   const set = {
@@ -30,6 +32,7 @@ function obstacleOf(setup: Setup): ReplacementObstacle | undefined {
   const lookups = {
     replicaSet: () => set,
     deployment: () => ({ metadata: { uid: 'Deployment' }, spec: { ...setup.deployment } }) as Deployment,
+    servicesOf: () => [{ metadata: {}, spec: { ...setup.service } }],
     claim: () => ({ metadata: {}, spec: { volumeName: 'data', accessModes: setup.volume?.accessModes } }),
     volume: () => setup.volume && { metadata: {}, spec: setup.volume },
   };
@@ -46,6 +49,17 @@ const claimed = mounting({ persistentVolumeClaim: { claimName: 'data' } });
 const hostPath = { path: '/etc/localtime' };
 const toleratesCordon = { template: { tolerations: [{ key: 'node.kubernetes.io/unschedulable' }] } };
 const noSurge = (replicas: number) => ({ deployment: { replicas, strategy: { rollingUpdate: { maxSurge: '0%' } } } });
+const share = { ...claimed, volume: { accessModes: ['ReadWriteMany'] } };
+const nfs = { server: 'nas', path: '/data' };
+const twoReplicas = { deployment: { replicas: 2 } };
+const choosing = (value: string) => ({ annotations: { 'balsa.io/fast-failover': value } });
+const withContainer = (fields: object) => ({ template: { containers: [{ name: 'web', ...fields }] } });
+const onNodes = (...values: string[]) => {
+  const nodeSelectorTerms = [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] }];
+  return {
+    template: { affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } } },
+  };
+};
 
 const cases: [string, Setup, ReplacementObstacle?][] = [
   ['an ordinary Deployment', {}],
@@ -79,7 +93,31 @@ const cases: [string, Setup, ReplacementObstacle?][] = [
   ['an iSCSI disk', mounting({ iscsi: {} }), 'SingleWriterVolume'],
   ['a claim of an unknown volume', claimed, 'SingleWriterVolume'],
   ['ReadWriteOnce', { ...claimed, volume: { accessModes: ['ReadWriteOnce'] } }, 'SingleWriterVolume'],
-  ['ReadWriteMany', { ...claimed, volume: { accessModes: ['ReadWriteMany'] } }],
+  ['an only replica on ReadWriteMany', share, 'OnlyWriter'],
+  ['a drain of an only replica on ReadWriteMany', { ...share, reason: 'NodeDrain' }, 'OnlyWriter'],
+  ['two replicas on ReadWriteMany', { ...share, ...twoReplicas }],
+  ['a read-only mount of a share', { ...share, ...mounting({ persistentVolumeClaim: { claimName: 'data' } }, true) }],
+  ['an inline NFS volume', mounting({ nfs }), 'OnlyWriter'],
+  ['a read-only NFS volume', mounting({ nfs: { ...nfs, readOnly: true } })],
+  ['an ephemeral claim', mounting({ ephemeral: {} }), 'OnlyWriter'],
+  ['a writer that opts in', { ...share, ...choosing('true') }],
+  ['Recreate that opts in', { deployment: { strategy: { type: 'Recreate' } }, ...choosing('true') }, 'Recreate'],
+  ['a local volume that opts in', { ...mounting({ hostPath }), ...choosing('true') }, 'LocalVolume'],
+  ['two replicas that opt out', { ...twoReplicas, ...choosing('false') }, 'OptedOut'],
+  ['a mistyped annotation', { ...share, ...choosing('yes') }, 'OptedOut'],
+  ['a host port', withContainer({ ports: [{ containerPort: 1883, hostPort: 1883 }] }), 'NodeAddress'],
+  ["the host's network", { template: { hostNetwork: true } }, 'NodeAddress'],
+  ["two replicas in the host's network", { template: { hostNetwork: true }, ...twoReplicas }],
+  ['a Local traffic policy', { service: { externalTrafficPolicy: 'Local' } }, 'NodeAddress'],
+  ['a second interface', { annotations: { 'k8s.v1.cni.cncf.io/networks': 'lan' } }, 'NodeAddress'],
+  ["a device plugin's resource", withContainer({ resources: { limits: { 'squat.ai/serial': '1' } } }), 'NodeHardware'],
+  ['a limit of memory', withContainer({ resources: { limits: { memory: '1Gi' } } })],
+  ['a privileged container', withContainer({ securityContext: { privileged: true } }), 'NodeHardware'],
+  ['a ResourceClaim', { template: { resourceClaims: [{ name: 'gpu' }] } }, 'NodeHardware'],
+  ["a selector of the node's name", { template: { nodeSelector: { 'kubernetes.io/hostname': 'a' } } }, 'NodeHardware'],
+  ['a selector of the system', { template: { nodeSelector: { 'kubernetes.io/os': 'linux' } } }],
+  ['an affinity to one node', onNodes('a'), 'NodeHardware'],
+  ['an affinity to two nodes', onNodes('a', 'b')],
   ['ReadWriteMany on a node', { ...claimed, volume: { accessModes: ['ReadWriteMany'], hostPath } }, 'LocalVolume'],
 ];
 

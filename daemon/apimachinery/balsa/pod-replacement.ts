@@ -1,13 +1,18 @@
 // A pod with this condition goes on serving while its ReplicaSet starts another, and is deleted once that one is
 // available. It is a condition, because a pod template could hand an annotation to every replacement.
 import { findCondition } from '../conditions.ts';
-import { scaledValue } from '../int-or-string.ts';
-import { controllerOf, isControlledBy } from '../owner-reference.ts';
 import { tolerates } from '../taints.ts';
 import { formatTime } from '../time.ts';
-import type { Deployment, ReplicaSet } from '../types/apps-v1.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod, PodSpec, Toleration, Volume } from '../types/core-v1.ts';
 import { temporaryVolumesOf } from './pod-losses.ts';
+import {
+  deploymentOf,
+  reasonsToRunOnce,
+  replicaSetOf,
+  type WorkloadLookups,
+  whyNoSurge,
+  whyRunsOnce,
+} from './run-twice.ts';
 
 export const replacementCondition = 'ReplacementRequested';
 
@@ -30,24 +35,17 @@ export function replacementPatch(pod: Pod, reason: ReplacementReason | undefined
 
 /** Why a pod keeps Kubernetes' rules. Each text follows the pod's name. */
 export const replacementObstacles = {
-  NoController: 'has no controller',
-  StatefulSet: 'belongs to a StatefulSet',
-  Job: 'belongs to a Job',
-  OtherController: 'does not belong to a Deployment',
+  ...reasonsToRunOnce,
   LocalVolume: 'has a volume that stays on its node',
   SingleWriterVolume: 'has a volume that allows one writer',
   PinnedToNode: 'is tied to its node by nodeName',
-  Recreate: 'has the Recreate strategy',
-  NoSurge: 'has a maxSurge of 0',
   OwnToleration: 'has its own toleration for a lost node',
   TemporaryFiles: 'would lose the files in a temporary volume',
 } as const;
 export type ReplacementObstacle = keyof typeof replacementObstacles;
 
 /** An object that is not found counts against the replacement. */
-export interface ReplacementLookups {
-  replicaSet(namespace: string, name: string): ReplicaSet | null | undefined;
-  deployment(namespace: string, name: string): Deployment | null | undefined;
+export interface ReplacementLookups extends WorkloadLookups {
   claim(namespace: string, name: string): PersistentVolumeClaim | null | undefined;
   volume(name: string): PersistentVolume | null | undefined;
 }
@@ -55,18 +53,18 @@ export interface ReplacementLookups {
 /** Kubernetes' defaults. An owner who has set a longer time wants pods to wait for their node. */
 export const standardNodeTimes = { tolerationSeconds: 300, monitorGraceMs: 50_000 };
 
-/** Returns undefined if the pod can safely run beside its replacement. Whether that fits on a node is the scheduler's question. */
+/**
+ * Returns undefined if the pod may run beside its replacement, and that replacement can work on another node. Whether it
+ * fits there is the scheduler's question.
+ */
 export function whyNotReplaceable(
   pod: Pod,
   lookups: ReplacementLookups,
   reason: ReplacementReason = 'NodeLost',
 ): ReplacementObstacle | undefined {
-  const { namespace = '' } = pod.metadata;
-  const owner = controllerOf(pod);
-  if (owner === undefined) return 'NoController';
-  if (owner.kind === 'StatefulSet' || owner.kind === 'Job') return owner.kind;
-  const set = owner.kind === 'ReplicaSet' && lookups.replicaSet(namespace, owner.name);
-  if (!set || !isControlledBy(pod, set)) return 'OtherController';
+  const reasonToRunOnce = whyRunsOnce(pod, lookups);
+  const set = replicaSetOf(pod, lookups);
+  if (set === undefined) return reasonToRunOnce;
 
   for (const volume of pod.spec.volumes ?? []) {
     const obstacle = volumeObstacle(pod, volume, lookups);
@@ -83,7 +81,12 @@ export function whyNotReplaceable(
   );
   if (reason === 'NodeLost' && waitsLonger) return 'OwnToleration';
 
-  return strategyObstacle(set, lookups, reason);
+  if (reasonToRunOnce !== undefined) return reasonToRunOnce;
+
+  // With several replicas, `maxSurge: 0` is about room, and a replica on a lost node takes up none.
+  const deployment = deploymentOf(set, lookups);
+  const strategy = deployment && whyNoSurge(deployment);
+  return strategy === 'NoSurge' && reason === 'NodeLost' ? undefined : strategy;
 }
 
 const lostNodeTaints = ['not-ready', 'unreachable'].map((name) => ({
@@ -98,23 +101,6 @@ const lostNodeTolerations = (spec: PodSpec | undefined): Toleration[] =>
 function mayReturnToNode({ spec }: Pod, reason: ReplacementReason): boolean {
   const keys = reason === 'NodeDrain' ? ['node.kubernetes.io/unschedulable'] : lostNodeTaints.map(({ key }) => key);
   return keys.some((key) => spec.tolerations?.some((one) => tolerates(one, { key, effect: 'NoSchedule' })));
-}
-
-function strategyObstacle(
-  set: ReplicaSet,
-  lookups: ReplacementLookups,
-  reason: ReplacementReason,
-): ReplacementObstacle | undefined {
-  const owner = controllerOf(set);
-  if (owner === undefined) return undefined;
-  const deployment = owner.kind === 'Deployment' && lookups.deployment(set.metadata.namespace ?? '', owner.name);
-  if (!deployment || !isControlledBy(set, deployment)) return 'OtherController';
-
-  const { strategy, replicas = 1 } = deployment.spec;
-  if (strategy?.type === 'Recreate') return 'Recreate';
-  // Several replicas already run side by side, and one on a lost node takes up no room.
-  if (reason === 'NodeLost' && replicas > 1) return undefined;
-  return scaledValue(strategy?.rollingUpdate?.maxSurge ?? 1, replicas, true) === 0 ? 'NoSurge' : undefined;
 }
 
 /** Volumes that each pod gets anew, or that many nodes can mount. */

@@ -21,8 +21,10 @@ import {
   poddisruptionbudgets,
   pods,
   replicasets,
+  services,
 } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import { mapSelector } from '../../client/label-index.ts';
 import { requestReplacement } from '../../client/request-replacement.ts';
 
 /** A quota may refuse the replacement. */
@@ -32,7 +34,7 @@ const creationMs = 45_000;
 const maxReplacementSeconds = 300;
 const cleanUpSeconds = 10;
 
-/** Reads the owners and volumes of one pod. */
+/** Reads the owners, Services and volumes of one pod. */
 async function lookupsFor(client: ApiClient, pod: Pod): Promise<ReplacementLookups> {
   const read = async <T extends KubernetesObject>(resource: Resource<T>, name?: string): Promise<T | undefined> => {
     const namespace = resource.namespaced ? pod.metadata.namespace : undefined;
@@ -43,7 +45,9 @@ async function lookupsFor(client: ApiClient, pod: Pod): Promise<ReplacementLooku
   const claimNames = (pod.spec.volumes ?? []).map((volume) => volume.persistentVolumeClaim?.claimName);
   const claims = await Promise.all(claimNames.map((name) => read(persistentvolumeclaims, name)));
   const volumes = await Promise.all(claims.map((claim) => read(persistentvolumes, claim?.spec?.volumeName)));
+  const { items: allServices } = await client.list(services, { namespace: pod.metadata.namespace });
   return {
+    servicesOf: () => allServices.filter((service) => mapSelector(service).matches(pod.metadata.labels)),
     replicaSet: () => set,
     deployment: () => deployment,
     claim: (_, name) => claims.find((claim) => claim?.metadata.name === name),

@@ -1,5 +1,5 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { isOnlyDaemonSilent, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -147,8 +147,7 @@ class NodeLifecycle {
   }
 
   #isMachineUp(node: Node): boolean {
-    const loss = nodeLossOf(node);
-    if (loss !== undefined) return loss === 'DaemonSilent';
+    if (nodeLossOf(node) !== undefined) return isOnlyDaemonSilent(node);
     // A balsad that comes back renews its Lease, which ends the verdict, before it reports that it is Ready.
     const seenAt = this.#health.get(node.metadata.uid)?.seenAt ?? -Infinity;
     return this.#nowMs() - seenAt <= this.#context.settings.nodeMonitorGraceMs;

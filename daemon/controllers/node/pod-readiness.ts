@@ -1,13 +1,12 @@
 // A silent kubelet cannot take its pods out of service, so the leader does.
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import { mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { readinessOf } from './node-health.ts';
 
 /** Does nothing if the pod has changed since it was read. */
 export async function markNotReady(context: ControllerContext, pod: Pod): Promise<void> {
@@ -32,7 +31,7 @@ export function lastEndpointTest(context: ControllerContext): (pod: Pod) => bool
 
   const canTakeOver = (other: Pod): boolean => {
     const node = nodeInformer.lister.get(other.spec.nodeName ?? '');
-    const isReporting = node !== undefined && nodeLossOf(node) === undefined && readinessOf(node) !== 'Unknown';
+    const isReporting = node !== undefined && !isSilent(node);
     return isReporting && isPodActive(other) && isPodReady(other);
   };
   return (pod) =>

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { deployments, leases, pods, services } from '../../apimachinery/types/resources.ts';
 import { defaultEvictionLimits } from '../node/zone-disruption.ts';
-import { ThreeNodes } from './testing/three-nodes.ts';
+import { ThreeNodes, writesToShare } from './testing/three-nodes.ts';
 
 const web = { namespace: 'default', name: 'web' };
 const recreate = { strategy: { type: 'Recreate' } };
@@ -74,6 +74,23 @@ t.test("a dead machine's pod leaves the endpoints, and is replaced at once", asy
   await cluster.judge('a', 'MachineUnreachable');
   await cluster.place('b');
   t.equal(await cluster.layout(), 'b');
+});
+
+t.test("a dead machine's pod stays Ready while it is a Service's last endpoint", async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  cluster.client.seed(services, { metadata: web, spec: { selector: { app: 'web' } } });
+  await cluster.deploy('a');
+  await cluster.judge('a', 'MachineUnreachable');
+  t.equal(await cluster.layout(), 'a:NodeLost pending');
+});
+
+t.test('an only replica that writes to a share is not replaced early, whoever asks', async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  await cluster.deploy('a', {}, writesToShare);
+  await cluster.judge('a', 'MachineUnreachable');
+  t.equal(await cluster.layout(), 'a');
+  await cluster.request('a', 'NodeLost');
+  t.equal(await cluster.layout(), 'a');
 });
 
 t.test("another scheduler's pod is replaced once its node is tainted", async (t) => {

@@ -1,9 +1,9 @@
-import { nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { asksForPatience, earlyReplacementOf } from '../../apimachinery/balsa/early-replacement.ts';
+import { isAgreedDown, isSilent, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
 import {
   isBeingReplaced,
   type ReplacementReason,
   replacementReasonOf,
-  standardNodeTimes,
   whyNotReplaceable,
 } from '../../apimachinery/balsa/pod-replacement.ts';
 import { whyReplacementsDoNotFit } from '../../apimachinery/balsa/replacement-fit.ts';
@@ -16,8 +16,7 @@ import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { selectedBy } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { indexPodsByNode } from '../node/node-lifecycle.ts';
-import { unreachableTaint } from '../node/node-taints.ts';
-import { markNotReady } from '../node/pod-readiness.ts';
+import { lastEndpointTest, markNotReady } from '../node/pod-readiness.ts';
 import { readFresh } from '../node/read-fresh.ts';
 import { replacementLookups } from './lookups.ts';
 import { writeRequest } from './requests.ts';
@@ -28,15 +27,11 @@ const requestLifetimeMs = 10 * 60_000;
 const inheritedVerdictMs = 20_000;
 const shutdownCheckMs = 1000;
 
-const isTaintedUnreachable = ({ spec }: Node): boolean =>
-  (spec?.taints ?? []).some(({ key, effect }) => key === unreachableTaint && effect === 'NoExecute');
-
 /** Requests the replacement of a lost node's pods, and withdraws any request whose cause has ended. */
 export function startFailoverController(context: ControllerContext, workers: number): void {
   const { clock, settings } = context;
-  const ownerWantsToWait =
-    settings.nodeMonitorGraceMs > standardNodeTimes.monitorGraceMs || settings.evictionLimits.nodeEvictionRate <= 0;
-  const replacesEarly = settings.fastFailover && !ownerWantsToWait;
+  const replacesEarly = settings.fastFailover && !asksForPatience({ ...settings, ...settings.evictionLimits });
+  const isLastEndpoint = lastEndpointTest(context);
   const lookups = replacementLookups(context);
   const queue = context.reconciler('pod_failover', workers, reconcile);
   /** By the pod's key. The time in the condition is from the requester's clock. */
@@ -68,14 +63,8 @@ export function startFailoverController(context: ControllerContext, workers: num
     if (!isBeingReplaced(pod)) requestEndsAt.delete(key);
     else if (!requestEndsAt.has(key)) requestEndsAt.set(key, clock.elapsed() + requestLifetimeMs);
 
-    if (requestEndsAt.has(key) || isLost(nodeInformer.lister.get(pod.spec?.nodeName ?? ''))) queue.add(key);
-  }
-
-  function isLost(node: Node | undefined): boolean {
-    if (!replacesEarly || node === undefined) return false;
-    if (nodeLossOf(node) !== 'DaemonSilent') return nodeLossOf(node) === 'MachineUnreachable';
-    // balsad may only be restarting. The taint comes after the grace period, and not if most of a zone is silent.
-    return isTaintedUnreachable(node);
+    const isOnLostNode = replacesEarly && isSilent(nodeInformer.lister.get(pod.spec?.nodeName ?? ''));
+    if (requestEndsAt.has(key) || isOnLostNode) queue.add(key);
   }
 
   /** A node that shuts down asks for all its replicas, and waits until each is replaced or its request is withdrawn. */
@@ -88,7 +77,8 @@ export function startFailoverController(context: ControllerContext, workers: num
   }
 
   function isStillWanted(reason: ReplacementReason, pod: Pod, node: Node): boolean {
-    if (reason === 'NodeLost') return replacesEarly && (nodeLossOf(node) !== undefined || !isNodeReady(node));
+    if (reason === 'NodeLost')
+      return replacesEarly && (isSilent(node) || !isNodeReady(node)) && whyNotReplaceable(pod, lookups) === undefined;
     if (reason === 'NodeDrain' && !node.spec?.unschedulable) return false;
     if (reason === 'NodeShutdown' && (isNodeReady(node) || !canBeReplacedNow(pod))) return false;
     return clock.elapsed() < (requestEndsAt.get(keyOf(pod)) ?? Infinity);
@@ -98,13 +88,10 @@ export function startFailoverController(context: ControllerContext, workers: num
   function nextStep(pod: Pod, node: Node | undefined): (() => Promise<void>) | undefined {
     if (node === undefined) return undefined;
     const reason = replacementReasonOf(pod);
-    if (isLost(node) && whyNotReplaceable(pod, lookups) === undefined) {
-      const isDead = nodeLossOf(node) === 'MachineUnreachable';
-      if (isDead && isPodReady(pod)) return () => markNotReady(context, pod);
-      if (reason === 'NodeLost') return undefined;
-      // Another scheduler does not know the verdict, and could choose the dead node again and again.
-      const { schedulerName = 'default-scheduler' } = pod.spec;
-      if (schedulerName !== 'default-scheduler' && !isTaintedUnreachable(node)) return undefined;
+    const when = replacesEarly ? earlyReplacementOf(pod, node, lookups).when : 'never';
+    const isDead = isAgreedDown(node);
+    if (when !== 'never' && isDead && isPodReady(pod) && !isLastEndpoint(pod)) return () => markNotReady(context, pod);
+    if (when === 'now' && reason !== 'NodeLost') {
       const cause = isDead ? 'is unreachable' : 'has stopped reporting';
       return () =>
         writeRequest(context, pod, 'NodeLost', `Starting a replacement, because node ${keyOf(node)} ${cause}`);

@@ -1,5 +1,5 @@
 // A Node records when it was away, so that a new leader knows which pods were placed without it.
-import { absenceAnnotation, absenceOf, nodeLossOf, reportsShutdown } from '../../apimachinery/balsa/node-loss.ts';
+import { absenceAnnotation, absenceOf, isAgreedDown, reportsShutdown } from '../../apimachinery/balsa/node-loss.ts';
 import { findCondition, isNodeReady } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -15,7 +15,7 @@ const leadMs = 10_000;
 function isAway(node: Node): boolean {
   const ready = findCondition(node.status?.conditions, 'Ready');
   if (ready?.status === 'Unknown' || reportsShutdown(node)) return true;
-  return node.spec?.unschedulable === true || nodeLossOf(node) === 'MachineUnreachable';
+  return node.spec?.unschedulable === true || isAgreedDown(node);
 }
 
 /** Returns the annotation that the node should have now. */

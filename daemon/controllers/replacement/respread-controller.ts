@@ -1,4 +1,4 @@
-import { absenceOf, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { absenceOf, isOnlyDaemonSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { replacementReasonOf, whyNotReplaceable } from '../../apimachinery/balsa/pod-replacement.ts';
 import { findCondition, isConditionTrue, isPodActive } from '../../apimachinery/conditions.ts';
 import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
@@ -82,7 +82,7 @@ export function startRespreadController(context: ControllerContext): void {
       if (pod !== undefined) moves.push({ set, pod });
     });
     // A node without its balsad keeps its last Service rules, and would not find a pod that has moved.
-    const hasFrozenRules = allNodes.some((node) => nodeLossOf(node) === 'DaemonSilent');
+    const hasFrozenRules = allNodes.some(isOnlyDaemonSilent);
     const move = hasFrozenRules ? undefined : moves.find(mayStart);
     if (move !== undefined) {
       nextMoveAt = clock.elapsed() + pauseMs;

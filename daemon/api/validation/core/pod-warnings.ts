@@ -1,3 +1,4 @@
+import { fastFailoverAnnotation } from '../../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label } from '../../../apimachinery/name-syntax.ts';
 import type { Affinity, Container, Pod, PodSpec, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
@@ -28,6 +29,8 @@ function warnOfAnnotations({ annotations = {} }: ObjectMeta, spec: PodSpec, at: 
     if (annotations[key] !== undefined && why !== undefined) warnings.push(`${at}[${key}]: ${why}`);
   };
   for (const [key, why] of Object.entries(deprecatedAnnotations)) warn(key, why);
+  if (!['true', 'false'].includes(annotations[fastFailoverAnnotation] ?? ''))
+    warn(fastFailoverAnnotation, 'must be "true" or "false"; any other value counts as "false"');
   const { seccompProfile, appArmorProfile } = spec.securityContext ?? {};
   if (seccompProfile === undefined) warn(seccompAnnotation, useSeccompField);
   for (const [{ name, securityContext }] of containersOf(spec, '')) {

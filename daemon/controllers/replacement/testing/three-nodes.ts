@@ -13,14 +13,19 @@ import { deployments, nodes, pods } from '../../../apimachinery/types/resources.
 import { objectKey } from '../../object-key.ts';
 import { TestCluster, type TestClusterOptions } from '../../testing/test-cluster.ts';
 
+export const writesToShare: PodFields = {
+  volumes: [{ name: 'data', nfs: { server: 'nas', path: '/data' } }],
+  container: { volumeMounts: [{ name: 'data', mountPath: '/data' }] },
+};
+
 /** The nodes a, b and c. The test places each pod, and writes the verdicts. */
 export class ThreeNodes extends TestCluster {
   readonly silent = new Set<string>();
 
   static async start(t: Test, options: Partial<TestClusterOptions> = {}): Promise<ThreeNodes> {
     const names = ['deployment', 'replicaset', 'failover', 'respread', 'node-lifecycle', 'disruption'];
-    const controllers = names.map((name) => `${name}-controller`);
-    const cluster = new ThreeNodes({ controllers, fastFailover: true, ...options });
+    const controllers = [...names.map((name) => `${name}-controller`), ...(options.controllers ?? [])];
+    const cluster = new ThreeNodes({ fastFailover: true, ...options, controllers });
     for (const name of 'abc') cluster.seedNode(name);
     await cluster.start();
     t.teardown(() => cluster.stop());

@@ -1,0 +1,105 @@
+// Whether a pod may run beside its replacement. All that Balsa does sooner or later than Kubernetes rests on this answer:
+// the hold before SIGTERM, resets of connections, early replacement, a drain's surge, respreading, and their predictions.
+//
+// A second copy of a database corrupts its files, so the answer is yes only on evidence. Either several replicas already
+// run side by side, or an only replica has nothing that a second copy could damage or take away, or its owner says so.
+import { hostPortsOf } from '../host-ports.ts';
+import { scaledValue } from '../int-or-string.ts';
+import { controllerOf, isControlledBy } from '../owner-reference.ts';
+import type { Deployment, ReplicaSet } from '../types/apps-v1.ts';
+import type { Container, Pod, PodSpec, Service } from '../types/core-v1.ts';
+import { writtenVolumesOf } from '../written-volumes.ts';
+import { fastFailoverChoiceOf } from './fast-failover-annotation.ts';
+
+/** Why a pod must not run beside its replacement. Each text follows the pod's name. */
+export const reasonsToRunOnce = {
+  NoController: 'has no controller',
+  StatefulSet: 'belongs to a StatefulSet',
+  Job: 'belongs to a Job',
+  OtherController: 'does not belong to a Deployment',
+  OptedOut: 'has opted out with the annotation balsa.io/fast-failover',
+  Recreate: 'has the Recreate strategy',
+  NoSurge: 'has a maxSurge of 0',
+  OnlyWriter: 'is an only replica that writes to a persistent volume',
+  NodeAddress: "is an only replica that clients reach at its node's address",
+  NodeHardware: 'is an only replica that may use the hardware of its node',
+} as const;
+export type ReasonToRunOnce = keyof typeof reasonsToRunOnce;
+
+/** An owner that is not found is no evidence, so the pod then runs once. */
+export interface WorkloadLookups {
+  replicaSet(namespace: string, name: string): ReplicaSet | null | undefined;
+  deployment(namespace: string, name: string): Deployment | null | undefined;
+  /** The Services that select the pod. */
+  servicesOf(pod: Pod): readonly Service[];
+}
+
+/** Returns undefined if the pod may run beside its replacement. */
+export function whyRunsOnce(pod: Pod, lookups: WorkloadLookups): ReasonToRunOnce | undefined {
+  const kind = controllerOf(pod)?.kind;
+  if (kind === undefined) return 'NoController';
+  if (kind === 'StatefulSet' || kind === 'Job') return kind;
+  const set = replicaSetOf(pod, lookups);
+  const deployment = set && deploymentOf(set, lookups);
+  if (set === undefined || (deployment === undefined && controllerOf(set) !== undefined)) return 'OtherController';
+
+  const choice = fastFailoverChoiceOf(pod);
+  if (choice === false) return 'OptedOut';
+  if (((deployment ?? set).spec.replicas ?? 1) > 1) return undefined;
+
+  const strategy = deployment && whyNoSurge(deployment);
+  if (strategy !== undefined || choice === true) return strategy;
+  if (writtenVolumesOf(pod.spec).length > 0) return 'OnlyWriter';
+  if (isReachedAtNode(pod, lookups)) return 'NodeAddress';
+  return mayUseHardware(pod.spec) ? 'NodeHardware' : undefined;
+}
+
+export function replicaSetOf(pod: Pod, lookups: WorkloadLookups): ReplicaSet | undefined {
+  const owner = controllerOf(pod);
+  const set = owner?.kind === 'ReplicaSet' && lookups.replicaSet(pod.metadata.namespace ?? '', owner.name);
+  return set && isControlledBy(pod, set) ? set : undefined;
+}
+
+export function deploymentOf(set: Pick<ReplicaSet, 'metadata'>, lookups: WorkloadLookups): Deployment | undefined {
+  const owner = controllerOf(set);
+  const deployment = owner?.kind === 'Deployment' && lookups.deployment(set.metadata.namespace ?? '', owner.name);
+  return deployment && isControlledBy(set, deployment) ? deployment : undefined;
+}
+
+/** The part of a Deployment's strategy that forbids more pods than it has replicas. */
+export function whyNoSurge({ spec: { strategy, replicas = 1 } }: Deployment): 'Recreate' | 'NoSurge' | undefined {
+  if (strategy?.type === 'Recreate') return 'Recreate';
+  // A percentage of a Deployment that was scaled to zero says nothing about its last pod.
+  return scaledValue(strategy?.rollingUpdate?.maxSurge ?? 1, Math.max(replicas, 1), true) === 0 ? 'NoSurge' : undefined;
+}
+
+/** Multus gives the pod a second interface on the node's own network, often with a fixed address. */
+const multusAnnotation = 'k8s.v1.cni.cncf.io/networks';
+
+function isReachedAtNode(pod: Pod, lookups: WorkloadLookups): boolean {
+  if (pod.spec.hostNetwork === true || hostPortsOf(pod).length > 0) return true;
+  if (pod.metadata.annotations?.[multusAnnotation] !== undefined) return true;
+  return lookups.servicesOf(pod).some(({ spec }) => spec.externalTrafficPolicy === 'Local');
+}
+
+/** Device plugins name their resources with a domain. A privileged container has all of the node's devices. */
+const hasDevices = ({ resources, securityContext }: Container): boolean =>
+  securityContext?.privileged === true || Object.keys(resources?.limits ?? {}).some((name) => name.includes('/'));
+
+/** People pin a pod by its node's name when a stick or a printer is plugged in there. */
+function isPinned({ nodeSelector, affinity }: PodSpec): boolean {
+  const hostname = 'kubernetes.io/hostname';
+  const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
+  const names = terms.map(({ matchExpressions = [], matchFields = [] }) =>
+    [...matchExpressions.filter(({ key }) => key === hostname), ...matchFields].find(
+      ({ operator }) => operator === 'In',
+    ),
+  );
+  const allowsOneNode = names.every(Boolean) && new Set(names.flatMap((name) => name?.values ?? [])).size === 1;
+  return nodeSelector?.[hostname] !== undefined || allowsOneNode;
+}
+
+function mayUseHardware(spec: PodSpec): boolean {
+  const { containers, initContainers = [], resourceClaims = [] } = spec;
+  return resourceClaims.length > 0 || [...containers, ...initContainers].some(hasDevices) || isPinned(spec);
+}
