@@ -4,14 +4,17 @@ import {
   replacementReasonOf,
   whyNotReplaceable,
 } from '../../apimachinery/balsa/pod-replacement.ts';
+import { startsAfterAnnotation } from '../../apimachinery/balsa/predecessors.ts';
 import { isPodActive, isPodAvailable, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { pods } from '../../apimachinery/types/resources.ts';
+import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
+import { waitingReason } from '../../client/wait-events.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
@@ -31,6 +34,7 @@ import { slowStart } from '../workload/slow-start.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { deleteSurplusFailedPods } from './failed-pods.ts';
 import { podsToDelete } from './pod-ranking.ts';
+import { neverTwoDeploymentOf, runningPredecessorOf } from './predecessors.ts';
 import { type ReplicaKind, replicaSetKind, replicationControllerKind } from './replica-kind.ts';
 import { isInterimStatus, replicaStatus } from './replica-status.ts';
 
@@ -40,6 +44,8 @@ const burstReplicas = 500;
 const batchBytes = 2 ** 19;
 /** How long a saturated server may hold back an interim status. The next step of a rollout waits for available pods. */
 const interimStatusDelayMs = { availability: 1000, other: 3000 };
+/** A predecessor may belong to another set, and its node may fall silent. Neither queues the set that waits. */
+const predecessorCheckMs = 250;
 
 export function startReplicaSetController(context: ControllerContext, workers: number): void {
   new ReplicaController(context, replicaSetKind, workers);
@@ -63,6 +69,8 @@ class ReplicaController<T extends KubernetesObject> {
   readonly #queue: WorkQueue;
   /** Keys whose last reconcile left the status to the next. */
   readonly #statusDeferred = new Set<string>();
+  /** By the owner's key, the UID of the predecessor that an event has named. */
+  readonly #awaited = new Map<string, string | undefined>();
 
   constructor(context: ControllerContext, kind: ReplicaKind<T>, workers: number) {
     this.#context = context;
@@ -72,6 +80,7 @@ class ReplicaController<T extends KubernetesObject> {
     this.#podControl = new PodControl(context, kind.resource);
     this.#brake = new PodBrake(context, { ownerResource: kind.resource, queue: () => this.#queue });
     this.#lookups = replacementLookups(context);
+    context.informer(nodes);
     this.#queue = context.reconciler(kind.resource.resource, workers, (key) => this.#reconcile(key));
     this.#owners = context.watch(kind.resource, {
       onAdd: (owner) => this.#queue.add(keyOf(owner)),
@@ -99,6 +108,7 @@ class ReplicaController<T extends KubernetesObject> {
     const owner = this.#owners.lister.get(key);
     if (owner === undefined) {
       this.#expectations.forget(key);
+      this.#awaited.delete(key);
       return;
     }
     if (this.#deletedNamespaces.postpone(this.#queue, key, owner.metadata?.namespace)) return;
@@ -147,6 +157,7 @@ class ReplicaController<T extends KubernetesObject> {
     }
 
     const missing = replicas - staying.length;
+    if (missing > 0 && this.#waitsForPredecessor(key, owner)) return undefined;
     if (missing > 0)
       return this.#create(key, owner, Math.min(this.#brake.admitCount(owner, replicas, missing), burstReplicas));
     if (missing < 0) return this.#delete(key, owner, staying, Math.min(-missing, burstReplicas));
@@ -160,12 +171,39 @@ class ReplicaController<T extends KubernetesObject> {
     return reason !== undefined && whyNotReplaceable(pod, this.#lookups, reason) === undefined;
   }
 
+  #neverTwoDeploymentOf(owner: T): Deployment | undefined {
+    const isReplicaSet = this.#kind.resource.kind === 'ReplicaSet';
+    return isReplicaSet ? neverTwoDeploymentOf(owner as KubernetesObject as ReplicaSet, this.#lookups) : undefined;
+  }
+
+  #waitsForPredecessor(key: string, owner: T): boolean {
+    const deployment = this.#neverTwoDeploymentOf(owner);
+    const predecessor =
+      deployment && runningPredecessorOf(this.#context, owner as KubernetesObject as ReplicaSet, deployment);
+    if (predecessor === undefined) {
+      this.#awaited.delete(key);
+      return false;
+    }
+
+    const { name, uid } = predecessor.metadata;
+    const message = `Waiting for pod ${name} to stop, because it writes to the same volume and the Deployment allows only one pod`;
+    if (this.#awaited.get(key) !== uid)
+      this.#context.event(this.#kind.resource, owner, 'Normal', waitingReason, message);
+    this.#awaited.set(key, uid);
+    this.#queue.addAfter(key, predecessorCheckMs);
+    return true;
+  }
+
   async #create(key: string, owner: T, count: number): Promise<unknown> {
     const template = this.#kind.template(owner);
     if (template === undefined) return undefined;
     this.#expectations.begin(key);
+    const startsAfter = this.#neverTwoDeploymentOf(owner)?.metadata.name;
     const createPod = async (): Promise<void> => {
-      const pod = await this.#podControl.create(owner, podFromTemplate(template, owner, this.#kind.resource));
+      const wanted = podFromTemplate(template, owner, this.#kind.resource);
+      if (startsAfter)
+        wanted.metadata.annotations = { ...wanted.metadata.annotations, [startsAfterAnnotation]: startsAfter };
+      const pod = await this.#podControl.create(owner, wanted);
       this.#expectations.expectCreation(key, keyOf(pod));
     };
     const largestBatch = Math.ceil(batchBytes / JSON.stringify(template).length);

@@ -79,9 +79,11 @@ export async function watchApiPods(
   await informers.start();
   sources.staticPods?.mirror();
   // A pod that the checkpoint lacks is not known to be deleted.
-  if (options.offline !== undefined) return;
-  if (sources.staticPods === undefined && options.simulation === undefined)
-    onStop(deleteAllMirrors(options.client, podInformer, options.logger));
-  sources.isSynced = true;
-  adoptOrphans(sources, workers);
+  if (options.offline === undefined) {
+    if (sources.staticPods === undefined && options.simulation === undefined)
+      onStop(deleteAllMirrors(options.client, podInformer, options.logger));
+    sources.isSynced = true;
+    adoptOrphans(sources, workers);
+  }
+  workers.knowsAllPods = true;
 }

@@ -17,6 +17,7 @@ import { killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
 import { hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
 import { newPodState, type PodState, podVersion, type Verdict } from './pod-state.ts';
+import { waitForPredecessors } from './predecessors.ts';
 import { podsToPreempt } from './preemption.ts';
 import { pressureRefusal } from './pressure-admission.ts';
 import { reportStatus } from './report.ts';
@@ -43,12 +44,15 @@ export class PodWorker {
   readonly #context: KubeletContext;
   readonly #otherStates: () => readonly PodState[];
   readonly #others = (): Pod[] => this.#otherStates().map(({ pod }) => pod);
+  readonly #stoppingPods: () => readonly Pod[] | undefined;
   readonly #preempt: (pods: readonly Pod[]) => Promise<void>;
   readonly #onGone: () => void;
   readonly #backOff = new BackOff(syncRetryMs.initial, syncRetryMs.max);
   #phase: 'syncing' | 'terminating' | 'terminated' | 'gone' = 'syncing';
   /** No longer in the API: what is left is to be taken down. */
   #removed = false;
+  /** No container of the pod runs, and none will start. Its volumes may still be mounted. */
+  #hasStopped = false;
   #dirty = true;
   #stopped = false;
   #wakeUp: () => void = () => {};
@@ -65,6 +69,8 @@ export class PodWorker {
     pod: Pod,
     options: {
       others: () => readonly PodState[];
+      /** The pods that are to end, but may still run. Undefined while the kubelet does not know them all. */
+      stopping: () => readonly Pod[] | undefined;
       /** Resolves when nothing of the pods runs any more. */
       preempt: (pods: readonly Pod[]) => Promise<void>;
       onGone: () => void;
@@ -75,6 +81,7 @@ export class PodWorker {
     this.state = newPodState(pod);
     this.#context = context;
     this.#otherStates = options.others;
+    this.#stoppingPods = options.stopping;
     this.#preempt = options.preempt;
     this.#onGone = options.onGone;
     this.#removed = options.removed ?? false;
@@ -94,6 +101,11 @@ export class PodWorker {
   /** Whether the pod counts against the node's resources. */
   get active(): boolean {
     return this.#phase === 'syncing' && this.state.verdict === undefined;
+  }
+
+  /** Whether the pod is to end, but may still have a running container. */
+  get isStopping(): boolean {
+    return this.#shallEnd() && !this.#hasStopped;
   }
 
   /** The API has a newer object. */
@@ -236,10 +248,13 @@ export class PodWorker {
     const { state } = this;
     if (!this.#shallEnd()) this.#checkDeadline();
     if (!this.#shallEnd() && !state.admitted) await this.#admit();
+    if (this.#starting)
+      await waitForPredecessors(this.#context, state, this.#stoppingPods, () => this.#stopped || this.#shallEnd());
     if (this.#shallEnd()) {
       this.#phase = 'terminating';
       return 0;
     }
+    if (this.#stopped) return 0;
     this.#allocate();
     this.#watchDeadline();
     const { finished, acted, retryMs } = await syncPod(this.#context, state);
@@ -358,6 +373,7 @@ export class PodWorker {
     await this.#kill();
     state.runtime = await readPodRuntime(context.runtime, this.uid, state.runtime);
     if (state.runtime.containers.some(isRunning)) throw new SyncError('a container is still running');
+    this.#hasStopped = true;
     context.probes.forget(this.uid);
     // A terminal phase frees the pod's devices for other nodes.
     await releaseClaims(context, state.pod);

@@ -3,6 +3,7 @@ import { within } from '../../lib/bounded-wait.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
+import { isStatic } from '../static-pods/static-mark.ts';
 import { dependsOn } from '../volumes/object-sources.ts';
 import type { RuntimePod } from './lifecycle-events.ts';
 import { PodWorker } from './pod-worker.ts';
@@ -16,6 +17,8 @@ export class PodWorkers {
   readonly #context: KubeletContext;
   readonly #workers = new Map<string, PodWorker>();
   #stopped = false;
+  /** False until the API's pods are listed, and the pods that only the runtime has are adopted. */
+  knowsAllPods = false;
 
   constructor(context: KubeletContext) {
     this.#context = context;
@@ -100,6 +103,10 @@ export class PodWorkers {
       removed,
       others: () =>
         this.all.filter((other) => other.uid !== uid && other.active && other.state.admitted).map(({ state }) => state),
+      stopping: () =>
+        this.knowsAllPods || isStatic(pod)
+          ? this.all.filter((other) => other.isStopping).map(({ state }) => state.pod)
+          : undefined,
       preempt: (pods) => this.#preempt(pods),
       onGone: () => {
         this.#workers.delete(uid);
