@@ -2,6 +2,7 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
+import type { SuspectedNodes } from '../client/suspected-nodes.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -28,6 +29,8 @@ export interface ControllerSettings {
   readonly nodeMonitorPeriodMs: number;
   /** If true, a lost node's pods are replaced early, and replicas are spread again after its return. */
   readonly fastFailover: boolean;
+  /** With `fastFailover`, the pods of these nodes are not ready endpoints. */
+  readonly suspectedNodes: SuspectedNodes;
   readonly evictionLimits: EvictionLimits;
   /** How many finished pods are kept before the oldest are deleted; 0: all. */
   readonly terminatedPodThreshold: number;

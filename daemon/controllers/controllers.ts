@@ -1,6 +1,7 @@
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
+import { SuspectedNodes } from '../client/suspected-nodes.ts';
 import type { QueueBackground } from '../client/work-queue.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -54,6 +55,7 @@ export interface ControllersOptions {
 }
 
 export interface Controllers {
+  readonly suspectedNodes: SuspectedNodes;
   /** Resolves once every reconcile in flight has ended. */
   stop(): Promise<void>;
 }
@@ -90,7 +92,7 @@ export async function startControllers(options: ControllersOptions): Promise<Con
     throw error;
   }
   for (const controller of running) controller.run();
-  return { stop };
+  return { stop, suspectedNodes: settings.suspectedNodes };
 }
 
 function settingsOf(options: ControllersOptions): ControllerSettings {
@@ -105,6 +107,7 @@ function settingsOf(options: ControllersOptions): ControllerSettings {
     nodeStartupGraceMs: options.nodeStartupGraceMs ?? 60_000,
     nodeMonitorPeriodMs: options.nodeMonitorPeriodMs ?? 5000,
     fastFailover: options.fastFailover ?? false,
+    suspectedNodes: new SuspectedNodes(),
     evictionLimits: options.evictionLimits ?? defaultEvictionLimits,
     terminatedPodThreshold: options.terminatedPodThreshold ?? 12_500,
     terminatedPodBytes:

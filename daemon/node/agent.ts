@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { servingLabel } from '../apimachinery/ingress-class.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { fallbackClient } from '../cluster/checkpoint/fallback-client.ts';
 import { startApiRelay } from '../cluster/join/api-relay.ts';
@@ -218,9 +219,15 @@ export async function startNodeKubelet(
   });
 }
 
-export function startReachabilityJudge({ access }: Needs, { config, logger }: Context): ReachabilityJudge {
+export const startReachabilityJudge = ({ access }: Needs, context: Context): ReachabilityJudge =>
+  createReachabilityJudge(access.clients['kube-proxy'], context);
+
+export function createReachabilityJudge(
+  client: ApiClient,
+  { config, logger }: Pick<Context, 'config' | 'logger'>,
+): ReachabilityJudge {
   return new ReachabilityJudge({
-    client: access.clients['kube-proxy'],
+    client,
     nodeName: config.nodeName,
     daemonPorts: [config.proxyHealthPort, config.kubeletPort],
     clusterPodCidrs: config.podCidr.split(','),

@@ -22,7 +22,7 @@ const seenThrough = {
     control-access checkpoint-off access addresses agent-online disabled-network network-record haproxy-off node
     restart-heartbeat restart-heartbeat-off`,
   'its loops, informers or retries': `server-list certificate-changes leader-leases scheduler informers server-labels
-    volume-operations node-loss controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
+    volume-operations node-loss leader-suspicions controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
     dns-service node-load-balancer agent-certificates agent-server-list api-relay reachability announcer ingress gateway`,
   'another row': 'settings snapshot-schedule plugin-controllers',
   "the store's status": 'store leader-election',

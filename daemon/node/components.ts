@@ -1,6 +1,6 @@
 import type { ComponentTable } from '../lib/components/component.ts';
 import { agentComponents, hostComponents } from './agent-components.ts';
-import { leaderComponents } from './leader-components.ts';
+import { leaderAgentComponents, leaderComponents } from './leader-components.ts';
 import type { NodeEnv, NodeParts } from './node-env.ts';
 import { controlComponents, serverComponents } from './server-components.ts';
 
@@ -14,4 +14,5 @@ export const nodeComponents = {
   ...leaderComponents,
   ...controlComponents,
   ...agentComponents,
+  ...leaderAgentComponents,
 } satisfies ComponentTable<NodeParts, NodeEnv>;

@@ -157,6 +157,16 @@ export const leaderComponents = {
   }),
 } satisfies NodeRows;
 
+/** The leader's rows that need one of the agent's, and so come after those. They write nothing to the store. */
+export const leaderAgentComponents = {
+  'leader-suspicions': on('leader', {
+    part: 'controllers',
+    when: (config) => config.fastFailover,
+    needs: ['leader', 'informers', 'controllers', 'reachability'],
+    start: fromServer(({ suspicions }) => suspicions.startLeaderSuspicions),
+  }),
+} satisfies NodeRows;
+
 function runsOnLeader(name: string): boolean {
   return leaderComponents[name as keyof typeof leaderComponents]?.place === 'leader';
 }

@@ -15,7 +15,7 @@ import { labelServers } from '../cluster/control-plane-label.ts';
 import { deleteForeignMirrorPods } from '../cluster/foreign-mirror-pods.ts';
 import { showLeader } from '../cluster/leader-lease.ts';
 import { isDisabled } from '../config/parts.ts';
-import { startControllers } from '../controllers/controllers.ts';
+import { type Controllers, startControllers } from '../controllers/controllers.ts';
 import { discoveryOf } from '../controllers/served-resources.ts';
 import { startCustomConfigCheck } from '../dns/custom-config.ts';
 import { keepDnsService } from '../dns/dns-service.ts';
@@ -179,7 +179,7 @@ export function startMirrorPodCleaner(
 export function startLeaderControllers(
   { certificates: { pki }, api, leader, informers }: NodeNeeds<'certificates' | 'api' | 'leader' | 'informers'>,
   { config, logger, restart, onStop }: NodeContext,
-): Promise<Stoppable> {
+): Promise<Controllers> {
   // The controllers publish and sign with the CA as it is now.
   const rootCa = pki.cas.ca.cert;
   onStop(

@@ -12,6 +12,7 @@ import type { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
+import type { Controllers } from '../controllers/controllers.ts';
 import type { Router } from '../haproxy/router.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
@@ -73,6 +74,7 @@ export interface NodeParts {
   'import-hold': ImportHold;
   leader: Leader;
   informers: SharedInformers;
+  controllers: Controllers;
   'plugin-controllers': Stoppable | undefined;
   'agent-certificates': access.AgentPki;
   'agent-membership-check': MembershipCheck | undefined;

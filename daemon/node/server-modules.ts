@@ -6,4 +6,5 @@ export * as control from './server-control.ts';
 export * as nodeLoss from './server-node-loss.ts';
 export * as plugins from './server-plugins.ts';
 export * as store from './server-store.ts';
+export * as suspicions from './server-suspicions.ts';
 export * as volumes from './server-volumes.ts';

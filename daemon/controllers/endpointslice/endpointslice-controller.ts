@@ -7,8 +7,9 @@ import { nodes, services } from '../../apimachinery/types/resources.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { DeletedNamespaces } from '../namespace/deleted-namespaces.ts';
-import { indexPodsByNode } from '../node/node-lifecycle.ts';
+import { replacementLookups } from '../replacement/lookups.ts';
 import { groupByPorts, type PortGroup, planSlices } from './desired-slices.ts';
+import { failoverAnnotationOf } from './failover-annotation.ts';
 import { ManagedSlices } from './managed-slices.ts';
 import { type AddressType, addressTypesOf, belongsInEndpoints, endpointPortsOf, podEndpoint } from './pod-endpoint.ts';
 import { hasSelector, watchServices } from './service-selection.ts';
@@ -24,7 +25,7 @@ export function startEndpointSliceController(context: ControllerContext, workers
   const deletedNamespaces = new DeletedNamespaces(context);
   const triggerTimes = new TriggerTimes();
   const slices = new ManagedSlices(context, managedBy, queue);
-  const podsOn = indexPodsByNode(sources.pods);
+  const lookups = replacementLookups(context);
   /** Services whose hints depend on all nodes. */
   const topologyAware = new Set<string>();
   const zonesChanged = (): void => {
@@ -45,7 +46,7 @@ export function startEndpointSliceController(context: ControllerContext, workers
 
   /** The zone of its endpoints may have changed, or become known. */
   function nodeChanged(name: string | undefined): void {
-    for (const pod of podsOn(name ?? '')) sources.queueServicesOf(pod);
+    sources.queueServicesOn(name ?? '');
   }
 
   async function reconcile(key: string): Promise<void> {
@@ -89,7 +90,9 @@ export function startEndpointSliceController(context: ControllerContext, workers
     const foreign = existing.filter((slice) => !types.includes(slice.addressType as AddressType));
     await slices.delete(key, foreign);
     const triggerTime = trigger === undefined ? undefined : formatTriggerTime(trigger);
-    const template = { owner: service, ownerResource: services, labels: sliceLabels(service, managedBy), triggerTime };
+    const fastFailover = failoverAnnotationOf(members, lookups, context.settings.fastFailover);
+    const labels = sliceLabels(service, managedBy);
+    const template = { owner: service, ownerResource: services, labels, triggerTime, fastFailover };
     for (const type of types) {
       const owned = existing.filter((slice) => slice.addressType === type);
       const groups = groupByPorts(endpointsOf(service, members, type));

@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { fastFailoverAnnotation } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { isControlledBy, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -24,6 +25,8 @@ export interface SliceTemplate {
   readonly labels: Record<string, string>;
   /** If absent, each slice keeps its existing annotations. */
   readonly annotations?: Record<string, string>;
+  /** Without `annotations`: the value of `balsa.io/fast-failover`. If absent, that annotation is removed. */
+  readonly fastFailover?: string | undefined;
   /** Goes on the slices that are written anyway. */
   readonly triggerTime?: string | undefined;
 }
@@ -111,17 +114,23 @@ export class ManagedSlices {
   }
 }
 
-function matches(slice: EndpointSlice, { owner, labels, annotations }: SliceTemplate): boolean {
+function annotationsOf(slice: EndpointSlice, { annotations, fastFailover }: SliceTemplate): Record<string, string> {
+  if (annotations !== undefined) return annotations;
+  const { [fastFailoverAnnotation]: _old, ...others } = slice.metadata.annotations ?? {};
+  return fastFailover === undefined ? others : { ...others, [fastFailoverAnnotation]: fastFailover };
+}
+
+function matches(slice: EndpointSlice, template: SliceTemplate): boolean {
   return (
-    isControlledBy(slice, owner) &&
-    equalJson(slice.metadata.labels, labels) &&
-    (annotations === undefined || equalJson(slice.metadata.annotations ?? {}, annotations))
+    isControlledBy(slice, template.owner) &&
+    equalJson(slice.metadata.labels, template.labels) &&
+    equalJson(slice.metadata.annotations ?? {}, annotationsOf(slice, template))
   );
 }
 
 function withTemplate(slice: EndpointSlice, template: SliceTemplate): EndpointSlice {
   const { owner, ownerResource, labels, triggerTime } = template;
-  const { [triggerTimeAnnotation]: _old, ...annotations } = template.annotations ?? slice.metadata.annotations ?? {};
+  const { [triggerTimeAnnotation]: _old, ...annotations } = annotationsOf(slice, template);
   if (triggerTime !== undefined) annotations[triggerTimeAnnotation] = triggerTime;
   const others = (slice.metadata.ownerReferences ?? []).filter((reference) => reference.controller !== true);
   const ownerReferences = [...others, makeControllerReference(ownerResource, owner)];

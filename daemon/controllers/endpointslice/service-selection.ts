@@ -1,13 +1,17 @@
+import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
+import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
-import { pods, services } from '../../apimachinery/types/resources.ts';
+import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { indexByLabel, mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
+import { indexPodsByNode } from '../node/node-lifecycle.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { podIpsOf } from './pod-endpoint.ts';
+import { withUnreachableUnready } from './unreachable-endpoints.ts';
 
 /** A Service without a selector has its endpoints from somebody else. */
 export function hasSelector(service: Service): boolean {
@@ -20,6 +24,7 @@ function isSameEndpoint(pod: Pod, old: Pod): boolean {
     pod.status?.phase === old.status?.phase &&
     isPodReady(pod) === isPodReady(old) &&
     isTerminating(pod) === isTerminating(old) &&
+    fastFailoverChoiceOf(pod) === fastFailoverChoiceOf(old) &&
     pod.spec?.nodeName === old.spec?.nodeName &&
     pod.spec?.hostname === old.spec?.hostname &&
     pod.spec?.subdomain === old.spec?.subdomain &&
@@ -29,10 +34,10 @@ function isSameEndpoint(pod: Pod, old: Pod): boolean {
 
 export interface ServiceSources {
   readonly services: Informer<Service>;
-  readonly pods: Informer<Pod>;
+  /** The pods that the Service selects. Those that its clients are to avoid are shown as not Ready. */
   podsOf(service: Service): Pod[];
-  /** Queues the services that select the pod. */
-  queueServicesOf(pod: Pod): void;
+  /** Queues the Services that select a pod of the node. */
+  queueServicesOn(nodeName: string): void;
 }
 
 /** Calls `queue` with the key of every Service whose endpoints may have changed. */
@@ -55,10 +60,27 @@ export function watchServices(context: ControllerContext, queue: (key: string) =
     onDelete: (pod) => queueServicesOf(pod),
   });
   indexByLabel(podInformer);
+
+  const podsOn = indexPodsByNode(podInformer);
+  const queueServicesOn = (nodeName: string): void => queueServicesOf(...podsOn(nodeName));
+  const { fastFailover, suspectedNodes } = context.settings;
+  context.onStop(suspectedNodes.onChange(queueServicesOn));
+  const nodeInformer = context.watch(nodes, {
+    onUpdate: (node, old) => {
+      if (isSuspectedDown(node) !== isSuspectedDown(old)) queueServicesOn(keyOf(node));
+    },
+  });
+  const isUnreachable = ({ spec: { nodeName = '' } }: Pod): boolean => {
+    const node = nodeInformer.lister.get(nodeName);
+    return suspectedNodes.has(nodeName) || (node !== undefined && isSuspectedDown(node));
+  };
+
   return {
     services: serviceInformer,
-    pods: podInformer,
-    queueServicesOf,
-    podsOf: (service) => selectedBy(podInformer, service.metadata.namespace, mapSelector(service)),
+    queueServicesOn,
+    podsOf(service) {
+      const selected = selectedBy(podInformer, service.metadata.namespace, mapSelector(service));
+      return fastFailover ? withUnreachableUnready(service, selected, isUnreachable) : selected;
+    },
   };
 }

@@ -46,6 +46,10 @@ export class TestCluster {
     });
   }
 
+  get suspectedNodes(): Controllers['suspectedNodes'] {
+    return this.#controllers!.suspectedNodes;
+  }
+
   async start(): Promise<void> {
     this.#informers = createSharedInformers(this.client, silentLogger, { clock: this.clock, random: () => 0.5 });
     this.#controllers = await startControllers({

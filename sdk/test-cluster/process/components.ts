@@ -45,6 +45,7 @@ const leftOut = [
   'cluster-defaults',
   'server-labels',
   'node-loss',
+  'leader-suspicions',
   'unserved-ingresses',
   'dns-service',
   'join',
