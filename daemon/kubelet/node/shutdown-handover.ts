@@ -50,6 +50,10 @@ export class ShutdownHandover {
     const { context, workers, health, signal } = this.#options;
     if (health.isShuttingDown || !(await this.replacePods())) return;
 
+    // An only replica has nobody to take over, so it serves until the replaced pods have ended.
+    const haveEnded = (): boolean => workers.pods.every(({ metadata }) => metadata.deletionTimestamp === undefined);
+    await pollUntil(haveEnded, { intervalMs: pollMs, timeoutMs: terminationMs, signal });
+
     const serving = workers.all.filter(({ state }) => isPodReady(state.pod));
     health.isOutOfService = true;
     workers.wakeAll();
@@ -57,9 +61,6 @@ export class ShutdownHandover {
       ...serving.map(({ state }) => context.endpointRemoval?.wait(state)),
       sleepUnlessAborted(addressHandOverMs, signal),
     ]);
-
-    const haveEnded = (): boolean => workers.pods.every(({ metadata }) => metadata.deletionTimestamp === undefined);
-    await pollUntil(haveEnded, { intervalMs: pollMs, timeoutMs: terminationMs, signal });
     context.logger.info('the node is out of service; the shutdown goes on');
   }
 

@@ -7,20 +7,33 @@ import { FakeClient } from '../../client/testing/fake-client.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 
+const key = (name: string) => ({ namespace: 'default', name });
+const sibling = { addresses: ['10.244.1.2'], targetRef: { uid: 'sibling' } };
+
+const slice = (name: string, endpoints: object[], { service = 'web', mayHold = true } = {}) => ({
+  metadata: {
+    ...key(name),
+    labels: { 'kubernetes.io/service-name': service },
+    annotations: mayHold ? { 'balsa.io/fast-failover': 'true' } : {},
+  },
+  addressType: 'IPv4',
+  endpoints,
+});
+
 t.test('an endpoint gets its preStop hook and signal after it has left the EndpointSlices', async (t) => {
   const proxyClient = new FakeClient();
   const node = await startHollowNode(t, {}, { proxyClient });
-  const key = (name: string) => ({ namespace: 'default', name });
-  await node.client.create(services, { metadata: key('web'), spec: { selector: { app: 'web' } } });
+  for (const app of ['web', 'db'])
+    await node.client.create(services, { metadata: key(app), spec: { selector: { app } } });
   const peers = { selector: { app: 'peer' }, publishNotReadyAddresses: true };
   await node.client.create(services, { metadata: key('peers'), spec: peers });
-  const apps = { listed: 'web', left: 'web', hurried: 'web', stuck: 'web', outside: 'other', peer: 'peer' };
+  const apps = { listed: 'web', left: 'web', hurried: 'web', stuck: 'web', outside: 'other', peer: 'peer', once: 'db' };
   for (const [name, app] of Object.entries(apps)) {
     const lifecycle = name === 'listed' ? { preStop: { exec: { command: ['quit'] } } } : {};
     await node.create(name, {}, { lifecycle }, { labels: { app } });
     const { uid } = (await node.until(name, isPodReady)).metadata;
-    const endpoints = [{ addresses: ['10.244.0.2'], targetRef: { uid }, conditions: { terminating: name === 'left' } }];
-    await proxyClient.create(endpointslices, { metadata: key(name), addressType: 'IPv4', endpoints });
+    const own = { addresses: ['10.244.0.2'], targetRef: { uid }, conditions: { terminating: name === 'left' } };
+    await proxyClient.create(endpointslices, slice(name, [own, sibling], { service: app, mayHold: app !== 'db' }));
   }
 
   const graces = new Map<string, number>();
@@ -31,11 +44,11 @@ t.test('an endpoint gets its preStop hook and signal after it has left the Endpo
   const hooks = t.capture(node.runtime, 'execSync', node.runtime.execSync);
   const remove = (name: string, gracePeriodSeconds = 30) => node.client.delete(pods, key(name), { gracePeriodSeconds });
 
-  for (const name of ['listed', 'left', 'hurried', 'outside', 'peer']) await remove(name);
+  for (const name of ['listed', 'left', 'hurried', 'outside', 'peer', 'once']) await remove(name);
   await remove('hurried', 1);
   await remove('stuck', 4);
   await eventually('the wait ends at its limit', () => graces.has('stuck') && graces.has('left'));
-  t.same([...graces.keys()].sort(), ['hurried', 'left', 'outside', 'peer', 'stuck']);
+  t.same([...graces.keys()].sort(), ['hurried', 'left', 'once', 'outside', 'peer', 'stuck']);
   t.equal(hooks.calls.length, 0);
 
   await proxyClient.delete(endpointslices, key('listed'));
@@ -44,10 +57,12 @@ t.test('an endpoint gets its preStop hook and signal after it has left the Endpo
   t.equal(graces.get('stuck'), 4, 'the wait takes nothing from the grace period');
 });
 
-t.test('the signal waits while a lagging node still sends connections', async (t) => {
-  const node = await startHollowNode(t, {}, { proxyClient: new FakeClient() });
-  const metadata = { namespace: 'default', name: 'web' };
-  await node.client.create(services, { metadata, spec: { selector: { app: 'web' } } });
+/** Deletes a pod that gets connections for a while. Returns how many were still to come when it ended. */
+async function connectionsMissed(t, otherEndpoints: object[]): Promise<number> {
+  const proxyClient = new FakeClient();
+  await proxyClient.create(endpointslices, slice('web', otherEndpoints));
+  const node = await startHollowNode(t, {}, { proxyClient });
+  await node.client.create(services, { metadata: key('web'), spec: { selector: { app: 'web' } } });
   await node.create('web', {}, {}, { labels: { app: 'web' } });
   await node.until('web', isPodReady);
 
@@ -62,7 +77,15 @@ t.test('the signal waits while a lagging node still sends connections', async (t
   };
   Object.assign(node.runtime, { containerPid });
 
-  await node.client.delete(pods, metadata, { gracePeriodSeconds: 30 });
+  await node.client.delete(pods, key('web'), { gracePeriodSeconds: 30 });
   await eventually('the pod ends', () => node.containerOf('web') === undefined);
-  t.ok(lateConnections < 0, `${lateConnections} connections were still to come`);
+  return Math.max(0, lateConnections);
+}
+
+t.test('the signal waits while a lagging node still sends connections', async (t) => {
+  t.equal(await connectionsMissed(t, [sibling]), 0);
+});
+
+t.test('a pod is not held when no other endpoint takes over', async (t) => {
+  t.equal(await connectionsMissed(t, [{ ...sibling, conditions: { ready: false, serving: false } }]), 4);
 });

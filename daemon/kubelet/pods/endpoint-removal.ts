@@ -1,9 +1,14 @@
 // A pod's kubelet learns of its deletion before the proxies do. A server that stopped at once would refuse the
 // connections that they still send, so its preStop hook and SIGTERM wait for them.
+//
+// The pod's replacement starts meanwhile. So a pod is held only if the leader has found that it may run twice, which the
+// Service's slices tell, and only while another endpoint takes over its clients.
 import { readFile } from 'node:fs/promises';
+import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { matchLabels } from '../../apimachinery/label-selector.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import type { Endpoint, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../../client/informer.ts';
 import { sleepUnlessAborted, within } from '../../lib/bounded-wait.ts';
@@ -16,10 +21,12 @@ import { isRunning } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 
 const maxWaitMs = 10_000;
+/** For the first list of EndpointSlices, which usually comes from the proxy's cache. Without it, no pod is held. */
+const maxSyncMs = 300;
 const pollMs = 50;
 /** Shorter than the period of any probe, whose connections count too. */
 const quietMs = 500;
-/** Connections may never cease: a Service's last endpoint keeps getting them, and some clients know the pod's address. */
+/** Connections may never cease: some clients know the pod's address. */
 const maxQuietChecks = 8;
 
 export interface EndpointRemovalOptions {
@@ -38,10 +45,11 @@ function dropsWhenEnding({ metadata, spec }: Service, pod: Pod): boolean {
   return Object.keys(spec.selector ?? {}).length > 0 && matchLabels(spec.selector).matches(pod.metadata.labels);
 }
 
-const podsInService = ({ endpoints }: EndpointSlice): string[] =>
-  (endpoints ?? [])
-    .filter(({ conditions }) => conditions?.serving !== false && conditions?.terminating !== true)
-    .flatMap(({ targetRef }) => targetRef?.uid ?? []);
+const serviceOf = ({ metadata }: EndpointSlice): string =>
+  `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
+
+const isInService = ({ conditions }: Endpoint): boolean =>
+  conditions?.serving !== false && conditions?.terminating !== true;
 
 /** The number of TCP connections that a process's network namespace has accepted. */
 async function acceptedConnections(pid: number): Promise<string | undefined> {
@@ -57,7 +65,7 @@ export class EndpointRemoval {
   constructor(options: EndpointRemovalOptions) {
     this.#options = options;
     this.#slices = options.informers.informer(endpointslices);
-    this.#slices.addIndex('pod', podsInService);
+    this.#slices.addIndex('service', (slice) => [serviceOf(slice)]);
   }
 
   /**
@@ -70,23 +78,35 @@ export class EndpointRemoval {
     const startedAt = performance.now();
     const isOver = (): boolean => signal.aborted || performance.now() - startedAt >= Math.min(limitMs(), maxWaitMs);
     const container = state.runtime.containers.find(isRunning);
-    if (container === undefined || isOver() || !services().some((service) => dropsWhenEnding(service, pod))) return;
+    const ownServices = services().filter((service) => dropsWhenEnding(service, pod));
+    if (container === undefined || isOver() || ownServices.length === 0) return;
 
     inBackground(logger, informers.start());
-    const hasLeft = (): boolean =>
-      this.#slices.hasSynced() && this.#slices.lister.byIndex('pod', uidOf(pod)).length === 0;
-    await pollUntil(() => hasLeft() || isOver(), { intervalMs: pollMs });
-    if (isOver()) return;
+    await pollUntil(() => this.#slices.hasSynced(), { intervalMs: pollMs / 5, timeoutMs: maxSyncMs });
+
+    const isOwn = ({ targetRef }: Endpoint): boolean => targetRef?.uid === uidOf(pod);
+    const serving = (): Endpoint[] => this.#endpointsThatAllowHold(ownServices).filter(isInService);
+    // The update that takes this pod out also shows the pod that has just become Ready in its place.
+    await pollUntil(() => !serving().some(isOwn) || isOver(), { intervalMs: pollMs });
+    const isHeld = (): boolean => !isOver() && serving().some((endpoint) => !isOwn(endpoint));
+    if (!isHeld()) return;
 
     // The other nodes get the same change at about this time. One that lags shows itself by its connections.
     await sleepUnlessAborted(quietMs, signal);
     let before = await this.#connections(pod, container.status.id);
-    for (let check = 0; check < maxQuietChecks && !isOver(); check++) {
+    for (let check = 0; check < maxQuietChecks && isHeld(); check++) {
       await sleepUnlessAborted(quietMs, signal);
       const now = await this.#connections(pod, container.status.id);
       if (now === before) return;
       before = now;
     }
+  }
+
+  #endpointsThatAllowHold(services: readonly Service[]): Endpoint[] {
+    return services
+      .flatMap((service) => this.#slices.lister.byIndex('service', keyOf(service)))
+      .filter((slice) => fastFailoverChoiceOf(slice) === true)
+      .flatMap(({ endpoints }) => endpoints ?? []);
   }
 
   /** Undefined if the pod shares the host's counters, or its container has ended meanwhile. */
