@@ -1,12 +1,13 @@
+import { fastFailoverChoiceOf } from '../apimachinery/balsa/fast-failover-annotation.ts';
 import { addressesInUse, externalIpsOf } from '../apimachinery/node-addresses.ts';
 import { controlPlaneLabel } from '../apimachinery/node-roles.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import type { Endpoint } from '../apimachinery/types/discovery-v1.ts';
+import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from './informer.ts';
 import type { Reachability, ReachabilityWatch } from './reachability.ts';
 
-export type IsReachable = (endpoint: Endpoint) => boolean;
+export type IsReachable = (endpoint: Endpoint, slice: EndpointSlice) => boolean;
 
 const addressIndex = 'endpoint-address';
 
@@ -43,10 +44,10 @@ export class EndpointReachability {
     return nodeName || this.hostAt(address);
   }
 
-  /** A fault of the pod network does not concern an endpoint in the host's network. */
-  readonly isReachable: IsReachable = (endpoint) => {
+  /** A fault of the pod network does not concern an endpoint in the host's network, and no fault a Service that has opted out. */
+  readonly isReachable: IsReachable = (endpoint, slice) => {
     const verdict = this.watch.unreachable().get(this.nodeOf(endpoint) ?? '');
-    if (verdict === undefined) return true;
+    if (verdict === undefined || fastFailoverChoiceOf(slice) === false) return true;
     return verdict.part === 'pod-network' && this.hostAt(endpoint.addresses[0] ?? '') !== undefined;
   };
 }

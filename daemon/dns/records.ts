@@ -109,7 +109,10 @@ function reachableTargets(
 ): Target[] | undefined {
   if (isReachable === undefined || service.spec?.publishNotReadyAddresses) return undefined;
   const reachable = slices.flatMap((slice) =>
-    endpointsOf({ ...slice, endpoints: (slice.endpoints ?? []).filter(isReachable) }, domain),
+    endpointsOf(
+      { ...slice, endpoints: (slice.endpoints ?? []).filter((endpoint) => isReachable(endpoint, slice)) },
+      domain,
+    ),
   );
   return reachable.length > 0 ? reachable : undefined;
 }

@@ -57,7 +57,7 @@ export function endpointsOf(
       if (address === undefined || parseIp(address) === undefined) continue;
       const isReady = endpoint.conditions?.ready !== false;
       if (isReady || endpoint.conditions?.serving)
-        serving.push({ address, port: number, isReady, isReachable: isReachable(endpoint) });
+        serving.push({ address, port: number, isReady, isReachable: isReachable(endpoint, slice) });
     }
   }
 

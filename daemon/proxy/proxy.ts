@@ -288,7 +288,7 @@ class ServiceProxy implements Proxy {
     for (const [family, count] of forgotten) {
       this.#metrics.cleanedConntrackEntries.inc({ ip_family: family === 'ip' ? 'IPv4' : 'IPv6' }, count);
     }
-    await this.#failover?.afterSync(this.#programmed, desired, verify);
+    await this.#failover?.afterSync(desired, verify);
     this.#programmed = desired;
     this.#healthChecks.sync(this.#table.healthChecks());
     await this.#routes.sync(desired, verify);

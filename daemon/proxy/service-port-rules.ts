@@ -161,7 +161,6 @@ function portRule(
     clusterEndpoints: cluster.map(plain),
     localEndpoints: local.map(plain),
     hasAnyEndpoints: known.some(isUsable),
-    ...(cluster[0]?.isReachable === false && { isUnreachable: true }),
   };
 }
 
@@ -194,7 +193,7 @@ function endpointsOf(
         // Consumers use the first address of an endpoint only.
         const ip = canonical(endpoint.addresses[0] ?? '');
         if (familyOf(ip) !== family) continue;
-        const candidate = knownEndpoint(endpoint, ip, port.port, topology);
+        const candidate = knownEndpoint(endpoint, slice, ip, port.port, topology);
         const key = `${ip} ${port.port}`;
         const other = known.get(key);
         if (other === undefined || (!other.ready && candidate.ready)) known.set(key, candidate);
@@ -204,7 +203,13 @@ function endpointsOf(
   return [...known.values()].sort((a, b) => (a.ip < b.ip ? -1 : a.ip > b.ip ? 1 : a.port - b.port));
 }
 
-function knownEndpoint(endpoint: Endpoint, ip: string, port: number, topology: NodeTopology): KnownEndpoint {
+function knownEndpoint(
+  endpoint: Endpoint,
+  slice: EndpointSlice,
+  ip: string,
+  port: number,
+  topology: NodeTopology,
+): KnownEndpoint {
   const ready = endpoint.conditions?.ready ?? true;
   return {
     ip,
@@ -214,7 +219,7 @@ function knownEndpoint(endpoint: Endpoint, ip: string, port: number, topology: N
     ready,
     serving: endpoint.conditions?.serving ?? true,
     terminating: endpoint.conditions?.terminating ?? false,
-    isReachable: topology.isReachable?.(endpoint) ?? true,
+    isReachable: topology.isReachable?.(endpoint, slice) ?? true,
     zones: (endpoint.hints?.forZones ?? []).map((zone) => zone.name),
     nodes: (endpoint.hints?.forNodes ?? []).map((node) => node.name),
   };

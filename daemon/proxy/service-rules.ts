@@ -47,8 +47,6 @@ export interface ServicePortRule {
   readonly localEndpoints: readonly RuleEndpoint[];
   /** There is a usable endpoint somewhere: a Local policy without a local endpoint drops instead of rejecting. */
   readonly hasAnyEndpoints: boolean;
-  /** `clusterEndpoints` are all on unreachable nodes, and are used because the Service has no others. */
-  readonly isUnreachable?: true;
 }
 
 /** The endpoints that traffic to the cluster IP is spread over. */

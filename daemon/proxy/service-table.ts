@@ -137,7 +137,10 @@ export class ServiceTable {
   #hasUnreachableEndpoint(service: string): boolean {
     const { isReachable } = this.#topology;
     const slices = [...(this.#slices.get(service)?.values() ?? [])];
-    return isReachable !== undefined && slices.some(({ endpoints }) => !(endpoints ?? []).every(isReachable));
+    return (
+      isReachable !== undefined &&
+      slices.some((slice) => slice.endpoints?.some((endpoint) => !isReachable(endpoint, slice)))
+    );
   }
 
   #followServers(): void {

@@ -24,7 +24,7 @@ async function loseNode(t, labels = {}) {
   let avoided: string[] = [];
   const table = {
     setReachability(isReachable) {
-      avoided = addresses.map(({ address }) => address).filter((address) => !isReachable({ addresses: [address] }));
+      avoided = addresses.map(({ address }) => address).filter((address) => !isReachable({ addresses: [address] }, {}));
     },
   };
   const failover = new Failover({
@@ -41,7 +41,7 @@ async function loseNode(t, labels = {}) {
 
   reachability.set({ far: { silence: 'lost', part: 'machine' } });
   failover.beforeSync();
-  await failover.afterSync({ ports: new Map() }, { ports: new Map() }, false);
+  await failover.afterSync({ ports: new Map() }, false);
   return { avoided, followed: reachability.followed };
 }
 

@@ -10,6 +10,7 @@ import type { Logger } from '../../lib/logger.ts';
 import type { KernelEvent, Netlink } from '../../netlink/netlink.ts';
 import type { ServiceRules } from '../service-rules.ts';
 import type { ServiceTable } from '../service-table.ts';
+import { Alternatives } from './alternatives.ts';
 import { isTranslated, type SilenceOf, StuckConnections } from './stuck-connections.ts';
 
 interface FailoverOptions {
@@ -26,12 +27,19 @@ interface FailoverOptions {
 /** The host's end of a pod's link, as the CNI reference plugins, Calico and Cilium name it. */
 const podLinkName = /^(veth|cali|lxc)/;
 
-/** The proxy's use of the judge of reachability. New connections avoid a suspected node, and those to a lost node are reset. */
+/**
+ * The proxy's use of the judge of reachability. New connections avoid a suspected node. A connection to a lost node is
+ * reset once its client has somewhere else to go.
+ */
 export class Failover {
   readonly #options: FailoverOptions;
   readonly #endpoints: EndpointReachability;
   readonly #slices: Informer<EndpointSlice>;
   readonly #stuck: StuckConnections;
+  readonly #alternatives: Alternatives;
+  #rules: ServiceRules = { ports: new Map() };
+  /** Whether the last sweep left a connection to a lost node alone. It is reset when a replacement is Ready. */
+  #hasWaitingClients = false;
   #haveVerdictsChanged: boolean;
   #isSweepDue = false;
   #hasPods = false;
@@ -46,6 +54,14 @@ export class Failover {
       options.requestSync();
     });
     this.#haveVerdictsChanged = this.#endpoints.watch.unreachable().size > 0;
+
+    this.#alternatives = new Alternatives(this.#slices, this.#endpoints.isReachable);
+    const onSlice = (slice: EndpointSlice): void => {
+      if (this.#endpoints.watch.unreachable().size === 0 || !this.#alternatives.note(slice)) return;
+      this.#isSweepDue = true;
+      options.requestSync();
+    };
+    this.#slices.addHandler({ logger, onAdd: onSlice, onUpdate: onSlice, onDelete: onSlice });
   }
 
   /** True for the link of this node's first pod, which changes the nodes to follow. */
@@ -58,11 +74,14 @@ export class Failover {
     this.#haveVerdictsChanged = false;
     this.#isSweepDue = true;
     this.#options.table.setReachability(this.#endpoints.isReachable);
+    if (this.#endpoints.watch.unreachable().size === 0) this.#alternatives.forget();
+    else for (const slice of this.#slices.lister.list()) this.#alternatives.note(slice);
   }
 
   /** With `recheck`, it looks again whether this node has pods. */
-  async afterSync(before: ServiceRules, now: ServiceRules, recheck: boolean): Promise<void> {
-    if (this.#isSweepDue || this.#wasLastResortReplaced(before, now)) this.#stuck.requestSweep();
+  async afterSync(rules: ServiceRules, recheck: boolean): Promise<void> {
+    this.#rules = rules;
+    if (this.#isSweepDue) this.#stuck.requestSweep();
     this.#isSweepDue = false;
 
     if (recheck) this.#hasPods = (await this.#options.netlink.links()).some(({ name }) => podLinkName.test(name));
@@ -74,14 +93,8 @@ export class Failover {
     await this.#stuck.stop();
   }
 
-  /** While a Service has only unreachable endpoints, its clients' SYNs still get stuck there. */
-  #wasLastResortReplaced(before: ServiceRules, now: ServiceRules): boolean {
-    if (this.#endpoints.watch.unreachable().size === 0) return false;
-    return [...before.ports].some(([key, rule]) => rule.isUnreachable && now.ports.get(key) !== rule);
-  }
-
   /**
-   * An only replica counts too, because its connections are reset. Every cluster has endpoints that are no pods, such as
+   * An only replica counts too, because its connections are reset after its replacement. Every cluster has endpoints that are no pods, such as
    * those of `kubernetes`, so a node without pods does not probe for them.
    */
   #nodesToFollow(): Set<string> {
@@ -97,7 +110,7 @@ export class Failover {
     }
     // A node may lose its endpoints before its connections are reset, and its verdict ends when nobody follows it.
     for (const [name, { silence }] of this.#endpoints.watch.unreachable())
-      if (silence === 'suspected' || this.#stuck.hasSweepsLeft) names.add(name);
+      if (silence === 'suspected' || this.#stuck.hasSweepsLeft || this.#hasWaitingClients) names.add(name);
     names.delete(this.#options.nodeName);
     return names;
   }
@@ -127,17 +140,27 @@ export class Failover {
       const isToEndpoint = isTranslated(connection) || podPorts.has(`${address} ${port}`);
       return host.part === 'machine' && isToEndpoint ? host.silence : undefined;
     };
-    // A suspicion only gives unanswered SYNs another endpoint.
-    return this.#options.keepsConnections ? (connection) => silenceOf(connection) && 'suspected' : silenceOf;
+
+    const hasAlternative = this.#alternatives.read(this.#rules);
+    this.#hasWaitingClients = false;
+    return (connection) => {
+      const silence = silenceOf(connection);
+      if (silence !== 'lost') return silence;
+      // A suspicion only gives unanswered SYNs another endpoint.
+      if (this.#options.keepsConnections) return 'suspected';
+      if (hasAlternative(connection)) return 'lost';
+      this.#hasWaitingClients = true;
+      return 'suspected';
+    };
   }
 
   /** As `address port`. HAProxy connects to a pod in the host's network without a translation. */
   #portsOfUnreachablePods(): Set<string> {
     const found = new Set<string>();
-    for (const { endpoints, ports } of this.#slices.lister.list())
-      for (const endpoint of endpoints ?? [])
-        if (endpoint.targetRef?.kind === 'Pod' && !this.#endpoints.isReachable(endpoint))
-          for (const { port } of ports ?? []) found.add(`${endpoint.addresses[0]} ${port}`);
+    for (const slice of this.#slices.lister.list())
+      for (const endpoint of slice.endpoints ?? [])
+        if (endpoint.targetRef?.kind === 'Pod' && !this.#endpoints.isReachable(endpoint, slice))
+          for (const { port } of slice.ports ?? []) found.add(`${endpoint.addresses[0]} ${port}`);
     return found;
   }
 }

@@ -2,6 +2,7 @@
 // that node's pod and the node's own address. pod1 is a replica on this node, and pod0 a client.
 import { pino } from 'pino';
 import type { Test } from 'tap';
+import { fastFailoverAnnotation } from '../../../../daemon/apimachinery/balsa/fast-failover-annotation.ts';
 import { routingAnnotation } from '../../../../daemon/apimachinery/balsa/pod-network.ts';
 import type { ServiceSpec } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import type { Endpoint } from '../../../../daemon/apimachinery/types/discovery-v1.ts';
@@ -87,7 +88,8 @@ class Cluster {
 
   setEndpoints(clusterIp: string, endpoints: Endpoint[]): void {
     const addressType = isIpv6(clusterIp) ? 'IPv6' : 'IPv4';
-    this.client.seed(endpointslices, { metadata: metadataOf(clusterIp), addressType, ports: [{ port }], endpoints });
+    const metadata = { ...metadataOf(clusterIp), annotations: { [fastFailoverAnnotation]: 'true' } };
+    this.client.seed(endpointslices, { metadata, addressType, ports: [{ port }], endpoints });
   }
 }
 
@@ -167,9 +169,13 @@ async function resetsKeptConnections(t: Test, { node, outside, pods: [pod] }: La
 
   cut();
   const unanswered = pod!.askAgain('sending');
-  // The far pod leaves its slice, which now claims the near pod for the far node.
-  cluster.setEndpoints(sticky, [{ ...nearPod, nodeName: 'far' }]);
   cluster.judge.set({ far: { silence: 'lost', part: 'pod-network' } });
+  await servedBy(pod!, replicated, 'pod1');
+  cluster.setEndpoints(only, [farPod, nearPod]);
+  cluster.setEndpoints(only6, [podAt(Lab.podIp6(2), 'far'), podAt(Lab.podIp6(1), 'here')]);
+  cluster.setEndpoints(onHost, [podAt(farHost, 'far'), podAt(Lab.podIp(0), 'here')]);
+  // The far pod leaves its slice, which now claims the near pod for the far node.
+  cluster.setEndpoints(sticky, [{ ...nearPod, nodeName: 'far' }, podAt(Lab.podIp(0), 'here')]);
   await areReset(toPods);
   t.same(await unanswered, { error: 'ECONNRESET' });
   mend();
@@ -184,6 +190,30 @@ async function resetsKeptConnections(t: Test, { node, outside, pods: [pod] }: La
 
   cluster.judge.set({});
   await eventually('the table is removed', () => !run('nft', 'list', 'tables').includes('balsa-resets'));
+}
+
+async function sparesOnlyEndpoint(t: Test, { pods: [pod] }: Lab, cluster: Cluster): Promise<void> {
+  await pod!.request(only, port, { keepAs: 'only' });
+  await pod!.request(Lab.podIp(2), port, { keepAs: 'direct' });
+  cluster.setEndpoints(replicated, [farPod]);
+  await servedBy(pod!, replicated, 'pod2');
+  await pod!.request(replicated, port, { keepAs: 'replicated' });
+  cluster.setEndpoints(replicated, [farPod, nearPod]);
+
+  cut();
+  cluster.judge.set({ far: { silence: 'lost', part: 'machine' } });
+  t.same(await pod!.waitSilently('replicated'), { error: 'ECONNRESET' });
+  mend();
+  for (const kept of ['only', 'direct']) t.has(await pod!.askAgain(kept), { name: 'pod2' }, kept);
+
+  cut();
+  cluster.setEndpoints(only, []);
+  await eventually(
+    'the pod has left',
+    async () => (await pod!.request(only, port, { timeout: 200 })).error === 'ECONNREFUSED',
+  );
+  cluster.setEndpoints(only, [nearPod]);
+  t.same(await pod!.waitSilently('only'), { error: 'ECONNRESET' }, 'the reset comes when its replacement is Ready');
 }
 
 async function followsNodesThatMatter(t: Test, cluster: Cluster): Promise<void> {
@@ -210,19 +240,24 @@ export async function failoverContract(t: Test, lab: Lab, modes: readonly ProxyM
   for (const mode of modes)
     for (const [name, check] of Object.entries(cases))
       await t.test(`${mode}: ${name}`, async (t) => check(t, lab, await Cluster.start(t, mode)));
+  await t.test('a connection is reset only once its client has somewhere else to go', async (t) =>
+    sparesOnlyEndpoint(t, lab, await Cluster.start(t, modes[0]!)),
+  );
   await t.test('without fast-failover, a connection outlasts the loss of its node', async (t) => {
-    const { judge } = await Cluster.start(t, modes[0]!, { keepsConnections: true });
+    const cluster = await Cluster.start(t, modes[0]!, { keepsConnections: true });
     const pod = lab.pods[0]!;
     await pod.request(only, port, { keepAs: 'patient' });
-    judge.set({ far: { silence: 'lost', part: 'machine' } });
+    cluster.setEndpoints(only, [farPod, nearPod]);
+    cluster.judge.set({ far: { silence: 'lost', part: 'machine' } });
     await servedBy(pod, replicated, 'pod1');
     t.has(await pod.askAgain('patient'), { name: 'pod2' });
   });
   await t.test("WireGuard's guard lets a reset reach the host", async (t) => {
-    const { judge } = await Cluster.start(t, modes[0]!);
+    const cluster = await Cluster.start(t, modes[0]!);
+    for (const clusterIp of [only, sticky]) cluster.setEndpoints(clusterIp, [farPod, nearPod]);
     await lab.node.request(Lab.podIp(2), port, { keepAs: 'guarded' });
     await writeGuardTable(loadNetlink(), [podCidr], ['10.244.0.0/30']);
-    judge.set({ far: { silence: 'lost', part: 'machine' } });
+    cluster.judge.set({ far: { silence: 'lost', part: 'machine' } });
     t.same(await lab.node.waitSilently('guarded'), { error: 'ECONNRESET' });
     await removeGuardTable(loadNetlink());
   });
