@@ -193,7 +193,7 @@ async function resetsKeptConnections(t: Test, { node, outside, pods: [pod] }: La
 }
 
 async function sparesOnlyEndpoint(t: Test, { pods: [pod] }: Lab, cluster: Cluster): Promise<void> {
-  await pod!.request(only, port, { keepAs: 'only' });
+  for (const keepAs of ['only', 'waiting']) await pod!.request(only, port, { keepAs });
   await pod!.request(Lab.podIp(2), port, { keepAs: 'direct' });
   cluster.setEndpoints(replicated, [farPod]);
   await servedBy(pod!, replicated, 'pod2');
@@ -213,7 +213,7 @@ async function sparesOnlyEndpoint(t: Test, { pods: [pod] }: Lab, cluster: Cluste
     async () => (await pod!.request(only, port, { timeout: 200 })).error === 'ECONNREFUSED',
   );
   cluster.setEndpoints(only, [nearPod]);
-  t.same(await pod!.waitSilently('only'), { error: 'ECONNRESET' }, 'the reset comes when its replacement is Ready');
+  t.same(await pod!.waitSilently('waiting'), { error: 'ECONNRESET' }, 'the reset comes when its replacement is Ready');
 }
 
 async function followsNodesThatMatter(t: Test, cluster: Cluster): Promise<void> {
