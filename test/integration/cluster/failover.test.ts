@@ -1,5 +1,6 @@
 // One power cut of `npm run rig -- failover`, judged by the order of events.
 import t from 'tap';
+import { endpointslices } from '../../../daemon/apimachinery/types/resources.ts';
 import { Testbed } from '../../bench/common/testbed.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { deploy, isServing, patchDeployment, podsOf } from '../../rigs/failover/application.ts';
@@ -47,6 +48,9 @@ if (inPrivateNetwork(t, import.meta.url))
     t.same(unsteered(), [], 'new connections go to the other replicas');
     t.same(reset(), doomed, 'the connections to the dead pod are reset, and no others');
     t.ok(await isDeadPodReady(), 'the dead pod still counts as Ready');
+    const { items } = await trial.api.list(endpointslices, { labelSelector: 'kubernetes.io/service-name=web' });
+    const ready = items.flatMap(({ endpoints }) => endpoints ?? []).filter(({ conditions }) => conditions?.ready);
+    t.same(ready.map(({ nodeName }) => nodeName).sort(), ['server', 'witness'], 'other proxies learn of it too');
     if (!t.passing()) return;
 
     // This wait ends before the pod's default toleration does.
