@@ -10,7 +10,15 @@ const slice = {
   endpoints: [{ addresses: ['10.0.0.1'] }],
 };
 const ingress = (port) => ({ kind: 'Ingress', metadata, spec: { defaultBackend: { service: { name: 'web', port } } } });
-const route = (backend) => ({ kind: 'HTTPRoute', metadata, spec: { rules: [{ backendRefs: [backend] }] } });
+const route = (backend, filters = []) => ({
+  kind: 'HTTPRoute',
+  metadata,
+  spec: { rules: [{ filters, backendRefs: [backend] }] },
+});
+const annotated = (name, value) => ({
+  ...ingress({ number: 80 }),
+  metadata: { ...metadata, annotations: { [`nginx.ingress.kubernetes.io/${name}`]: value } },
+});
 
 for (const [name, object, services, slices, problem, now = later] of [
   ['a served Ingress', ingress({ number: 80 }), [service], [slice]],
@@ -34,9 +42,47 @@ for (const [name, object, services, slices, problem, now = later] of [
     [slice],
     'does not exist',
   ],
+  ['an Ingress that only redirects', annotated('permanent-redirect', 'https://example.com'), [], []],
+  ['one whose snippet answers', annotated('server-snippet', 'return 301 https://example.com;'), [], []],
+  ['one with another snippet', annotated('server-snippet', 'deny all;'), [], [], 'does not exist'],
+  ['a route that only redirects', route({ name: 'web', port: 80 }, [{ type: 'RequestRedirect' }]), [], []],
   ['a backend without weight', route({ name: 'web', port: 80, weight: 0 }), [], []],
 ])
   t.test(name, async (t) => {
     const messages = routeJudge(services, slices, now)(object).map(({ message }) => message);
     t.strictSame(messages, problem ? [`requests fail: its Service web ${problem}`] : []);
   });
+
+t.test('a Service without endpoints is a fault only if nothing is there to give it pods', async (t) => {
+  const template = { metadata: { labels: { app: 'web' } } };
+  const workload = (kind, spec = {}, more = {}) => ({
+    kind,
+    metadata: { ...metadata, ...more },
+    spec: { template, ...spec },
+  });
+  const parked = (kind, more = {}) => workload(kind, { replicas: 0 }, more);
+  const ownedBy = (kind) => ({ ownerReferences: [{ kind, controller: true }] });
+  const cronJob = workload('CronJob', { template: undefined, jobTemplate: { spec: { template } } });
+  const isFault = (workloads, selector = { app: 'web' }, more = {}, slices = []) => {
+    const backend = { metadata: { ...metadata, ...more }, spec: { ...service.spec, selector } };
+    const judge = routeJudge([backend], slices, later, workloads);
+    return [ingress({ number: 80 }), route({ name: 'web', port: 80 })].flatMap(judge).length > 0;
+  };
+
+  for (const kind of ['Deployment', 'StatefulSet', 'ReplicaSet', 'ReplicationController'])
+    t.notOk(isFault([parked(kind)]), `a ${kind} at zero`);
+  t.notOk(isFault([workload('DaemonSet')]), 'a DaemonSet that selects no node');
+  t.notOk(isFault([workload('Job', { suspend: true })]), 'a suspended Job');
+  t.notOk(isFault([cronJob]), 'a CronJob between its runs');
+  t.notOk(isFault([workload('Deployment', { replicas: 1 })]), 'a Deployment between two pods');
+  t.notOk(isFault([parked('ReplicaSet', ownedBy('Rollout'))]), "another controller's ReplicaSet");
+  t.notOk(isFault([parked('StatefulSet')], { 'statefulset.kubernetes.io/pod-name': 'web-0' }), 'one pod by its name');
+  t.notOk(isFault([parked('StatefulSet')], { app: 'web', role: 'primary' }), 'a label that only running pods get');
+  t.notOk(isFault([], undefined, ownedBy('Cluster')), "an operator's Service");
+
+  t.ok(isFault([parked('Deployment')], { app: 'wbe' }), 'a typo');
+  t.ok(isFault([workload('Deployment')], { app: 'web', role: 'primary' }), 'a label that the running pods lack');
+  t.ok(isFault([parked('Deployment', { namespace: 'b' })]), 'a workload of another namespace');
+  t.ok(isFault([parked('ReplicaSet', ownedBy('Deployment'))]), 'an old revision');
+  t.ok(isFault([workload('Deployment')], undefined, {}, [{ ...slice, ports: null }]), 'pods without the port');
+});

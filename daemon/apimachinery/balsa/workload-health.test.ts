@@ -51,6 +51,17 @@ const cases = {
     [job('job', 'Failed', { owner: 'cron' }), job('next', 'Failed', { owner: 'cron', age: 60 })],
     ['next'],
   ],
+  'the last run of a suspended CronJob does not, unless it was started by hand': [
+    [
+      object('CronJob', 'cron', { spec: { suspend: true } }),
+      job('job', 'Failed', { owner: 'cron' }),
+      job('manual', 'Failed', {
+        owner: 'cron',
+        metadata: { annotations: { 'cronjob.kubernetes.io/instantiate': 'manual' } },
+      }),
+    ],
+    ['manual'],
+  ],
   'a pod stops within its grace period': [[running(600, undefined, deleted(-100))], []],
   'a ready pod outlasts it': [[ready(undefined, deleted(100))], ['ready']],
   'a container has started after a reboot': [[running(5, 'Unknown')], []],

@@ -15,7 +15,7 @@ import {
 import { controllerOf } from '../owner-reference.ts';
 import { statusesOf } from '../pod-containers.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../resource.ts';
-import type { Pod } from '../types/core-v1.ts';
+import type { Pod, PodTemplateSpec } from '../types/core-v1.ts';
 import * as resources from '../types/resources.ts';
 import { maxProblemsPerNamespace } from './status-problem.ts';
 
@@ -30,7 +30,15 @@ export const workloadResources: readonly Resource[] = [
 
 /** The fields of those kinds that matter here. */
 export interface Workload extends KubernetesObject {
-  readonly spec?: { replicas?: number; parallelism?: number; paused?: boolean; suspend?: boolean; managedBy?: string };
+  readonly spec?: {
+    replicas?: number;
+    parallelism?: number;
+    paused?: boolean;
+    suspend?: boolean;
+    managedBy?: string;
+    template?: PodTemplateSpec;
+    jobTemplate?: { spec?: { template?: PodTemplateSpec } };
+  };
   readonly status?: {
     desiredNumberScheduled?: number;
     numberReady?: number;
@@ -120,6 +128,7 @@ class Ownership {
   readonly #workloads = new Map<string | undefined, Workload>();
   /** By controller: when its newest pod that has not failed was created. */
   readonly #newestSound = new Map<string | undefined, number>();
+  readonly #suspendedCronJobs = new Set<string | undefined>();
 
   addPod(pod: Pod): void {
     addToController(this.#podsByController, pod);
@@ -129,6 +138,10 @@ class Ownership {
   }
 
   addWorkload(workload: Workload): void {
+    if (workload.kind === 'CronJob') {
+      if (workload.spec?.suspend) this.#suspendedCronJobs.add(workload.metadata?.uid);
+      return;
+    }
     addToController(this.#workloadsByController, workload);
     this.#workloads.set(workload.metadata?.uid, workload);
   }
@@ -158,6 +171,12 @@ class Ownership {
     return this.workloadsOf(controllerOf(job)?.uid).filter((other) => createdAt(other) > createdAt(job));
   }
 
+  /** Whether the Job is a scheduled run of a CronJob that is now suspended, so that no later run can outdate it. */
+  isParked(job: Workload): boolean {
+    const isManual = job.metadata?.annotations?.['cronjob.kubernetes.io/instantiate'] === 'manual';
+    return !isManual && this.#suspendedCronJobs.has(controllerOf(job)?.uid);
+  }
+
   /** Whether a failed pod is only left over. A workload that keeps a number of pods is judged by that number instead. */
   isReplaced(pod: Pod): boolean {
     const owner = this.ownerOf(pod);
@@ -182,7 +201,8 @@ function wantedPods(workload: Workload, owned: readonly Pod[]): number {
 /** A Job that has failed may have no pod left to show it: with `restartPolicy: OnFailure`, or after its deadline. */
 function podlessFailureOf(job: Workload, ownership: Ownership): Trouble | undefined {
   const failure = failureOf(job);
-  const isOutdated = ownership.laterRunsOf(job).some((run) => isComplete(run) || failureOf(run));
+  const isOutdated =
+    ownership.isParked(job) || ownership.laterRunsOf(job).some((run) => isComplete(run) || failureOf(run));
   if (failure === undefined || isOutdated || ownership.podsOf(job.metadata?.uid).some(hasFailed)) return undefined;
   return { reason: 'Failed', message: `the Job ${job.metadata?.name} has failed: ${failure.reason}` };
 }
@@ -229,7 +249,7 @@ function ownershipOf(objects: readonly KubernetesObject[]): Ownership {
   const ownership = new Ownership();
   for (const object of objects)
     if (isPod(object)) ownership.addPod(object);
-    else if (isWorkload(object)) ownership.addWorkload(object);
+    else if (isWorkload(object) || object.kind === 'CronJob') ownership.addWorkload(object);
   return ownership;
 }
 
@@ -272,7 +292,7 @@ export async function judgeWorkloads(
       return [{ namespace, name, node: pod.spec.nodeName ?? '', ...trouble, workload: `${top.kind}/${top.name}` }];
     }),
     unhealthyWorkloads: await flatMapInTimeSlices(workloads, (workload) => {
-      const lack = lackOf(workload, ownership, now);
+      const lack = workload.kind === 'CronJob' ? undefined : lackOf(workload, ownership, now);
       const message = lack?.reason === 'Unknown' ? `${lack.message}: balsactl why has the cause` : lack?.message;
       const isRun = controllerOf(workload)?.kind === 'CronJob';
       const { kind = '', metadata } = ownership.ownerOf(workload) ?? workload;

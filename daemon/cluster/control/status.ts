@@ -23,6 +23,7 @@ import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { KubernetesObject, ObjectList } from '../../apimachinery/resource.ts';
 import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import { cronjobs } from '../../apimachinery/types/resources.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import { resourcePath } from '../../client/resource-path.ts';
 import { within } from '../../lib/bounded-wait.ts';
@@ -166,9 +167,16 @@ async function objectsOf(caller: RestCaller, request: StatusRequest, kinds: read
   return (await Promise.all(lists)).flat();
 }
 
-const workloadKinds = workloadResources.map((resource) => ({ kind: resource.kind, path: resourcePath(resource, {}) }));
+const workloadKinds = [...workloadResources, cronjobs].map((resource) => ({
+  kind: resource.kind,
+  path: resourcePath(resource, {}),
+}));
 
-async function brokenRoutes(caller: RestCaller, request: StatusRequest): Promise<UnhealthyWorkload[]> {
+async function brokenRoutes(
+  caller: RestCaller,
+  request: StatusRequest,
+  controllers: readonly Workload[],
+): Promise<UnhealthyWorkload[]> {
   const routes = await objectsOf(caller, request, routeKinds);
   if (routes.length === 0) return [];
 
@@ -179,7 +187,7 @@ async function brokenRoutes(caller: RestCaller, request: StatusRequest): Promise
       endpoints: slice.endpoints?.slice(0, 1),
     })),
   ]);
-  return services && slices ? flatMapInTimeSlices(routes, routeJudge(services, slices, Date.now())) : [];
+  return services && slices ? flatMapInTimeSlices(routes, routeJudge(services, slices, Date.now(), controllers)) : [];
 }
 
 interface Listed {
@@ -194,13 +202,12 @@ const nothingListed: Listed = { nodes: [], pods: [], controllers: [], routes: []
 /** Nodes, pods and their controllers, or why the API does not list them. */
 async function workloads(caller: RestCaller, request: StatusRequest): Promise<Listed | ApiError> {
   try {
-    const [nodes, pods, controllers, routes] = await Promise.all([
+    const [nodes, pods, controllers] = await Promise.all([
       list<Node>(caller, '/api/v1/nodes', request),
       list<Pod>(caller, '/api/v1/pods', request, relevantPartOf),
       objectsOf(caller, request, workloadKinds),
-      brokenRoutes(caller, request),
     ]);
-    return { nodes, pods, controllers, routes };
+    return { nodes, pods, controllers, routes: await brokenRoutes(caller, request, controllers) };
   } catch (error) {
     if (isApiError(error) && error.code !== 401 && error.code !== 403) return error;
     throw error;
