@@ -47,7 +47,10 @@ export function addVolumeBackups(program: Command, volume: Command): void {
         'fromNode',
       ]),
     )
-    .option('--force', 'also stop pods that no controller would create again')
+    .option(
+      '--force',
+      'also stop pods that no controller would create again; a new claim may take the disk space that is kept for pods',
+    )
     .addOption(
       new Option('--from-node <node>', 'restore all volumes of this node, which is gone for good').conflicts([
         'backup',

@@ -49,7 +49,9 @@ export async function restoreGroup(
   requireSuccess(outcomes);
 
   // Deleted claims come last, because their absence is what keeps the pods from starting.
-  const created = await Promise.all(members.filter(isDeleted).map((member) => recreateClaim(backups, member)));
+  const created = await Promise.all(
+    members.filter(isDeleted).map((member) => recreateClaim(backups, member, false, request.force)),
+  );
   for (const member of created) outcomes.push(await followRestore(volumes, member));
   requireSuccess(outcomes);
 

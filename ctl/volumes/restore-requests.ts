@@ -17,9 +17,9 @@ export const callRestore = (client: BackupsClient, request: Partial<RestoreBacku
 export const isDeleted = ({ claimUid }: GroupMember): boolean => claimUid === '';
 
 /** Creates a deleted claim of a group from its backup. */
-export function recreateClaim(client: BackupsClient, { backup }: GroupMember, dryRun = false) {
+export function recreateClaim(client: BackupsClient, { backup }: GroupMember, dryRun = false, force = false) {
   const { namespace, claim, id } = backup!;
-  return callRestore(client, { namespace, claim, into: claim, backup: id, dryRun });
+  return callRestore(client, { namespace, claim, into: claim, backup: id, dryRun, force });
 }
 
 /** A dry run of the restore of a group. Rejects unless every claim can be restored, or created if it is deleted. */

@@ -55,4 +55,6 @@ export interface BackupResult {
 
 export interface RestoreInput extends RepositoryInput {
   readonly backup: RestoredBackup;
+  /** The claim's owner insists, so the restore may take the space that is kept free for pods. */
+  readonly usesReserve?: boolean;
 }

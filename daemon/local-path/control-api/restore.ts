@@ -22,12 +22,19 @@ import { selectedNode } from '../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { groupRestoreCommand, groupSizeOf } from '../../restic/backup-groups.ts';
-import { type Backup, shortId } from '../../restic/backups.ts';
+import { type Backup, hasId, shortId } from '../../restic/backups.ts';
 import { grantBackup } from '../rules/backup-ownership.ts';
 import { decodeClaimMetadata } from '../rules/claim-metadata.ts';
 import { freeBytesOf } from '../rules/free-space.ts';
 import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
-import { backupSource, operationOf, outcomesOf } from '../rules/operation.ts';
+import {
+  backupNamedBy,
+  backupSource,
+  fillsNewVolume,
+  forceRestoreAnnotation,
+  operationOf,
+  outcomesOf,
+} from '../rules/operation.ts';
 import { type OperationSpec, operationFor, requestOperation } from '../rules/operation-writes.ts';
 import { classEnforcesSize, replicatesVolumes } from '../rules/replication/placement.ts';
 import { whyNodeHoldsNoCopy } from '../rules/replication/report.ts';
@@ -44,7 +51,8 @@ import { checkPods } from './restore-pods.ts';
 interface RestoreCaller {
   readonly identity: Identity;
   json(request: {
-    method: 'POST';
+    method: 'POST' | 'PATCH';
+    contentType?: string;
     path: string;
     query: Record<string, string | undefined>;
     body: string;
@@ -108,10 +116,17 @@ export async function grant(server: BackupServer, caller: Identity, { namespace,
  * Chooses the node for a restored claim, since the scheduler chooses none until a pod uses the claim. Returns the node
  * on which the backup was made, or undefined if that node cannot take the volume.
  */
-async function nodeFor(client: ApiClient, backup: Backup, storageClass: StorageClass): Promise<string | undefined> {
+async function nodeFor(
+  client: ApiClient,
+  backup: Backup,
+  storageClass: StorageClass,
+  force: boolean,
+): Promise<string | undefined> {
   const node = backup.node ? await unlessNotFound(client.get(nodes, { name: backup.node })) : undefined;
   if (node === undefined || whyNodeTakesNoVolume(node) !== undefined) return undefined;
   if (replicatesVolumes(storageClass) && whyNodeHoldsNoCopy(node) !== undefined) return undefined;
+  if (force) return backup.node;
+
   const free = freeBytesOf(node, classDirectoryOf(storageClass) ?? localPathRootOf(node) ?? '') ?? Infinity;
   return Number(backup.usedBytes) > free ? undefined : backup.node;
 }
@@ -142,7 +157,14 @@ const onlyDataSource = [
   },
 ];
 
-async function newClaim(client: ApiClient, backup: VisibleBackup, name: string): Promise<PersistentVolumeClaim> {
+const forced = { [forceRestoreAnnotation]: 'true' };
+
+async function newClaim(
+  client: ApiClient,
+  backup: VisibleBackup,
+  name: string,
+  force: boolean,
+): Promise<PersistentVolumeClaim> {
   const { namespace = '', storageClass: storageClassName = '', size = '1Gi', accessModes = 'ReadWriteOnce' } = backup;
   const storageClass = storageClassName
     ? await unlessNotFound(client.get(storageclasses, { name: storageClassName }))
@@ -155,7 +177,7 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
       : `create it, or create a claim of another class with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
-  const node = await nodeFor(client, backup, storageClass);
+  const node = await nodeFor(client, backup, storageClass, force);
   // Labels and annotations are restored only if the claim keeps its name. A claim with another name is not part of the
   // application, and a tool that prunes by label would delete it.
   const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
@@ -169,7 +191,7 @@ async function newClaim(client: ApiClient, backup: VisibleBackup, name: string):
       name,
       managedFields: onlyDataSource,
       labels,
-      annotations: { ...annotations, ...(node && { [selectedNode]: node }) },
+      annotations: { ...annotations, ...(node && { [selectedNode]: node }), ...(force && forced) },
     },
     spec: {
       storageClassName,
@@ -194,15 +216,37 @@ async function firstOperationOf(client: ApiClient, name: ClaimName): Promise<Res
   return id === undefined ? undefined : VolumeOperation.create({ ...name, id, type: 'Restore', step: 'Fill' });
 }
 
+/** Returns the claim if it was created for this backup, and is still waiting for its files. */
+async function unfilledClaim(client: ApiClient, key: { namespace: string; name: string }, backup: Backup) {
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, key));
+  if (claim === undefined || !hasId(backup, backupNamedBy(claim) ?? 'none')) return undefined;
+  if (!claim.spec.volumeName) return claim;
+
+  const operation = operationOf(await client.get(persistentvolumes, { name: claim.spec.volumeName }));
+  return operation !== undefined && fillsNewVolume(operation) ? claim : undefined;
+}
+
 async function restoreInto(
   client: ApiClient,
   caller: RestoreCaller,
   backup: VisibleBackup,
   request: RestoreBackupRequest,
 ) {
-  const { namespace, into, dryRun } = request;
-  const claim = await newClaim(client, backup, into);
+  const { namespace, into, force, dryRun } = request;
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
+  const unfilled = force ? await unfilledClaim(client, { namespace, name: into }, backup) : undefined;
+  if (unfilled !== undefined) {
+    await caller.json({
+      method: 'PATCH',
+      path: `${path}/${encodeURIComponent(into)}`,
+      query: { dryRun: dryRun ? 'All' : undefined },
+      contentType: 'application/merge-patch+json',
+      body: JSON.stringify({ metadata: { uid: unfilled.metadata.uid, annotations: forced } }),
+    });
+    return dryRun || !unfilled.spec.volumeName ? undefined : firstOperationOf(client, { namespace, claim: into });
+  }
+
+  const claim = await newClaim(client, backup, into, force);
   const create = (query = {}): Promise<unknown> =>
     caller.json({ method: 'POST', path, query: { ...query, fieldManager: undoManager }, body: JSON.stringify(claim) });
   await create({ dryRun: 'All' }).catch((error: unknown) => {

@@ -4,7 +4,8 @@ import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts'
 type ClaimMetadata = Pick<PersistentVolumeClaim['metadata'], 'labels' | 'annotations'>;
 
 /** These keys are not saved: they describe the claim's volume or an earlier manifest, and would mislead the binder or kubectl. */
-const leftOut = /^((pv|volume|volume\.(alpha|beta)|kubectl)\.kubernetes\.io\/|balsa\.io\/source-backup$)/;
+const leftOut =
+  /^((pv|volume|volume\.(alpha|beta)|kubectl)\.kubernetes\.io\/|balsa\.io\/(source-backup|force-restore)$)/;
 /** The saved metadata is limited, because every listing of the repository reads it. The shortest entries are kept. */
 const maxLength = 1024;
 

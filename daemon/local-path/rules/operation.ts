@@ -25,6 +25,8 @@ export const volumeJobsVersion = 2;
 export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
 /** Annotation of a claim: the ID of the backup that its new volume gets, instead of its data source's files. */
 export const sourceBackupAnnotation = 'balsa.io/source-backup';
+/** Annotation of a new claim: with "true", the restore of its first files may take the disk's last free byte. */
+export const forceRestoreAnnotation = 'balsa.io/force-restore';
 
 export interface Progress {
   readonly doneBytes: number;

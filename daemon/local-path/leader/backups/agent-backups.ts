@@ -142,6 +142,7 @@ export async function restoreOnAgent(
   options: AgentBackupOptions,
   context: StepContext,
   backup: Backup,
+  usesReserve = false,
 ): Promise<string[]> {
   await checkStorage(options, context);
   const { repository: main, readOnly, dataDir } = options;
@@ -149,7 +150,7 @@ export async function restoreOnAgent(
   const { node } = operation.target;
   const restic = { signal, dataDir, requester: requesterOf(context) };
   const restore = async (key: NodeKey, stored: Backup): Promise<string[]> => {
-    const input: RestoreInput = { ...inputFor(options, context, key), backup: storedBackupOf(stored) };
+    const input: RestoreInput = { ...inputFor(options, context, key), backup: storedBackupOf(stored), usesReserve };
     return ((await context.runJob(node, 'restore', input)) as string[] | undefined) ?? [];
   };
   if (backup.storedIn !== undefined)

@@ -14,7 +14,7 @@ import { badConsistencyNote, consistencyOf } from '../../rules/backup-consistenc
 import { backupOriginOf, isGranted, namespaceUidOf, type StoreIdentity } from '../../rules/backup-ownership.ts';
 import { claimMetadataNote, encodeClaimMetadata } from '../../rules/claim-metadata.ts';
 import type { SecretInput } from '../../rules/job.ts';
-import { fillsNewVolume } from '../../rules/operation.ts';
+import { fillsNewVolume, forceRestoreAnnotation } from '../../rules/operation.ts';
 import { changeVolume } from '../../rules/operation-writes.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext, StepResult } from '../operations/step-context.ts';
@@ -145,21 +145,36 @@ async function backupFor({ repository, dataDir }: BackupStepOptions, context: St
   );
 }
 
-async function restoreOnServer({ repository, dataDir }: BackupStepOptions, context: StepContext, backup: Backup) {
+async function restoreOnServer(
+  { repository, dataDir }: BackupStepOptions,
+  context: StepContext,
+  backup: Backup,
+  usesReserve: boolean,
+) {
   const restic = { signal: context.signal, dataDir, requester: requesterOf(context) };
   const input: RestoreInput = {
     ...forServer,
     repository: await repositoryOfBackup(repository, backup, restic),
     backup: storedBackupOf(backup),
+    usesReserve,
   };
   return (await context.runJob(context.operation.target.node, 'restore', input)) as string[] | undefined;
+}
+
+/** Reads the claim at each attempt, because its owner may insist only after a refusal. */
+async function isForced({ client, volume, operation }: StepContext): Promise<boolean> {
+  if (!fillsNewVolume(operation)) return false;
+
+  const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
+  return claim?.metadata.uid === uid && claim?.metadata.annotations?.[forceRestoreAnnotation] === 'true';
 }
 
 async function fill(options: BackupStepOptions, context: StepContext): Promise<string | undefined> {
   const restore = (await options.isServer(context.operation.target.node)) ? restoreOnServer : restoreOnAgent;
   const backup = await backupFor(options, context);
   await recordRestore(context, backup);
-  return (await restore(options, context, backup))?.join('; ') || undefined;
+  return (await restore(options, context, backup, await isForced(context)))?.join('; ') || undefined;
 }
 
 /**
