@@ -28,6 +28,8 @@ export interface EvictionThreshold {
   readonly minimumReclaim: Amount;
   /** Undefined for a hard threshold. */
   readonly gracePeriodMs: number | undefined;
+  /** True if no allowance for a backup's start lowers it. */
+  readonly isExact?: true;
 }
 
 export interface EvictionPolicy {
@@ -238,7 +240,7 @@ export function kubeletSettings(config: Config): KubeletSettings {
     cgroupDriver: config.cgroupDriver,
     swapBehavior: config.swapBehavior,
     eviction: {
-      thresholds: thresholds(config),
+      thresholds: thresholds(config).map((one) => (config.evictionBackupAllowance ? one : { ...one, isExact: true })),
       maxPodGraceSeconds: config.evictionMaxPodGracePeriod,
       pressureTransitionMs: config.evictionPressureTransitionPeriod,
     },

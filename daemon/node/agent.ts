@@ -16,8 +16,7 @@ import { tcpPortsToOpen } from '../config/open-ports.ts';
 import { isDisabled } from '../config/parts.ts';
 import { dockerSocketOf } from '../config/runtime-options.ts';
 import { type Dns, startDns } from '../dns/dns.ts';
-import type { Containerd } from '../kubelet/containerd.ts';
-import { startContainerd } from '../kubelet/containerd.ts';
+import { type Containerd, startContainerd } from '../kubelet/containerd.ts';
 import { type CriDockerd, criDockerdEndpoint, startCriDockerd } from '../kubelet/docker/cri-dockerd.ts';
 import { linuxHost } from '../kubelet/host.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
@@ -52,6 +51,7 @@ import { refuseLostRootUnderPods } from './copied-data.ts';
 import { keptLogsRoute } from './kept-logs-route.ts';
 import { networkAnnotations } from './network-annotations.ts';
 import type { NodeContext, NodeNeeds, NodeParts } from './node-env.ts';
+import { stopReplacedPods } from './replaced-pods.ts';
 import { runsHaproxy, servesIngress } from './routes.ts';
 import { reportRoute } from './support/report.ts';
 
@@ -128,11 +128,13 @@ async function staticPodOptions(directory: string): Promise<NonNullable<KubeletO
   return { directory, decode: decodePod, complete: completePod };
 }
 
+const runtimeEndpointOf = (config: Config, containerd: Containerd | undefined): string =>
+  containerd?.endpoint ?? (config.docker ? criDockerdEndpoint(config.runDir) : config.containerRuntimeEndpoint);
+
 export async function kubeletOptions(
   { access, addresses, containerd }: Needs<'addresses' | 'containerd'>,
   { config, logger, signal, restart }: Context & Pick<NodeContext, 'restart'>,
 ): Promise<KubeletOptions> {
-  const endpoint = config.docker ? criDockerdEndpoint(config.runDir) : config.containerRuntimeEndpoint;
   return {
     client: access.clients.kubelet,
     nodeName: config.nodeName,
@@ -146,7 +148,7 @@ export async function kubeletOptions(
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,
-    host: linuxHost(containerd?.endpoint ?? endpoint, dockerSocketOf(config)),
+    host: linuxHost(runtimeEndpointOf(config, containerd), dockerSocketOf(config)),
     bandwidthLimiter: isDisabled(config, 'network')
       ? undefined
       : (sandboxId, rates) =>
@@ -180,6 +182,18 @@ export async function startNodeKubelet(
   // First, so that the log has the remedy even if the same problem fails the start.
   await hostProblems();
   replaceKernelDefaults(memorySettings, logger);
+  if (node.offline.run !== undefined) {
+    const runtimeEndpoint = runtimeEndpointOf(config, needs.containerd);
+    const { nodeName } = config;
+    await stopReplacedPods(node.offline.run, {
+      client: access.clients.kubelet,
+      runtimeEndpoint,
+      nodeName,
+      signal: context.signal,
+      logger,
+    });
+    node.offline.run = undefined;
+  }
   return startKubelet({
     ...(await kubeletOptions(needs, context)),
     nodeAnnotations: await networkAnnotations(context.config),
@@ -196,7 +210,9 @@ export async function startNodeKubelet(
     serving: access.serving,
     proxyClient: config.fastFailover ? access.clients['kube-proxy'] : undefined,
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
-    imageRelay: connectImageRelay(access, config.role.includes('server') ? access.clients['kube-proxy'] : undefined),
+    ...(config.copyImages && {
+      imageRelay: connectImageRelay(access, config.role.includes('server') ? access.clients['kube-proxy'] : undefined),
+    }),
     administratorRoutes: {
       'kept-logs': keptLogsRoute(config),
       witness: witnessRoute(context.later('reachability')),

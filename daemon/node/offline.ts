@@ -17,6 +17,7 @@ import { pollUntil } from '../lib/retry.ts';
 import { askForBoundPods, listOwnPods } from './bound-pods.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { offlineComponents } from './offline-components.ts';
+import type { OfflineRun } from './replaced-pods.ts';
 
 /** How long a starting node waits for a server, or a server for its quorum, before it starts from its checkpoint. */
 const serverTimeoutMs = 5000;
@@ -59,6 +60,8 @@ async function openConfirmedCheckpoint(
 export class OfflineMode {
   /** For `balsactl status`. */
   status: string | undefined;
+  /** Set once pods have been started from the checkpoint, until the regular kubelet has taken them over. */
+  run: OfflineRun | undefined;
   #isPossible: boolean;
   readonly #startsAt = performance.now() + serverTimeoutMs;
   #running: Stoppable | undefined;
@@ -119,6 +122,7 @@ export class OfflineMode {
     this.status = `${reason}: the node runs from its checkpoint of ${client.writtenAt}`;
     logger.warn(this.status);
     startup.onWaiting?.(this.status);
+    this.run = { pods: client.ownPods, since: Date.now() };
     const env = { config, servers, client, containerd };
     const manager = new ComponentManager(offlineComponents, {
       env,

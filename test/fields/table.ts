@@ -564,6 +564,8 @@ const optionRows: readonly Row[] = [
   options('test/rigs/hosts/selinux.ts', 'selinux'),
   options(integration('daemon/evidence'), 'notifyUrl notifyFormat heartbeatUrl'),
   options(integration('kubelet/shared-shims'), 'sharedShims'),
+  options(integration('cluster/cluster-image-sharing'), 'copyImages'),
+  options(unit('kubelet/node/eviction'), 'evictionBackupAllowance'),
   options(integration('cluster/cluster-host'), 'bindAddress tlsMinVersion snapshotter defaultRuntime'),
   options(integration('daemon/defaults'), 'nodeLabel nodeTaint nodeExternalIp resolvConf manifestsDir imagesDir'),
   options(integration('cluster/chaos'), 'apiAddress'),

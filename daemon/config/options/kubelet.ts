@@ -188,8 +188,22 @@ export const kubeletOptions = {
       fallback: '5m',
       help: 'how long a pressure condition stays after its signals have recovered',
     },
+    {
+      name: 'evictionBackupAllowance',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: true,
+      help: "lower the thresholds of memory.available by up to 64 MiB for 30 s after restic has started, so that a backup's start evicts no pod",
+    },
   ],
   'Images and container logs': [
+    {
+      name: 'copyImages',
+      scope: 'node',
+      kind: 'boolean',
+      fallback: true,
+      help: "copy a pod's image from another node if this node missed its import, or its registry does not deliver it",
+    },
     {
       name: 'registryAuthFile',
       scope: 'node',

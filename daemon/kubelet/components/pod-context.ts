@@ -48,7 +48,6 @@ import { createObjectSources } from '../volumes/object-sources.ts';
 import type { VolumePlugin } from '../volumes/plugin.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
-import { confirmSoleWriter } from '../volumes/shared-storage.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
 import { WatchedObjects } from '../watched-objects.ts';
 import { shareImages } from './image-sharing.ts';
@@ -286,10 +285,7 @@ export function createPodParts(
       ownNode,
       [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
       metrics.volumes,
-      {
-        localPaths,
-        confirmWriter: options.simulation ? undefined : (pod, claimed) => confirmSoleWriter(options, pod, claimed),
-      },
+      { localPaths, isOffline: options.offline !== undefined },
     ),
     localPaths,
     freezes,

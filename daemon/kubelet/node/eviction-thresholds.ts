@@ -28,7 +28,7 @@ export class ThresholdTracker {
         const { since = now, isDue: wasDue = false } = before.get(key) ?? {};
         const threshold = amountOf(one.amount, reading.capacity);
         const reclaim = wasDue ? amountOf(one.minimumReclaim, reading.capacity) : 0;
-        const allowance = Math.min(reading.allowance ?? 0, threshold * maxAllowanceShare);
+        const allowance = one.isExact ? 0 : Math.min(reading.allowance ?? 0, threshold * maxAllowanceShare);
         if (threshold === 0 || !(reading.available + allowance < threshold + reclaim)) continue;
         const isDue = now - since >= (one.gracePeriodMs ?? 0);
         this.#crossed.set(key, { since, isDue });

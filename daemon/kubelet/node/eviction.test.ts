@@ -180,6 +180,7 @@ t.test("for 30 s, restic's start excuses a small shortage of the host's memory",
   t.ok(isShort('memory.available', 80));
   await runProcess(['true'], { env: {}, signal: new AbortController().signal, onLine() {} });
   t.notOk(isShort('memory.available', 80));
+  t.ok(isShort('memory.available', 80, '--eviction-backup-allowance=false'));
   t.notOk(isShort('memory.available', 36));
   t.ok(isShort('memory.available', 35));
   t.ok(isShort('memory.available', 15, '--eviction-hard=memory.available<50Mi'), 'a low threshold stays on');

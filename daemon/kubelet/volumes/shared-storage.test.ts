@@ -1,49 +1,46 @@
 import t from 'tap';
-import { apiError } from '../../apimachinery/api-error.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
-import { confirmSoleWriter, whyShared } from './shared-storage.ts';
+import { requireNoOtherWriter } from './shared-storage.ts';
 
-const hostname = 'kubernetes.io/hostname';
 const hostPath = { path: '/data' };
-const term = (key: string, ...values: string[]) => ({ matchExpressions: [{ key, operator: 'In', values }] });
-const volumeOf = (source: object, ...nodeSelectorTerms: ReturnType<typeof term>[]) => ({
-  metadata: {},
-  spec: { ...source, ...(nodeSelectorTerms.length > 0 && { nodeAffinity: { required: { nodeSelectorTerms } } }) },
+const nodeAffinity = { required: { nodeSelectorTerms: [] } };
+const claimed = { persistentVolumeClaim: { claimName: 'data' } };
+
+async function waits(source: object, spec?: object, directory: object = {}, mount = {}, metadata = {}) {
+  const containers = [{ name: 'db', volumeMounts: [{ name: 'data', mountPath: '/data', ...mount }] }];
+  const examine = async () => ({ fileSystem: 'ext4', isExported: false, ...directory });
+  const persistent = spec && { metadata: {}, spec };
+  return requireNoOtherWriter(
+    pod('db', { containers }, metadata),
+    { name: 'data', ...source },
+    persistent,
+    examine,
+  ).then(
+    () => false,
+    (error: Error) => /other nodes can mount the volume data/.test(error.message) || Promise.reject(error),
+  );
+}
+
+t.test("a pod of the checkpoint starts on the node's own disk", async (t) => {
+  t.notOk(await waits(claimed, { hostPath }), 'a hostPath PersistentVolume without an affinity');
+  t.notOk(await waits(claimed, { local: hostPath, nodeAffinity }, { fileSystem: 'zfs' }));
+  t.notOk(await waits(claimed, { local: hostPath, nodeAffinity }, { isExported: true }), 'exported, but tied to it');
+  t.notOk(await waits({ hostPath }));
+  t.notOk(await waits({ emptyDir: {} }));
 });
 
-t.test('which volumes other nodes can mount', async (t) => {
-  for (const [title, volume, type, isShared] of [
-    ['a directory of this node', volumeOf({ hostPath }, term(hostname, 'n1')), 'ext4', false],
-    ["a provisioner's own label", volumeOf({ local: hostPath }, term('openebs.io/nodeid', 'n1')), 'zfs', false],
-    ['a directory on a share', volumeOf({ local: hostPath }, term(hostname, 'n1')), 'nfs4', true],
-    ['no affinity', volumeOf({ hostPath }), 'ext4', true],
-    ['two nodes', volumeOf({ hostPath }, term(hostname, 'n1', 'n2')), 'ext4', true],
-    ['two terms', volumeOf({ hostPath }, term(hostname, 'n1'), term(hostname, 'n2')), 'ext4', true],
-    ['a zone', volumeOf({ csi: {} }, term('topology.kubernetes.io/zone', 'a')), '', true],
-    ['NFS', volumeOf({ nfs: {} }, term(hostname, 'n1')), '', true],
-  ] as const)
-    t.equal((await whyShared(volume, 'n1', async () => type)) !== undefined, isShared, title);
+t.test('it waits if it writes where other nodes can', async (t) => {
+  for (const mode of ['ReadWriteOnce', 'ReadWriteOncePod', 'ReadWriteMany'])
+    t.ok(await waits(claimed, { nfs: {}, accessModes: [mode] }), mode);
+  t.ok(await waits({ nfs: {} }), 'NFS without a claim');
+  t.ok(await waits({ hostPath }, undefined, { fileSystem: 'cifs' }), 'a share that the host has mounted');
+  t.ok(await waits(claimed, { local: hostPath, nodeAffinity }, { fileSystem: 'nfs4' }), 'despite an affinity');
+  t.ok(await waits(claimed, { hostPath }, { isExported: true }), 'on the NFS server itself');
+  t.ok(await waits(claimed, { csi: {} }));
 });
 
-t.test('a single writer on shared storage needs a server that knows the pod', async (t) => {
-  const db = pod('db', {}, { uid: 'first' });
-  const confirm = (mode: string, get: () => Promise<unknown>, offline?: object) =>
-    confirmSoleWriter({ client: { get } as never, nodeName: 'n1', offline }, db, {
-      claim: { metadata: { name: 'data' }, spec: { accessModes: [mode] } },
-      persistent: volumeOf({ nfs: {} }),
-    });
-  const unreachable = () => Promise.reject(apiError('ServiceUnavailable', 'no route'));
-  for (const mode of ['ReadWriteOnce', 'ReadWriteOncePod']) {
-    await t.resolves(confirm(mode, async () => db));
-    await t.rejects(
-      confirm(mode, async () => db, {}),
-      /claim data .*runs from its checkpoint/,
-    );
-    await t.rejects(confirm(mode, unreachable), /no route/);
-    await t.rejects(
-      confirm(mode, async () => pod('db', {}, { uid: 'second' })),
-      /was replaced/,
-    );
-  }
-  await t.resolves(confirm('ReadWriteMany', unreachable, {}));
+t.test('it starts if it only reads, or is never moved', async (t) => {
+  t.notOk(await waits({ nfs: { readOnly: true } }));
+  t.notOk(await waits(claimed, { nfs: {} }, {}, { readOnly: true }));
+  t.notOk(await waits({ nfs: {} }, undefined, {}, {}, { ownerReferences: [{ kind: 'DaemonSet', controller: true }] }));
 });

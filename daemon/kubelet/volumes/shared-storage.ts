@@ -1,85 +1,79 @@
-// A node that reaches no server cannot know whether its pod was replaced on another node. If that node can mount the
-// pod's ReadWriteOnce volume too, starting a container here would give the volume a second writer.
-import type { NodeSelectorTerm, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
-import { pods } from '../../apimachinery/types/resources.ts';
-import type { ApiClient } from '../../client/api-client.ts';
+// A node that starts from its checkpoint cannot know whether a pod was replaced on another node meanwhile. If that node
+// can mount the pod's volume too, starting the pod here would give the volume a second writer. Kubernetes starts no pod
+// without its API, so such a pod waits for a server. A pod that still runs is never held back: as in Kubernetes, its
+// crashed containers restart whether or not a server answers.
+import { readFile } from 'node:fs/promises';
+import { controllerOf } from '../../apimachinery/owner-reference.ts';
+import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { mountOf } from '../../host/mount-table.ts';
-import { within } from '../../lib/bounded-wait.ts';
-import { errorMessage, ifMissing } from '../../lib/errors.ts';
+import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { directoryOf } from '../../local-path/rules/volume.ts';
-import type { ClaimedVolume } from './claimed-volume.ts';
+import { isStatic } from '../static-pods/static-mark.ts';
 
-const serverTimeoutMs = 10_000;
 const sharedFileSystems =
   /^(nfs4?|cifs|smb3|ceph|9p|virtiofs|vboxsf|gfs2|ocfs2|lustre|beegfs|gpfs|fuse\.(glusterfs|ceph-fuse|sshfs|juicefs|mfs|seaweedfs|rclone|s3fs))$/;
 
-export interface SharedStorageOptions {
-  readonly client: Pick<ApiClient, 'get'>;
-  readonly nodeName: string;
-  /** Set while `client` answers from the checkpoint. */
-  readonly offline?: object | undefined;
+export interface HostDirectory {
+  readonly fileSystem: string | undefined;
+  /** Whether this host's NFS server exports it. */
+  readonly isExported: boolean;
 }
 
-async function fileSystemTypeOf(path: string): Promise<string | undefined> {
+async function examineDirectory(path: string): Promise<HostDirectory> {
   const real = await isolatedFiles(path).realpath(path).catch(ifMissing(path));
-  return (await mountOf(real))?.type;
-}
-
-/** The one node that a term selects, if any. Some provisioners put the node's name into a label of their own. */
-function selectedNode({ matchExpressions = [], matchFields = [] }: NodeSelectorTerm, nodeName: string) {
-  const requirement = [...matchExpressions, ...matchFields].find(
-    ({ key, operator, values = [] }) =>
-      operator === 'In' && values.length === 1 && (key === 'kubernetes.io/hostname' || values[0] === nodeName),
-  );
-  return requirement?.values?.[0];
+  const exports = await readFile('/var/lib/nfs/etab', 'utf8').catch(ifMissing(''));
+  const exported = exports.match(/^\/\S*/gm) ?? [];
+  return {
+    fileSystem: (await mountOf(real))?.type,
+    isExported: exported.some((root) => `${real}/`.startsWith(root.replace(/\/?$/, '/'))),
+  };
 }
 
 /** Why other nodes can mount the volume. Undefined if only this node can. */
-export async function whyShared(
-  volume: PersistentVolume,
-  nodeName: string,
-  typeOf = fileSystemTypeOf,
+async function whyShared(
+  volume: Volume,
+  persistent: PersistentVolume | undefined,
+  examine: typeof examineDirectory,
 ): Promise<string | undefined> {
-  if (volume.spec.nfs !== undefined) return 'it is on nfs';
+  if ((persistent?.spec ?? volume).nfs !== undefined) return 'it is on nfs';
 
-  const terms = volume.spec.nodeAffinity?.required?.nodeSelectorTerms ?? [];
-  const selected = new Set(terms.map((term) => selectedNode(term, nodeName)));
-  if (selected.size !== 1 || selected.has(undefined)) return 'no nodeAffinity ties it to this node alone';
+  const directory = persistent === undefined ? volume.hostPath?.path : directoryOf(persistent);
+  if (directory === undefined) return persistent && 'it is not a directory of this node';
 
-  // Node affinity is not enough on a share: a restore gives a local-path volume to another node, at the same path.
-  const directory = directoryOf(volume);
-  const type = directory === undefined ? undefined : await typeOf(directory);
-  return sharedFileSystems.test(type ?? '') ? `it is on ${type}` : undefined;
+  // Node affinity is no protection on a share: a restore gives a local-path volume to another node, at the same path.
+  const { fileSystem = '', isExported } = await examine(directory);
+  if (sharedFileSystems.test(fileSystem)) return `it is on ${fileSystem}`;
+
+  const mayMove = persistent !== undefined && persistent.spec.nodeAffinity === undefined;
+  return isExported && mayMove ? 'this host exports it' : undefined;
 }
 
-async function confirmPod({ client, offline }: SharedStorageOptions, pod: Pod): Promise<void> {
-  if (offline !== undefined) throw new Error('the node runs from its checkpoint');
-
-  const { namespace = '', name = '', uid } = pod.metadata;
-  const current = await within(serverTimeoutMs, client.get(pods, { namespace, name }));
-  if (current === undefined) throw new Error('no server answers');
-  if (current.metadata.uid !== uid) throw new Error('the pod was replaced');
+function writesTo({ spec }: Pod, { name, persistentVolumeClaim, nfs }: Volume): boolean {
+  if (persistentVolumeClaim?.readOnly || nfs?.readOnly) return false;
+  return [...spec.containers, ...(spec.initContainers ?? [])].some(
+    ({ volumeMounts = [], volumeDevices = [] }) =>
+      volumeMounts.some((mount) => mount.name === name && !mount.readOnly) ||
+      volumeDevices.some((device) => device.name === name),
+  );
 }
 
-/** Rejects if the claim allows one writer, other nodes can mount its volume, and no server confirms the pod. */
-export async function confirmSoleWriter(
-  options: SharedStorageOptions,
+/**
+ * Rejects if a pod of the checkpoint would write to a volume that its replacement may be using on another node. The
+ * claim's access mode is no evidence: an only replica often has a ReadWriteMany claim just because its storage is NFS.
+ */
+export async function requireNoOtherWriter(
   pod: Pod,
-  { claim, persistent }: ClaimedVolume,
+  volume: Volume,
+  persistent: PersistentVolume | undefined,
+  examine = examineDirectory,
 ): Promise<void> {
-  const modes = claim.spec?.accessModes ?? [];
-  const mode = modes.find((one) => one.startsWith('ReadWriteOnce'));
-  if (mode === undefined || modes.includes('ReadWriteMany')) return;
+  const isNeverMoved = isStatic(pod) || controllerOf(pod)?.kind === 'DaemonSet';
+  if (isNeverMoved || !writesTo(pod, volume)) return;
 
-  const shared = await whyShared(persistent, options.nodeName);
-  if (shared === undefined) return;
-
-  await confirmPod(options, pod).catch((cause: unknown) => {
+  const shared = await whyShared(volume, persistent, examine);
+  if (shared !== undefined)
     throw new Error(
-      `other nodes can mount the volume of the ${mode} claim ${claim.metadata.name} (${shared}), ` +
-        `so the pod waits until a server confirms that it was not moved: ${errorMessage(cause)}`,
-      { cause },
+      `other nodes can mount the volume ${volume.name} (${shared}), so the pod waits until a server confirms that it was not moved`,
     );
-  });
 }

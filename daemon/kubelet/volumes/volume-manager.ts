@@ -24,6 +24,7 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from './plugin.ts';
+import { requireNoOtherWriter } from './shared-storage.ts';
 import { SingleWriters } from './single-writer.ts';
 import { tearDownAll } from './tear-down.ts';
 import { groupOf } from './volume-groups.ts';
@@ -110,25 +111,21 @@ function requireAllMounted(
 
 interface ClaimGuards {
   readonly localPaths?: Pick<LocalPathGuard, 'admit'>;
-  readonly confirmWriter?: ((pod: Pod, claimed: ClaimedVolume) => Promise<void>) | undefined;
+  /** True while the pods come from the checkpoint. */
+  readonly isOffline?: boolean;
 }
 
 /** Rejects unless the pod may mount the volume. Returns the check for the start of each container. */
 async function admit(
-  { localPaths, confirmWriter }: ClaimGuards,
+  { localPaths, isOffline }: ClaimGuards,
   pod: Pod,
-  claimed: ClaimedVolume,
+  volume: Volume,
+  persistent: ClaimedVolume['persistent'] | undefined,
   { isRunning, signal }: Pick<VolumeRequest, 'isRunning' | 'signal'>,
 ): Promise<MountedVolume['verify']> {
-  const verifyDirectory = await localPaths?.admit(claimed.persistent, pod, signal);
-  if (confirmWriter === undefined) return verifyDirectory;
-
   // Mounting writes too: it replays a journal, and applies the fsGroup.
-  if (!isRunning) await confirmWriter(pod, claimed);
-  return async () => {
-    await verifyDirectory?.();
-    await confirmWriter(pod, claimed);
-  };
+  if (isOffline && !isRunning) await requireNoOtherWriter(pod, volume, persistent);
+  return persistent && localPaths?.admit(persistent, pod, signal);
 }
 
 export function createVolumeManager(
@@ -186,7 +183,7 @@ export function createVolumeManager(
       }
       if (claim?.spec?.accessModes?.includes('ReadWriteOncePod'))
         await singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
-      const verify = claim && persistent && (await admit(guards, pod, { claim, persistent }, shared));
+      const verify = await admit(guards, pod, volume, persistent, shared);
       const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
         const mounted = await setUpOrKeep(plugin, request, name, metrics);

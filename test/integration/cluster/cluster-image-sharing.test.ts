@@ -94,6 +94,30 @@ await t.test('a node that missed an import gets its latest build', async (t) => 
   t.equal(await server.kubectl(['-n=kube-system', 'get', 'cm/balsa-imported-images', '-o=jsonpath={.data.*}']), '');
 });
 
+await t.test('a crashed container restarts with the build that it ran, despite a missed import', async (t) => {
+  const image = 'localhost/db:1';
+  const importOnFirst = async (text: string) =>
+    server.balsactlOutput('image', 'import', `--node=${first.name}`, await archiveOf(image, text));
+  const running = (restarts: number) =>
+    eventually(`the container runs after ${restarts} restarts`, async () => {
+      const [status] = JSON.parse(await server.kubectl(['get', 'pod/db', '-o=json'])).status.containerStatuses;
+      return status.state.running && status.restartCount === restarts && status;
+    });
+  await importOnFirst('old');
+  const command = ['/busybox', 'sh', '-c', 'until [ -e /crash ]; do /busybox sleep 0.2; done; exit 1'];
+  const containers = [{ name: 'db', image, command }];
+  await server.apply(
+    pod('db', { nodeName: second.name, hostNetwork: true, terminationGracePeriodSeconds: 1, containers }),
+  );
+  const { imageID } = await running(0);
+
+  await importOnFirst('new');
+  // The session may end with the container.
+  await server.tryKubectl(['exec', 'db', '--', '/busybox', 'touch', '/crash']);
+  t.equal((await running(1)).imageID, imageID);
+  await server.kubectl(['delete', 'pod/db', '--wait=false']);
+});
+
 await t.test("a server's images directory counts for all nodes, and an agent's for itself", async (t) => {
   await archiveOf('localhost/of-server:1', 'preloaded', join(server.dataDir, 'images'));
   await archiveOf('localhost/of-agent:1', 'claimed', join(first.dataDir, 'images'));
@@ -150,4 +174,12 @@ await t.test('while the registry is down', async (t) => {
   t.match(await askRelay('tagged', tagged, { blob }), /no part of/);
   t.match(await askRelay('tagged', secret), /only the images of the pods/, 'an image that its pod does not name');
   t.match(await askRelay('pull-private', secret), /only the images of the pods/, "another node's pod");
+});
+
+await t.test('--copy-images=false leaves a node to its own images and the registry', async (t) => {
+  const image = `${registry}/switched-off:1`;
+  await second.stop();
+  await second.start(undefined, ['--copy-images=false']);
+  await server.balsactlOutput('image', 'import', `--node=${server.name}`, await archiveOf(image, 'off'));
+  t.match(await outcome('switched-off', second, image, { imagePullPolicy: 'Never' }), /ErrImageNeverPull/);
 });

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -69,7 +70,13 @@ const caller = (name: string, container: object = {}) =>
     `trap exit TERM; while :; do (timeout 2 wget -qO- http://web || echo refused) >>/shared/${name}; sleep 0.5; done`,
     container,
   );
-const singleWriter = { storageClassName: 'shared', accessModes: ['ReadWriteOnce'] };
+/** A pod on the local claim that takes a while to stop, and notes its start and its end. */
+const database = (name: string) => {
+  const script = `trap 'sleep 3; echo ${name} ends >>/shared/databases; exit' TERM; echo ${name} starts >>/shared/databases; while :; do sleep 0.2; done`;
+  const one = scriptPod(name, script, {}, { claim: { persistentVolumeClaim: { claimName: 'claim' } } });
+  return { ...one, spec: { ...one.spec, nodeName: agent.name, terminationGracePeriodSeconds: 30 } };
+};
+const onShare = { storageClassName: 'shared', accessModes: ['ReadWriteMany'] };
 const items = [
   object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
   object('Secret', 'for-env', { stringData: { password: 'one' } }),
@@ -109,10 +116,10 @@ const items = [
     'gateway.networking.k8s.io/v1',
   ),
   object('PersistentVolume', 'anywhere', {
-    spec: { ...singleWriter, capacity: { storage: '1Mi' }, hostPath: { path: shared } },
+    spec: { ...onShare, capacity: { storage: '1Mi' }, hostPath: { path: shared } },
   }),
   object('PersistentVolumeClaim', 'anywhere', {
-    spec: { ...singleWriter, resources: { requests: { storage: '1Mi' } } },
+    spec: { ...onShare, resources: { requests: { storage: '1Mi' } } },
   }),
   scriptPod(
     'writer',
@@ -121,6 +128,7 @@ const items = [
     { claim: { persistentVolumeClaim: { claimName: 'anywhere' } } },
   ),
   web,
+  database('old'),
   caller('friend'),
   caller('stranger', { envFrom: [{ secretRef: { name: 'of-stranger' } }] }),
 ];
@@ -136,6 +144,11 @@ const answer = (starts: string) => `hello one hellotwoweb token ${starts}`;
 
 await t.test('an agent reboots without its server', async (t) => {
   mkdirSync(shared);
+  // The agent's host seems to export the directory over NFS.
+  mkdirSync('/var/lib/nfs', { recursive: true });
+  execFileSync('mount', ['-t', 'tmpfs', 'none', '/var/lib/nfs']);
+  t.teardown(() => void execFileSync('umount', ['-l', '/var/lib/nfs']));
+  writeFileSync('/var/lib/nfs/etab', `${shared}\t*(rw)\n`);
   server.configure('--role=server');
   await server.start();
   const { token, address } = JSON.parse((await server.balsactl('token', 'create', '-o', 'json')).stdout);
@@ -152,14 +165,15 @@ await t.test('an agent reboots without its server', async (t) => {
     const checkpoint = await openCheckpoint(agent.dataDir, agent.name);
     const { items } = await checkpoint.list(pods, { fieldSelector: `spec.nodeName=${agent.name}` });
     const slices = JSON.stringify(await checkpoint.list(endpointslices));
-    // Four tokens, four Secrets, two claims, their volumes, and two ConfigMaps with the cluster's CA.
-    return items.length === 4 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 14;
+    // Five tokens, four Secrets, two claims, their volumes, and two ConfigMaps with the cluster's CA.
+    return items.length === 5 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 15;
   });
   // So that the last changes are written too.
   await agent.stop();
 
   await cutPower(agent);
-  await server.kubectl(['delete', 'pod', 'stranger', '--force']);
+  await server.kubectl(['delete', 'pod', 'stranger', 'old', '--force']);
+  await server.apply(database('successor'));
   await server.stop();
   const unknownPod = join(agent.dataDir, 'kubelet/pods/not-in-the-checkpoint');
   mkdirSync(unknownPod);
@@ -178,12 +192,17 @@ await t.test('an agent reboots without its server', async (t) => {
   t.same([...new Set(lines('stranger').slice(callsBefore))], ['refused'], 'the NetworkPolicy held from the start');
   t.match(readFileSync(agent.log, 'utf8'), 'the node runs from its checkpoint');
   const hasLogged = (text: RegExp) => within(`the log has ${text}`, () => text.test(readFileSync(agent.log, 'utf8')));
-  await hasLogged(/ReadWriteOnce claim anywhere .* was not moved: the node runs from its checkpoint/);
+  await hasLogged(/other nodes can mount the volume claim \(this host exports it\)/);
   t.equal(sharedFile('writer'), 'x', 'a pod whose volume other nodes can mount does not start');
   t.ok(existsSync(unknownPod), 'what the checkpoint does not list is kept');
 
+  await within('the deleted database runs again', () => lines('databases').length === 2);
+
   await server.start();
   await ready;
+  await within('its successor starts', () => lines('databases').includes('successor starts'));
+  t.strictSame(lines('databases'), ['old starts', 'old starts', 'old ends', 'successor starts'], 'the two never meet');
+  await server.kubectl(['delete', 'pod', 'successor', '--force']);
   const running = await within('the statuses are reported', async () => {
     const all = await apiPods();
     return (
@@ -209,6 +228,5 @@ await t.test('an agent reboots without its server', async (t) => {
   writeFileSync(join(shared, 'crash'), '');
   process.kill(await within('the web server', () => agent.ownProcesses().find(isWebServer)), 'SIGKILL');
   await within('a node that loses its server restarts containers', () => lines('friend').includes(answer('xxx')));
-  await hasLogged(/was not moved: (?!the node runs)/);
-  t.equal(sharedFile('writer'), 'xx', 'but not on a volume that other nodes can mount');
+  await within('also on a volume that other nodes can mount', () => sharedFile('writer') === 'xxx');
 });

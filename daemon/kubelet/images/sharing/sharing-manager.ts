@@ -2,6 +2,7 @@
 
 import type { FoundImage, ImageQuery } from '../../../apimachinery/balsa/image-sharing.ts';
 import type { Diagnosis } from '../../../apimachinery/balsa/pod-diagnosis.ts';
+import { statusesOf } from '../../../apimachinery/pod-containers.ts';
 import type { Container, Pod } from '../../../apimachinery/types/core-v1.ts';
 import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
 import { endsWithin, withTimeout } from '../../../lib/bounded-wait.ts';
@@ -77,6 +78,8 @@ export class SharingImageManager implements ImageManager {
     if (image === undefined || isShipped(image) || isStatic(pod) || !(await this.#node.relay.hasOtherNodes()))
       return this.#manager.ensure(pod, container, options);
 
+    if (await this.#hasRunWith(pod, container, image)) return this.#manager.ensure(pod, container, options);
+
     const need = { ...options, pod, container, image, signal: options.signal ?? new AbortController().signal };
     const imported = await this.#findMissedImport(need);
     if (imported?.ids !== undefined) {
@@ -86,6 +89,17 @@ export class SharingImageManager implements ImageManager {
     // `Always` asks for the registry's word on the tag and on the pod's login.
     if (policyOf(container, image) !== 'IfNotPresent') return this.#manager.ensure(pod, container, options);
     return this.#pullOrCopy(need);
+  }
+
+  /**
+   * Whether the container has run in this pod with the build that the node still has. It then restarts as in Kubernetes.
+   * Asking a server would delay that, another build might not open the data that this one wrote, and an import that no
+   * node can send would keep the container down.
+   */
+  async #hasRunWith(pod: Pod, container: Container, image: string): Promise<boolean> {
+    const used = statusesOf(pod).find(({ name }) => name === container.name)?.imageID;
+    const present = used ? await this.#node.runtime.imageStatus(image) : undefined;
+    return present !== undefined && [present.id, ...present.repoDigests].some((name) => name === used);
   }
 
   async #findMissedImport(need: Need): Promise<FoundImage | undefined> {
