@@ -132,30 +132,6 @@ await t.test('a restore goes into a new claim, or replaces the files', async (t)
   t.strictSame(manifestOf(path), original);
 });
 
-await t.test('--force restores into a new claim from the space that is kept for pods', async (t) => {
-  // The reserve of this disk is 1% of it, which holds the backup once.
-  const { bavail, bsize, blocks } = statfsSync(disk);
-  const filler = join(disk, 'filler');
-  execFileSync('fallocate', ['-l', String(Math.round((bavail - blocks * 0.009) * bsize)), filler]);
-  t.teardown(() => rmSync(filler));
-
-  await node.apply(claimFrom('tight', backup.id));
-  const advice =
-    /repeat the restore with --force, or run: kubectl annotate pvc tight -n default balsa.io\/force-restore=true/;
-  await eventually('the node refuses it', async () => advice.test(await failuresIn('default')), 120_000, 500);
-  const forceInto = (name: string) => ['restore', 'db', '--backup', backup.id, '--into', name, '--force'];
-  const remove = async (name: string) => {
-    const { path } = await volumeOf(node, name);
-    await node.kubectl(['delete', 'pvc', name]);
-    await eventually('its space is free', () => !existsSync(path));
-  };
-  t.match(await volume(...forceInto('tight')), { restored: true }, 'a refused restore is taken up');
-  t.match(await node.balsactl('volume', ...forceInto('tight')), { code: 1, stderr: 'the claim default/tight exists' });
-  await remove('tight');
-  t.match(await volume(...forceInto('forced')), { restored: true });
-  await remove('forced');
-});
-
 await t.test(
   'a copy that does not fit is a live one, with a warning, unless the claim has its pods stopped',
   async (t) => {
@@ -301,4 +277,29 @@ await t.test('the claims of a pod are restored together', async (t) => {
       t.equal(await foundAtStart(), '1 1');
     },
   );
+});
+
+// Last, because the node goes on reporting a full disk for a while.
+await t.test('--force restores into a new claim from the space that is kept for pods', async (t) => {
+  // The reserve of this disk is 1% of it, which holds the backup once.
+  const { bavail, bsize, blocks } = statfsSync(disk);
+  const filler = join(disk, 'filler');
+  execFileSync('fallocate', ['-l', String(Math.round((bavail - blocks * 0.009) * bsize)), filler]);
+  t.teardown(() => rmSync(filler));
+
+  await node.apply(claimFrom('tight', backup.id));
+  const advice =
+    /repeat the restore with --force, or run: kubectl annotate pvc tight -n default balsa.io\/force-restore=true/;
+  await eventually('the node refuses it', async () => advice.test(await failuresIn('default')), 120_000, 500);
+  const forceInto = (name: string) => ['restore', 'db', '--backup', backup.id, '--into', name, '--force'];
+  const remove = async (name: string) => {
+    const { path } = await volumeOf(node, name);
+    await node.kubectl(['delete', 'pvc', name]);
+    await eventually('its space is free', () => !existsSync(path));
+  };
+  t.match(await volume(...forceInto('tight')), { restored: true }, 'a refused restore is taken up');
+  t.match(await node.balsactl('volume', ...forceInto('tight')), { code: 1, stderr: 'the claim default/tight exists' });
+  await remove('tight');
+  t.match(await volume(...forceInto('forced')), { restored: true });
+  await remove('forced');
 });
