@@ -2,9 +2,9 @@
 // successor often waits for this very node, because their volume is here. Kubernetes would never have started the old pod
 // again, so the two must not meet: the old pod stops before the regular kubelet can start any other.
 
-import { claimsOf } from '../apimachinery/claim-users.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
+import { writtenVolumesOf } from '../apimachinery/written-volumes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { connectRuntime } from '../kubelet/cri.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
@@ -29,8 +29,7 @@ interface Options {
 
 const retryMs = 1000;
 
-const hasData = (pod: Pod): boolean =>
-  claimsOf(pod).length > 0 || (pod.spec.volumes ?? []).some(({ hostPath }) => hostPath !== undefined);
+const hasData = (pod: Pod): boolean => writtenVolumesOf(pod.spec).length > 0;
 
 /** Stops the pods with data that were started from the checkpoint, and that the cluster has deleted. */
 export async function stopReplacedPods(run: OfflineRun, options: Options): Promise<void> {

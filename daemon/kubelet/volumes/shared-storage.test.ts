@@ -11,7 +11,7 @@ async function waits(source: object, spec?: object, directory: object = {}, moun
   const examine = async () => ({ fileSystem: 'ext4', isExported: false, ...directory });
   const persistent = spec && { metadata: {}, spec };
   return requireNoOtherWriter(
-    pod('db', { containers }, metadata),
+    pod('db', { containers, volumes: [{ name: 'data', ...source }] }, metadata),
     { name: 'data', ...source },
     persistent,
     examine,
@@ -39,7 +39,8 @@ t.test('it waits if it writes where other nodes can', async (t) => {
   t.ok(await waits(claimed, { csi: {} }));
 });
 
-t.test('it starts if it only reads, or is never moved', async (t) => {
+t.test('it starts if it only reads, is never moved, or may run twice', async (t) => {
+  t.notOk(await waits({ nfs: {} }, undefined, {}, {}, { annotations: { 'balsa.io/fast-failover': 'true' } }));
   t.notOk(await waits({ nfs: { readOnly: true } }));
   t.notOk(await waits(claimed, { nfs: {} }, {}, { readOnly: true }));
   t.notOk(await waits({ nfs: {} }, undefined, {}, {}, { ownerReferences: [{ kind: 'DaemonSet', controller: true }] }));

@@ -2,10 +2,12 @@
 // can mount the pod's volume too, starting the pod here would give the volume a second writer. Kubernetes starts no pod
 // without its API, so such a pod waits for a server. A pod that still runs is never held back: as in Kubernetes, its
 // crashed containers restart whether or not a server answers.
-import { readFile } from 'node:fs/promises';
+import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
+import { writtenVolumesOf } from '../../apimachinery/written-volumes.ts';
 import { mountOf } from '../../host/mount-table.ts';
+import { isExportedOverNfs } from '../../host/nfs-exports.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import { directoryOf } from '../../local-path/rules/volume.ts';
@@ -22,12 +24,7 @@ export interface HostDirectory {
 
 async function examineDirectory(path: string): Promise<HostDirectory> {
   const real = await isolatedFiles(path).realpath(path).catch(ifMissing(path));
-  const exports = await readFile('/var/lib/nfs/etab', 'utf8').catch(ifMissing(''));
-  const exported = exports.match(/^\/\S*/gm) ?? [];
-  return {
-    fileSystem: (await mountOf(real))?.type,
-    isExported: exported.some((root) => `${real}/`.startsWith(root.replace(/\/?$/, '/'))),
-  };
+  return { fileSystem: (await mountOf(real))?.type, isExported: await isExportedOverNfs(real) };
 }
 
 /** Why other nodes can mount the volume. Undefined if only this node can. */
@@ -49,15 +46,6 @@ async function whyShared(
   return isExported && mayMove ? 'this host exports it' : undefined;
 }
 
-function writesTo({ spec }: Pod, { name, persistentVolumeClaim, nfs }: Volume): boolean {
-  if (persistentVolumeClaim?.readOnly || nfs?.readOnly) return false;
-  return [...spec.containers, ...(spec.initContainers ?? [])].some(
-    ({ volumeMounts = [], volumeDevices = [] }) =>
-      volumeMounts.some((mount) => mount.name === name && !mount.readOnly) ||
-      volumeDevices.some((device) => device.name === name),
-  );
-}
-
 /**
  * Rejects if a pod of the checkpoint would write to a volume that its replacement may be using on another node. The
  * claim's access mode is no evidence: an only replica often has a ReadWriteMany claim just because its storage is NFS.
@@ -69,7 +57,8 @@ export async function requireNoOtherWriter(
   examine = examineDirectory,
 ): Promise<void> {
   const isNeverMoved = isStatic(pod) || controllerOf(pod)?.kind === 'DaemonSet';
-  if (isNeverMoved || !writesTo(pod, volume)) return;
+  const isWritten = writtenVolumesOf(pod.spec).some(({ name }) => name === volume.name);
+  if (isNeverMoved || !isWritten || fastFailoverChoiceOf(pod) === true) return;
 
   const shared = await whyShared(volume, persistent, examine);
   if (shared !== undefined)
