@@ -92,7 +92,6 @@ export async function deployBehindTraefik(api: ApiClient, cluster: Cluster): Pro
     await api.delete(ingresses, key);
     await api.delete(services, key);
     await api.delete(statefulsets, key);
-    await settledPods(api, name, 0);
   };
 }
 

@@ -66,7 +66,7 @@ async function powerCutBehindTraefik(trial: Trial): Promise<void> {
   const { api, cluster, victim, entry } = trial;
   const port = 8000;
   await trial.prepare('web');
-  const removeStatefulSet = await deployBehindTraefik(api, cluster);
+  trial.scope.teardown(await deployBehindTraefik(api, cluster));
   const traefik = await startTraefik(entry, port);
   trial.scope.teardown(() => traefik.stop());
   const through = (app: Target['app']) =>
@@ -90,7 +90,6 @@ async function powerCutBehindTraefik(trial: Trial): Promise<void> {
       await settledPods(api, 'stateful', cluster.nodes.length);
     }),
   );
-  await removeStatefulSet();
 }
 
 async function brokenPodNetwork(trial: Trial): Promise<void> {

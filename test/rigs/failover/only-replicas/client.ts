@@ -42,7 +42,8 @@ export class Client {
       try {
         await this.#use(connection);
       } catch (error) {
-        if (!this.#isStopped) this.failures.push({ at: Date.now(), message: errorMessage(error) });
+        if (this.#isStopped) return;
+        this.failures.push({ at: Date.now(), message: errorMessage(error) });
         this.#hosts.push(this.#hosts.shift()!);
       }
       connection.close();

@@ -122,20 +122,19 @@ async function awaitRecovery(
   await delay(outageMs > 0 ? aftermathMs : 0);
   // TCP doubles its pause after each retransmission, so a kept connection can stall for as long again as the outage.
   const hangsAt = mendedAt + 1.2 * outageMs + 20_000;
-  let unsettledAt = Date.now();
+  // An application has recovered when each client has written since it came down to one Ready pod.
+  const unsettledAt = new Map(applications.map((application) => [application, Date.now()]));
   for (;;) {
     const all = await listPods(api);
-    const isSettled = (application: Application) => hasOneReadyPod(all, application);
-    if (!applications.every(isSettled)) unsettledAt = Date.now();
+    for (const application of applications)
+      if (!hasOneReadyPod(all, application)) unsettledAt.set(application, Date.now());
 
-    const isServed = (client: Client) =>
-      client.hasWrittenSince(unsettledAt) || (client.keepsConnection && Date.now() > hangsAt);
-    const waiting = applications.filter((one) => !isSettled(one) || !one.clients.every(isServed));
-    if (waiting.length === 0) return [];
-    if (Date.now() > hangsAt + patienceMs)
-      return waiting.filter(
-        (one) => !isSettled(one) || !one.clients.some((c) => c.hasWrittenSince(Date.now() - 10_000)),
-      );
+    const isServed = (client: Client, since: number) =>
+      client.hasWrittenSince(since) || (client.keepsConnection && Date.now() > hangsAt);
+    const waiting = applications.filter(
+      (one) => !one.clients.every((client) => isServed(client, unsettledAt.get(one)!)),
+    );
+    if (waiting.length === 0 || Date.now() > hangsAt + patienceMs) return waiting;
     await delay(1000);
   }
 }
