@@ -1,13 +1,5 @@
 # Drains and reboots the nodes, one at a time. See docs/guide/ansible.md.
-- name: Read the state of every node
-  hosts: server:agent
-  become: true
-  gather_facts: false
-  any_errors_fatal: true
-  tasks:
-    - name: Read the node's state
-      ansible.builtin.import_tasks: tasks/read-state.yml
-
+# Commands read from /dev/null, for the reason that site.yml gives.
 - name: Reboot the servers, and then the agents
   hosts: server:agent
   become: true
@@ -17,15 +9,46 @@
   vars:
     balsactl: /opt/balsa/current/bin/balsactl
     server: "{{ inventory_hostname if 'server' in group_names else groups['server'][0] }}"
+    # The server's variable, because the facts in a node's answer can override the node's own.
+    kubeconfig: "{{ hostvars[server].balsa_data_dir | default('/var/lib/balsa', true) }}/admin.kubeconfig"
     nodes: "{{ (balsa_nodes.stdout | from_json)['items'] }}"
+    ready_conditions: >-
+      {{ nodes | selectattr('status.conditions', 'defined') | map(attribute='status.conditions') | flatten
+      | selectattr('type', 'eq', 'Ready') | selectattr('status', 'eq', 'True') | list }}
     # None for a server that runs no pods.
-    own_nodes: "{{ nodes | selectattr('status.nodeInfo.bootID', 'eq', balsa_state.boot_id) | list }}"
+    own_nodes: "{{ nodes | selectattr('status.nodeInfo.bootID', 'eq', balsa_boot_id.stdout) | list }}"
     node: "{{ own_nodes[0].metadata.name }}"
-    # A node that was cordoned before stays so, and a single node's pods have nowhere to go.
-    is_drained: "{{ nodes | length > 1 and own_nodes | length == 1 and not own_nodes[0].spec.unschedulable | default(false) }}"
+    # A single node's pods have nowhere to go. A cordoned node is drained too: a drain that failed leaves it cordoned.
+    is_drained: "{{ nodes | length > 1 and own_nodes | length == 1 }}"
   tasks:
+    - name: Read the boot ID, which the host's Node has too
+      ansible.builtin.command: cat /proc/sys/kernel/random/boot_id
+      register: balsa_boot_id
+      changed_when: false
+      check_mode: false
+
+    # A server that runs no pods has no Node that could show this.
+    - name: Ask each server whether balsad runs
+      ansible.builtin.shell: systemctl is-active balsad </dev/null
+      delegate_to: "{{ item }}"
+      loop: "{{ groups['server'] }}"
+      register: balsa_servers
+      changed_when: false
+      failed_when: false
+      check_mode: false
+
+    - name: Refuse to go on while a server is down
+      ansible.builtin.assert:
+        that: stopped | length == 0
+        fail_msg: "balsad does not run on {{ stopped | join(', ') }}. See balsactl status, and mend or remove the server first."
+        quiet: true
+      vars:
+        stopped: >-
+          {{ groups['server'] | difference(balsa_servers.results | selectattr('rc', 'defined') | selectattr('rc', 'eq', 0)
+          | map(attribute='item') | list) }}
+
     - name: List the nodes
-      ansible.builtin.command: "{{ balsactl }} get nodes -o json"
+      ansible.builtin.shell: "{{ balsactl }} get nodes -o json </dev/null"
       delegate_to: "{{ server }}"
       register: balsa_nodes
       changed_when: false
@@ -33,22 +56,28 @@
 
     - name: Refuse to take a second node down
       ansible.builtin.assert:
-        that:
-          - nodes | map(attribute='status.conditions') | flatten | selectattr('type', 'eq', 'Ready') | rejectattr('status', 'eq', 'True') | list | length == 0
-          - groups['server'] | map('extract', hostvars) | selectattr('balsa_state', 'defined') | rejectattr('balsa_is_running') | list | length == 0
-        fail_msg: A node or a server is down. See balsactl status, and mend or remove it first.
+        that: ready_conditions | length == nodes | length
+        fail_msg: A node is not Ready. See balsactl status, and mend or remove it first.
+        quiet: true
+
+    - name: Refuse to reboot a host whose Node is not known
+      ansible.builtin.assert:
+        that: own_nodes | length == 1 or (own_nodes | length == 0 and 'server' in group_names)
+        fail_msg: >-
+          {{ own_nodes | length }} Nodes have the boot ID of {{ inventory_hostname }}, so it cannot be drained.
+          Check that the host has joined this cluster, or leave it out with --limit.
         quiet: true
 
     - name: Refuse to delete a pod that no controller would create again
-      ansible.builtin.command: >-
-        /opt/balsa/current/fallback/kubectl --kubeconfig {{ balsa_data_dir | default('/var/lib/balsa') }}/admin.kubeconfig
-        drain {{ node }} --dry-run=client --ignore-daemonsets --delete-emptydir-data
+      ansible.builtin.shell: >-
+        /opt/balsa/current/fallback/kubectl --kubeconfig {{ kubeconfig | quote }}
+        drain {{ node | quote }} --dry-run=client --ignore-daemonsets --delete-emptydir-data </dev/null
       delegate_to: "{{ server }}"
       when: is_drained | bool
       changed_when: false
 
     - name: Drain the node
-      ansible.builtin.command: "{{ balsactl }} node drain {{ node }} --timeout 5m"
+      ansible.builtin.shell: "{{ balsactl }} node drain {{ node | quote }} --timeout 5m </dev/null"
       delegate_to: "{{ server }}"
       when: is_drained | bool
       changed_when: true
@@ -57,8 +86,8 @@
       ansible.builtin.reboot:
         test_command: systemctl is-active --quiet balsad
 
-    - name: Uncordon the node
-      ansible.builtin.command: "{{ balsactl }} node uncordon {{ node }}"
+    - name: Uncordon the node, unless it was cordoned before
+      ansible.builtin.shell: "{{ balsactl }} node uncordon {{ node | quote }} </dev/null"
       delegate_to: "{{ server }}"
-      when: is_drained | bool
+      when: is_drained | bool and not own_nodes[0].spec.unschedulable | default(false)
       changed_when: true

@@ -1,70 +1,60 @@
 # Upgrades, installs and joins the nodes, one at a time. See docs/guide/ansible.md.
+#
+# Commands read from /dev/null. Otherwise they inherit the terminal of ssh, where a question waits for ever. The
+# parameter "stdin" does not do instead: an empty one is ignored, and any other can fail a command that does not read it.
 - name: Read the state of every node
   hosts: server:agent
   become: true
   gather_facts: false
   # A server that cannot be reached may be the one that has the cluster.
   any_errors_fatal: true
+  vars:
+    own_archives: "{{ balsa_settings.archives | select('search', balsa_state.architecture ~ '[^/]*$') | list }}"
   tasks:
-    - name: Refuse the settings of k3s-ansible that would be ignored
-      ansible.builtin.assert:
-        that: lookup('ansible.builtin.vars', item, default='') | length == 0
-        fail_msg: "{{ item }} is for k3s. Remove it, and give Balsa's options in balsa_server_args or balsa_agent_args."
-        quiet: true
-      loop:
-        - extra_server_args
-        - extra_agent_args
-        - extra_install_envs
-        - extra_service_envs
-        - extra_manifests
-        - server_config_yaml
-        - agent_config_yaml
-        - registries_config_yaml
-        - airgap_dir
-        - k3s_server_location
+    - name: Read the inventory's settings
+      ansible.builtin.import_tasks: tasks/read-settings.yml
 
     - name: Read the node's state
       ansible.builtin.import_tasks: tasks/read-state.yml
 
     - name: Refuse a node that still runs k3s
       ansible.builtin.assert:
-        that: "'active' not in balsa_state.k3s.split()"
+        that: not balsa_state.runs_k3s
         fail_msg: k3s runs here. To take its workloads along, follow docs/guide/k3s.md; otherwise stop it first.
         quiet: true
 
     - name: Find the archive for the node
       ansible.builtin.assert:
-        that: balsa_archives | default([]) | select('search', balsa_architecture ~ '[^/]*$') | list | length == 1
-        fail_msg: "balsa_archives must list one archive with {{ balsa_architecture }} in its name."
+        that: balsa_state.architecture != '' and own_archives | length == 1
+        fail_msg: >-
+          {{ 'balsa_archives must list one archive with ' ~ balsa_state.architecture ~ ' in its name.'
+          if balsa_state.architecture else 'There are archives for amd64 and arm64 only, and this node is neither.' }}
         quiet: true
 
-    - name: Note the release and the options that the node should have
+    - name: Note the release that the node should have
       ansible.builtin.set_fact:
-        balsa_archive: "{{ archive }}"
-        balsa_sum: "{{ lookup('ansible.builtin.file', archive ~ '.sha256').split()[0] }}"
-        balsa_args: "{{ (balsa_server_args if 'server' in group_names else balsa_agent_args) | default('') | trim }}"
-      vars:
-        archive: "{{ balsa_archives | select('search', balsa_architecture ~ '[^/]*$') | first }}"
+        balsa_archive: "{{ own_archives[0] }}"
+        balsa_sum: "{{ lookup('ansible.builtin.file', own_archives[0] ~ '.sha256').split()[0] | lower }}"
 
     - name: Note whether the node needs an upgrade
       ansible.builtin.set_fact:
-        balsa_is_outdated: "{{ balsa_is_running and balsa_state.sum != balsa_sum }}"
+        balsa_is_outdated: "{{ balsa_state.is_running and balsa_state.sum != balsa_sum }}"
 
 # Before any node joins, because an agent must not be newer than the servers.
 - name: Upgrade the cluster
-  hosts: server
+  hosts: server:agent
   become: true
   gather_facts: false
   any_errors_fatal: true
   vars:
-    nodes: "{{ (groups['server'] + groups['agent'] | default([])) | map('extract', hostvars) | selectattr('balsa_sum', 'defined') }}"
+    states: "{{ ansible_play_hosts_all | map('extract', hostvars, 'balsa_state') | list }}"
+    running_servers: "{{ states | selectattr('is_server') | selectattr('is_running') | map(attribute='host') | list }}"
   tasks:
     - name: Upgrade from the first running server
       ansible.builtin.include_tasks: tasks/upgrade.yml
       when:
-        - nodes | selectattr('balsa_is_outdated') | list | length > 0
-        - balsa_is_running
-        - inventory_hostname == (nodes | selectattr('balsa_is_running') | first).inventory_hostname
+        - inventory_hostname in running_servers[:1]
+        - ansible_play_hosts_all | map('extract', hostvars, 'balsa_is_outdated') | select | list | length > 0
 
 - name: Install the servers, and then the agents
   hosts: server:agent
@@ -73,17 +63,18 @@
   serial: 1
   any_errors_fatal: true
   tasks:
+    - name: Change the options of a running node
+      ansible.builtin.include_tasks: tasks/run-installer.yml
+      when: balsa_state.is_running and balsa_state.options_hash != balsa_settings.options | hash('sha256')
+      vars:
+        balsa_installer: /opt/balsa/current/bin/balsactl install
+
     - name: Install and start the node
       ansible.builtin.include_tasks: tasks/install.yml
-      when: not balsa_is_running
-
-    - name: Change the node's options
-      ansible.builtin.command: /opt/balsa/current/bin/balsactl install {{ balsa_args }}
-      when: balsa_is_running and balsa_state.args != balsa_args | hash('sha256')
-      changed_when: true
+      when: not balsa_state.is_running
 
     - name: Record the options for the next run
       ansible.builtin.copy:
         dest: /etc/default/balsad.ansible
-        content: "{{ balsa_args | hash('sha256') }}"
+        content: "{{ balsa_settings.options | hash('sha256') }}"
         mode: "0600"
