@@ -68,8 +68,8 @@ const rows = {
   ansible: {
     summary: "the playbooks with the real Ansible over ssh, under a client's requests",
     subjects: ['installation'],
-    fullRun: [[]],
-    options: { archive, hold, out: out('ansible') },
+    fullRun: [['--ansible=oldest'], ['--ansible=newest']],
+    options: { archive, hold, out: out('ansible'), ansible: text('the oldest or newest ansible-core', 'newest') },
   },
   arbiter: {
     summary: "every order of events for a replicated volume's arbiter, on a model of DRBD",

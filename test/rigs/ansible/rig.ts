@@ -1,22 +1,22 @@
 // The playbooks of deploy/ansible, run by the real Ansible over ssh on three servers and an agent. They install, change
 // nothing at a second run, upgrade and reboot. During the last two, a client outside calls a Service at its pool address
-// on a new connection five times a second, and no request may fail.
+// on a new connection five times a second, and no request may fail. Ansible has the guide's inventory and no configuration.
 import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
-import { runCommand } from '../../harness/commands.ts';
+import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { hostImage } from '../hosts/image.ts';
-import { type Host, Site } from '../hosts/site.ts';
+import { Site } from '../hosts/site.ts';
 import { apply, kubectl, retry } from '../hosts/story.ts';
 import { networkd } from '../hosts/table.ts';
-import { finish, log, optionsOf } from '../program.ts';
+import { choose, finish, log, optionsOf } from '../program.ts';
+import { Controller } from './controller.ts';
+import { fetchAnsible, releases } from './releases.ts';
 
 const options = optionsOf('ansible');
-const ansible = join(condaEnvironment(['ansible-core']), 'bin/ansible-playbook');
-const playbooks = fileURLToPath(new URL('../../../deploy/ansible', import.meta.url));
+const [age] = choose([options.ansible], ['oldest', 'newest']);
+const ansible = fetchAnsible(age === 'oldest' ? releases.oldestForDebian13 : releases.newest);
 const image = hostImage({ customize: networkd });
 
 const application = `
@@ -36,32 +36,6 @@ apiVersion: v1
 kind: Service
 metadata: { name: web }
 spec: { type: LoadBalancer, selector: { app: web }, ports: [{ port: 8000, targetPort: 8080 }] }`;
-
-async function runPlaybook(site: Site, playbook: string, archive: string, vars: object = {}) {
-  const group = (hosts: Host[]) => ({ hosts: Object.fromEntries(hosts.map(({ address }) => [address, null])) });
-  const children = { server: group(site.hosts.slice(0, 3)), agent: group(site.hosts.slice(3)) };
-  const connection = {
-    ansible_user: 'vagrant',
-    ansible_ssh_private_key_file: image.privateKey,
-    ansible_ssh_common_args: '-Fnone -oStrictHostKeyChecking=no -oUserKnownHostsFile=/dev/null',
-    ansible_python_interpreter: '/usr/bin/python3',
-    ansible_ssh_pipelining: true,
-    ansible_timeout: 60,
-  };
-  const inventory = join(site.share, 'inventory.json');
-  const balsa_archives = [join(site.share, `${archive}-amd64.tar.gz`)];
-  writeFileSync(
-    inventory,
-    JSON.stringify({ k3s_cluster: { children, vars: { ...connection, balsa_archives, ...vars } } }),
-  );
-
-  const environment = ['env', 'LC_ALL=C.UTF-8', `ANSIBLE_HOME=${site.share}/ansible`];
-  const command = site.client.enter([...environment, ansible, '-i', inventory, join(playbooks, playbook)]);
-  const { code, stdout, stderr } = await runCommand(...command, { timeout: 3_600_000 });
-  appendFileSync(join(site.logs, 'ansible.log'), stdout + stderr);
-  const changes = [...stdout.matchAll(/ changed=(\d+)/g)].map(([, count]) => Number(count));
-  return { code, changes, output: (stdout + stderr).slice(-4000) };
-}
 
 async function expectNoFailedRequest(site: Site, url: string, work: () => Promise<unknown>): Promise<void> {
   const stop = join(site.share, `stop-${Date.now()}`);
@@ -86,8 +60,26 @@ const hasPassed = await withCleanUp(async (scope) => {
   const pool = `${site.wires.prefix}.100`;
   const url = `http://${pool}:8000/`;
   const onAll = (script: string) => Promise.all(hosts.map((host) => host.sh(script)));
-  const play = async (...args: [playbook: string, archive: string, vars?: object]) => {
-    const { code, changes, output } = await runPlaybook(site, ...args);
+  const controller = new Controller({
+    ansible,
+    namespace: site.client,
+    directory: scratchDirectory(scope),
+    user: 'vagrant',
+    privateKey: image.privateKey,
+    timeoutMs: 3_600_000,
+  });
+  const addresses = hosts.map(({ address }) => address);
+  const runPlaybook = async (playbook: string, archive: string, vars: object = {}) => {
+    const result = await controller.run(playbook, {
+      servers: addresses.slice(0, 3),
+      agents: addresses.slice(3),
+      vars: { balsa_archives: [join(site.share, `${archive}-amd64.tar.gz`)], ...vars },
+    });
+    appendFileSync(join(site.logs, 'ansible.log'), result.output);
+    return { ...result, output: result.output.slice(-4000) };
+  };
+  const play = async (...args: Parameters<typeof runPlaybook>) => {
+    const { code, changes, output } = await runPlaybook(...args);
     assert.equal(code, 0, output);
     return changes;
   };
@@ -99,13 +91,16 @@ const hasPassed = await withCleanUp(async (scope) => {
       for (const host of hosts) await retry(host, "ip route | grep 'default via'");
     },
     async 'the options of k3s are refused'() {
-      const { code, output } = await runPlaybook(site, 'site.yml', 'balsa', { extra_server_args: '--disable traefik' });
+      const { code, output } = await runPlaybook('site.yml', 'balsa', { extra_server_args: '--disable traefik' });
       assert.ok(code !== 0 && output.includes('extra_server_args is for k3s'), output);
     },
     async install() {
       await play('site.yml', 'balsa');
       assert.equal((await server.sh('balsactl get nodes')).match(/ Ready /g)?.length, 4);
       assert.equal((await server.sh('balsactl member list')).match(/follower/g)?.length, 2);
+      assert.doesNotMatch(await server.sh('balsactl token list'), /Ansible/);
+      for (const journal of await onAll("journalctl --no-pager | grep -E '[a-z0-9]{6}[.][a-z0-9]{16}@sha256' || true"))
+        assert.equal(journal.trim(), '', 'a join token is in the journal');
       await server.sh(`balsactl config set load-balancer-pool=${pool}`);
       await apply(server, application);
       await server.sh(`${kubectl} rollout status deployment/web --timeout=5m`);
@@ -121,7 +116,7 @@ const hasPassed = await withCleanUp(async (scope) => {
     },
     async 'a pod without a controller stops the reboots'() {
       await server.sh(`${kubectl} run bare --image balsa.local/demo:v1 --overrides '{"spec":{"nodeName":"s1"}}'`);
-      const { code, output } = await runPlaybook(site, 'reboot.yml', 'next');
+      const { code, output } = await runPlaybook('reboot.yml', 'next');
       assert.ok(code !== 0 && output.includes('default/bare'), output);
       await server.sh(`${kubectl} delete pod bare --now`);
     },
