@@ -36,7 +36,7 @@ interface SampledPod {
 function podsIn(cidr: string, { node, slices }: PeerFacts, from?: string): SampledPod[] {
   const range = parsePrefix(cidr);
   const mayServe = ({ conditions }: Endpoint): boolean =>
-    conditions?.ready !== false || (isAgreedDown(node) && conditions.terminating !== true);
+    conditions?.ready !== false || (isSuspectedDown(node) && conditions.terminating !== true);
 
   const found: SampledPod[] = [];
   for (const slice of slices()) {

@@ -5,9 +5,9 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { SuspectedNodes } from '../../client/suspected-nodes.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { ManualReachability } from '../../client/testing/manual-reachability.ts';
-import { systemClock } from '../../lib/clock.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { followLeaderSuspicions } from './leader-suspicions.ts';
 
 const logger = createLogger('test', 'silent');
@@ -33,13 +33,19 @@ t.test('the leader passes on a silent machine, until it answers or renews its Le
   const judge = Object.assign(new ManualReachability(), { hasEverAnswered: (name: string) => name !== 'c' });
   const suspected = new SuspectedNodes();
   const suspects = () => [...'abcd'].filter((name) => suspected.has(name)).join('');
-  const following = followLeaderSuspicions({ judge, informers, suspected, clock: systemClock, logger });
+  const clock = new ManualClock();
+  const following = followLeaderSuspicions({ judge, informers, suspected, clock, logger });
   await eventually('nodes are followed', () => judge.followed.length > 0);
   t.same(judge.followed, [...'abc'], 'the node of an only replica is not probed');
 
   judge.set({ a: down, b: { ...down, part: 'pod-network' }, c: down });
   t.equal(suspects(), 'a', 'neither a broken pod network nor a node that has never answered counts');
   await client.patch(leases, lease, { spec: { renewTime: new Date().toISOString() } }, { type: 'merge' });
+  await client.settle();
+  judge.set({});
+  t.equal(suspects(), 'a', 'a node that is back gets a moment to report its pods');
+  judge.set({ a: down });
+  clock.advance(3000);
   await eventually('the Lease refutes the suspicion', () => suspects() === '');
   judge.set({ a: { ...down, silence: 'lost' } });
   t.equal(suspects(), '');

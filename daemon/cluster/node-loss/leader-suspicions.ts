@@ -22,6 +22,8 @@ export interface LeaderSuspicionsOptions {
 
 const replicatedIndex = 'nodes-of-replicated-service';
 const followDelayMs = 500;
+/** After a reboot, a node renews its Lease a moment before it reports that its pods are no longer Ready. */
+const reportsPodsWithinMs = 3000;
 
 /** A suspicion changes no Service whose pods are all on one node. */
 function nodesOfReplicas({ endpoints }: EndpointSlice): string[] {
@@ -32,21 +34,30 @@ function nodesOfReplicas({ endpoints }: EndpointSlice): string[] {
 /** Keeps `suspected` up to date until it is stopped. */
 export function followLeaderSuspicions(options: LeaderSuspicionsOptions): Stoppable {
   const { judge, informers, suspected, clock, logger } = options;
-  /** Nodes that have renewed their Lease while they were suspected. Only the leader's way to them is broken. */
+  /** Suspected nodes that have just renewed their Lease. They stay suspected until they have reported their pods. */
+  const returning = new Set<string>();
+  /** Nodes that renew their Lease although they are silent to the leader. Only the leader's way to them is broken. */
   const refuted = new Set<string>();
 
   function publish(): void {
     const silent = [...watch.unreachable()].filter(([, { part }]) => part === 'machine').map(([name]) => name);
     for (const name of refuted) if (!silent.includes(name)) refuted.delete(name);
     // A node that has never answered may be behind NAT or a firewall.
-    suspected.set(silent.filter((name) => judge.hasEverAnswered(name) && !refuted.has(name)));
+    suspected.set([...returning, ...silent.filter((name) => judge.hasEverAnswered(name) && !refuted.has(name))]);
   }
   const watch = judge.watch(publish);
 
-  function onLease({ metadata: { namespace, name = '' }, spec }: Lease, old: Lease): void {
-    if (namespace !== 'kube-node-lease' || !suspected.has(name) || spec?.renewTime === old.spec?.renewTime) return;
+  const returns = createWorkQueue('leader_suspicions_return', { clock, logger });
+  returns.run(async (name) => {
+    returning.delete(name);
     refuted.add(name);
     publish();
+  }, 1);
+
+  function onLease({ metadata: { namespace, name = '' }, spec }: Lease, old: Lease): void {
+    if (namespace !== 'kube-node-lease' || !suspected.has(name) || spec?.renewTime === old.spec?.renewTime) return;
+    returning.add(name);
+    returns.addAfter(name, reportsPodsWithinMs);
   }
 
   const slices = informers.informer(endpointslices);
@@ -70,7 +81,7 @@ export function followLeaderSuspicions(options: LeaderSuspicionsOptions): Stoppa
   return {
     async stop() {
       for (const unsubscribe of subscriptions) unsubscribe();
-      await queue.shutDown();
+      await Promise.all([queue.shutDown(), returns.shutDown()]);
       watch.stop();
       suspected.set([]);
     },
