@@ -29,6 +29,8 @@ export interface KubeletOptions {
   readonly client: ApiClient;
   /** Reads EndpointSlices and other Nodes, which a kubelet may not. Absent: pods stop without waiting for the proxies. */
   readonly proxyClient?: ApiClient | undefined;
+  /** The proxy's client too, but also without fast-failover. Its informers show what the node last knew of the cluster. */
+  readonly networkClient?: ApiClient | undefined;
   /** Reads the ConfigMaps, Secrets, claims, volumes and tokens of pods. Default: `client`. */
   readonly podObjects?: ((client: ApiClient) => Pick<ApiClient, 'get' | 'createSubresource'>) | undefined;
   /** See `KubeletContext`. */

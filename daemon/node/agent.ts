@@ -137,6 +137,7 @@ export async function kubeletOptions(
 ): Promise<KubeletOptions> {
   return {
     client: access.clients.kubelet,
+    networkClient: access.clients['kube-proxy'],
     nodeName: config.nodeName,
     nodeIp: config.nodeIp,
     secondNodeIp: addresses[1],

@@ -48,6 +48,7 @@ import { createObjectSources } from '../volumes/object-sources.ts';
 import type { VolumePlugin } from '../volumes/plugin.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
+import { requireNoOtherWriter } from '../volumes/shared-storage.ts';
 import { createVolumeManager, volumePlugins } from '../volumes/volume-manager.ts';
 import { WatchedObjects } from '../watched-objects.ts';
 import { shareImages } from './image-sharing.ts';
@@ -285,7 +286,10 @@ export function createPodParts(
       ownNode,
       [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
       metrics.volumes,
-      { localPaths, isOffline: options.offline !== undefined },
+      {
+        localPaths,
+        confirmWriter: options.simulation ? undefined : (pod, written) => requireNoOtherWriter(options, pod, written),
+      },
     ),
     localPaths,
     freezes,

@@ -78,7 +78,7 @@ export interface MountedVolume {
   readonly isOverlay?: boolean;
   /** How to tell how full it is: by a file system of its own, as the local-path volume at `source`, or as a directory on the node's disk or in memory. */
   readonly measure?: 'file-system' | 'local-path' | 'node-disk' | 'node-memory';
-  /** Rejects if the volume has gone since it was set up. The runtime would make an empty directory in its place. */
+  /** Rejects if no container may start on the volume now: it has gone since it was set up, or may have another writer. */
   readonly verify?: (() => Promise<void>) | undefined;
   /** The runtime mounts this image instead of `path`. */
   readonly image?: { readonly image: string; readonly userSpecifiedImage: string };

@@ -24,7 +24,7 @@ import {
   type VolumeSources,
   type VolumeUsage,
 } from './plugin.ts';
-import { requireNoOtherWriter } from './shared-storage.ts';
+import type { WrittenVolume } from './shared-storage.ts';
 import { SingleWriters } from './single-writer.ts';
 import { tearDownAll } from './tear-down.ts';
 import { groupOf } from './volume-groups.ts';
@@ -111,21 +111,26 @@ function requireAllMounted(
 
 interface ClaimGuards {
   readonly localPaths?: Pick<LocalPathGuard, 'admit'>;
-  /** True while the pods come from the checkpoint. */
-  readonly isOffline?: boolean;
+  readonly confirmWriter?: ((pod: Pod, written: WrittenVolume) => Promise<void>) | undefined;
 }
 
 /** Rejects unless the pod may mount the volume. Returns the check for the start of each container. */
 async function admit(
-  { localPaths, isOffline }: ClaimGuards,
+  { localPaths, confirmWriter }: ClaimGuards,
   pod: Pod,
   volume: Volume,
-  persistent: ClaimedVolume['persistent'] | undefined,
+  claimed: ClaimedVolume | undefined,
   { isRunning, signal }: Pick<VolumeRequest, 'isRunning' | 'signal'>,
 ): Promise<MountedVolume['verify']> {
   // Mounting writes too: it replays a journal, and applies the fsGroup.
-  if (isOffline && !isRunning) await requireNoOtherWriter(pod, volume, persistent);
-  return persistent && localPaths?.admit(persistent, pod, signal);
+  if (!isRunning) await confirmWriter?.(pod, { volume, claimed, isRunning: false });
+  if (claimed === undefined) return undefined;
+
+  const verifyDirectory = await localPaths?.admit(claimed.persistent, pod, signal);
+  return async () => {
+    await verifyDirectory?.();
+    await confirmWriter?.(pod, { volume, claimed, isRunning: true });
+  };
 }
 
 export function createVolumeManager(
@@ -183,7 +188,7 @@ export function createVolumeManager(
       }
       if (claim?.spec?.accessModes?.includes('ReadWriteOncePod'))
         await singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
-      const verify = await admit(guards, pod, volume, persistent, shared);
+      const verify = await admit(guards, pod, volume, claim && persistent && { claim, persistent }, shared);
       const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
         const mounted = await setUpOrKeep(plugin, request, name, metrics);

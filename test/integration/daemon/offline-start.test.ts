@@ -76,8 +76,10 @@ const database = (name: string) => {
   const one = scriptPod(name, script, {}, { claim: { persistentVolumeClaim: { claimName: 'claim' } } });
   return { ...one, spec: { ...one.spec, nodeName: agent.name, terminationGracePeriodSeconds: 30 } };
 };
-const onShare = { storageClassName: 'shared', accessModes: ['ReadWriteMany'] };
+const onShare = { storageClassName: 'shared', accessModes: ['ReadWriteOnce'] };
 const items = [
+  // Without another node, no pod could have been moved.
+  object('Node', 'other', { spec: { unschedulable: true } }),
   object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
   object('Secret', 'for-env', { stringData: { password: 'one' } }),
   object('Secret', 'for-volume', { stringData: { password: 'two' } }),
@@ -228,5 +230,6 @@ await t.test('an agent reboots without its server', async (t) => {
   writeFileSync(join(shared, 'crash'), '');
   process.kill(await within('the web server', () => agent.ownProcesses().find(isWebServer)), 'SIGKILL');
   await within('a node that loses its server restarts containers', () => lines('friend').includes(answer('xxx')));
-  await within('also on a volume that other nodes can mount', () => sharedFile('writer') === 'xxx');
+  await hasLogged(/was not moved: (?!the node runs)/);
+  t.equal(sharedFile('writer'), 'xx', 'but not on a ReadWriteOnce volume that other nodes can mount');
 });
