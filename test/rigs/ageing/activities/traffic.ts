@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { newCa } from '../../../../daemon/api/testing/certificates.ts';
 import { eventuallySucceeds } from '../../../../daemon/lib/testing/eventually.ts';
 import { eventually } from '../../../harness/test-node.ts';
@@ -27,6 +29,8 @@ export const traffic: Record<string, Activity> = {
     const { name, agent } = turn;
     const host = `${name}.example.com`;
     const { cert, key } = newCa(host);
+    const trusted = join(agent.directory, `${name}.crt`);
+    writeFileSync(trusted, cert);
     const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 8080 } } } }];
     const gateway = (kind: string, spec: object): object =>
       object('gateway.networking.k8s.io/v1', kind, name, { spec });
@@ -48,7 +52,7 @@ export const traffic: Record<string, Activity> = {
     );
     await turn.waitFor('condition=Ready', `pod/${name}`);
     await curl(turn, `http://${await turn.kubectl('get', 'service', name, '-o=jsonpath={.spec.clusterIP}')}:8080`);
-    await curl(turn, '--insecure', '--resolve', `${host}:443:${agent.namespace.address}`, `https://${host}`);
+    await curl(turn, '--cacert', trusted, '--resolve', `${host}:443:${agent.namespace.address}`, `https://${host}`);
     await turn.waitFor('condition=Programmed', `gateway/${name}`);
     await curl(
       turn,
