@@ -18,8 +18,7 @@
   check_mode: false
 
 # The tasks of other hosts read this state, so it holds no text of the node's choice: only booleans, hexadecimal digits
-# and words of this file. Those tasks must extract balsa_state from hostvars by name. If a variable holds all of a
-# host's variables, Ansible before 2.19 forgets which of them came from the node, and evaluates templates in them.
+# and words of this file.
 - name: Note the node's state
   ansible.builtin.set_fact:
     balsa_state:
