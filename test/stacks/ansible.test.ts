@@ -1,13 +1,12 @@
 // The playbooks with the oldest and the newest ansible-core, over ssh and sudo, on hosts where Balsa is a stand-in.
 // The rig `ansible` runs them against real nodes.
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import type { Test } from 'tap';
+import t, { type Test } from 'tap';
 import { sh } from '../harness/commands.ts';
 import { type Namespace, Switch } from '../harness/namespace.ts';
+import { inPrivateNetwork } from '../harness/private-network.ts';
 import { Controller, type Inventory, type PlaybookResult } from '../rigs/ansible/controller.ts';
 import { type AnsibleRelease, fetchAnsible, releases } from '../rigs/ansible/releases.ts';
 import { fetchHostPrograms, installer, StandInHost, tokenId, tokenSecret } from '../rigs/ansible/stand-in-hosts.ts';
@@ -15,18 +14,6 @@ import { fetchHostPrograms, installer, StandInHost, tokenId, tokenSecret } from 
 // The modules of the oldest release do not run on Python 3.12 or later.
 const hasOldPython = /^Python 3\.(\d|1[01])\./.test(sh('/usr/bin/python3 --version'));
 const testedReleases = [hasOldPython ? releases.oldest : releases.oldestForDebian13, releases.newest];
-
-// After the downloads, the test leaves the host's network. Its processes and mounts end with it.
-if (process.pid !== 1) {
-  for (const release of testedReleases) fetchAnsible(release);
-  fetchHostPrograms();
-  const namespaces = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child'];
-  const self = [process.execPath, '--import=tsx', fileURLToPath(import.meta.url)];
-  process.exit(spawnSync('unshare', [...namespaces, ...self], { stdio: 'inherit' }).status ?? 1);
-}
-const { default: t } = await import('tap');
-t.setTimeout(3_600_000);
-sh('mount -t tmpfs -o mode=755 tmpfs /run');
 
 const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
 const optionSecret = 'secret-topic';
@@ -338,11 +325,17 @@ function testReboots(t: Test, lab: Lab): void {
   });
 }
 
-for (const release of testedReleases) {
-  t.test(`ansible-core ${release.version}`, { timeout: 3_600_000 }, async (t) => {
-    const lab = await startLab(t, release);
-    testInstallation(t, lab);
-    testFailures(t, lab);
-    testReboots(t, lab);
-  });
+// The downloads need the host's network.
+for (const release of testedReleases) fetchAnsible(release);
+fetchHostPrograms();
+
+if (inPrivateNetwork(t, import.meta.url)) {
+  for (const release of testedReleases) {
+    t.test(`ansible-core ${release.version}`, { timeout: 1_500_000 }, async (t) => {
+      const lab = await startLab(t, release);
+      testInstallation(t, lab);
+      testFailures(t, lab);
+      testReboots(t, lab);
+    });
+  }
 }
