@@ -13,6 +13,7 @@ import { asFileBacked } from '../rules/conversion.ts';
 import { describeOperation, operationOf } from '../rules/operation.ts';
 import { changeVolume, finished } from '../rules/operation-writes.ts';
 import { hasPeer } from '../rules/replication/device-state.ts';
+import { doCopiesDiffer } from '../rules/replication/differences.ts';
 import {
   type Copy,
   type CopyLocation,
@@ -67,14 +68,9 @@ function workingCopyOf({ volume, record, nodes }: Situation): Copy | undefined {
   });
 }
 
-const copiesDiffer = ({ volume, record }: Situation): boolean =>
-  record.copies.length === 2 &&
-  record.copies.every(({ state }) => state === 'Current') &&
-  record.copies.some((copy) => (reportOf(volume, copy).verified?.differingBytes ?? 0) > 0);
-
 function requireNeed(situation: Situation): void {
   const { volume, record, nodes } = situation;
-  if (copiesDiffer(situation)) return;
+  if (doCopiesDiffer(volume, record)) return;
   const working = workingCopyOf(situation);
   // The leader requests no failover while a pod could not follow, or while the lost node has an operation to undo.
   const isStranded = !isNodeReady(nodes.get(localPathOf(volume)?.node ?? '')) && record.request === undefined;
@@ -108,11 +104,11 @@ function requireUsable({ volume, nodes }: Situation, copy: CopyLocation): number
 }
 
 function lossesOfUsing(situation: Situation, chosen: Copy | CopyLocation): string[] {
-  const { record, nodes } = situation;
+  const { volume, record, nodes } = situation;
   const others = record.copies.filter(({ id }) => id !== chosen.id);
   const subject = `the copy on node ${chosen.node}`;
   const losses = [
-    'state' in chosen && copiesDiffer(situation)
+    stateOf(chosen) === 'Current' && doCopiesDiffer(volume, record)
       ? `where the copies differ, the volume gets the blocks of ${subject}, which may be the damaged ones`
       : `the volume loses every write that ${subject} (${stateOf(chosen)}) has missed, acknowledged commits included`,
     ...others.map(({ node, state }) => `the copy on node ${node} (${state}) is kept on its disk, but no longer used`),

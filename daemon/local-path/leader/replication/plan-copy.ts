@@ -8,6 +8,7 @@ import { imageBytesFor } from '../../rules/image-size.ts';
 import { whyPodCannotFollow } from '../../rules/move-target.ts';
 import { operationOf } from '../../rules/operation.ts';
 import { type ClusterView, siblingsOf } from '../../rules/replication/cluster-view.ts';
+import { doCopiesDiffer } from '../../rules/replication/differences.ts';
 import { lastingTaintsOf, whyPodAvoids } from '../../rules/replication/following-pods.ts';
 import { describeRefusals, isNodeUp, isOutOfService, whyNodeTakesNoCopy } from '../../rules/replication/placement.ts';
 import { replicationPorts } from '../../rules/replication/ports.ts';
@@ -42,6 +43,8 @@ export function copyNeedOf(volume: PersistentVolume, record: Replication, view: 
   if (!isLeftBehind(peer)) return undefined;
   const node = view.node(peer.node);
   if (node === undefined || isOutOfService(node)) return 'nodeGivenUp';
+  // A new copy would end the warning, and with it the user's choice.
+  if (doCopiesDiffer(volume, record)) return undefined;
 
   const hasReported = isNodeUp(node) && volume.metadata.annotations?.[copyReportPrefix + peer.id] !== undefined;
   const hasNoFiles = hasReported && reportOf(volume, peer).decisionsOnDisk === undefined;

@@ -3,6 +3,7 @@
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { type DeviceStep, nextStep } from '../../rules/replication/arbiter.ts';
+import { doCopiesDiffer } from '../../rules/replication/differences.ts';
 import { type Copy, type FormerCopy, peerOf, type Replication } from '../../rules/replication/record.ts';
 import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
 import { isDisputed, withoutDeletedCopy } from '../../rules/replication/transitions.ts';
@@ -95,7 +96,12 @@ export class CopyRunner {
     const isPeerExpected = this.#expectation.isExpected;
     this.#last = { findings, isPeerExpected };
 
-    const observation = { decisionsOnDisk: disk?.decisions, device: status?.state, isInUse, isPeerExpected };
+    const observation = {
+      decisionsOnDisk: disk?.decisions,
+      device: status?.state,
+      isInUse,
+      isPeerExpected: isPeerExpected && !doCopiesDiffer(volume, record),
+    };
     const step = nextStep(record, nodeName, observation);
     if (step.action === 'write') {
       // A flush does not wait for the secondary, so its disk may hold acknowledged writes only in its cache.

@@ -10,7 +10,9 @@ import {
   observeCopy,
   obstacleText,
 } from './copy-health.ts';
+import { lastComparisonOf } from './differences.ts';
 import { type FormerCopy, type Replication, replicationAnnotation, replicationOf } from './record.ts';
+import type { CopyReport } from './report.ts';
 import { isDisputed } from './transitions.ts';
 import {
   adviceForDifferences,
@@ -62,11 +64,8 @@ type Rule = (situation: Situation) => Verdict | false | undefined;
 const portAdvice = ({ port }: Replication): string =>
   `if this lasts, check that the two nodes reach each other on TCP port ${port}`;
 
-/** Each node reports the comparisons that it made as the primary, so only the later report counts. */
-function lastVerification(copies: readonly ObservedCopy[]) {
-  const all = copies.flatMap(({ report }) => report.verified ?? []);
-  return all.sort((a, b) => Date.parse(b.at) - Date.parse(a.at))[0];
-}
+const lastVerification = (copies: readonly ObservedCopy[]): CopyReport['verified'] =>
+  lastComparisonOf(copies.map(({ report }) => report));
 
 const disputed: Rule = ({ record, claim, copies }) =>
   isDisputed(record) && {
@@ -163,12 +162,16 @@ const standbyBehind: Rule = ({ record, primary, standby }) => {
     : { state: 'Degraded', message, next: portAdvice(record) };
 };
 
-const differences: Rule = ({ claim, copies }) => {
+const differences: Rule = ({ claim, copies, standby }) => {
+  const isApart = standby !== undefined && !isCurrent(standby);
+  const apart = isApart
+    ? `; the copy on ${standby.node} is kept as it is, and lacks the writes since it lost its connection`
+    : '';
   const { at, differingBytes = 0 } = lastVerification(copies) ?? {};
   return (
     differingBytes > 0 && {
       state: 'Degraded',
-      message: `the copies differed in ${differingBytes} bytes when they were compared at ${at}`,
+      message: `the copies differed in ${differingBytes} bytes when they were compared at ${at}${apart}`,
       next: adviceForDifferences(claim),
     }
   );
@@ -199,7 +202,7 @@ const nodeNotReady: Rule = ({ copies }) => {
 /** The first rule that applies decides. */
 const rules: readonly Rule[] = [
   ...[disputed, noCurrentCopy, silentDaemon, currentCopiesAway, stalledCopy, changingPrimary, suspendedWriter],
-  ...[oneCopy, standbyAway, standbyBehind, differences, notConfirmed, nodeNotReady],
+  ...[oneCopy, differences, standbyAway, standbyBehind, notConfirmed, nodeNotReady],
 ];
 
 function verdictOn(situation: Situation): Verdict {
