@@ -22,7 +22,7 @@ const seconds =
   };
 
 const timeoutOption = (): Option =>
-  new Option('--timeout <duration>', 'how long to wait for its pods to leave; 0 does not wait')
+  new Option('--timeout <duration>', 'how long to wait until it may go and its pods have left; 0 does not wait')
     .argParser((text) => (/^0s?$/.test(text) ? 0 : Math.min(flagSeconds('--timeout', text), maxSeconds)))
     .default(defaultDrainSeconds, '2m');
 
@@ -53,8 +53,7 @@ const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: 
   );
 
 async function drain(program: Command, node: string, flags: DrainFlags): Promise<void> {
-  if (!flags.moveVolumes && (flags.to !== undefined || flags.force))
-    throw new UsageError('--to and --force need --move-volumes');
+  if (!flags.moveVolumes && flags.to !== undefined) throw new UsageError('--to needs --move-volumes');
   if (flags.dryRun) return (await import('../nodes/loss-report.ts')).printLossReport(program, node, flags);
   warnOfLosses(await withServer(program, (control) => drainLosses(control, node)));
   const client = connect(program.opts<ConnectionFlags>(), NodesClient);
@@ -62,7 +61,8 @@ async function drain(program: Command, node: string, flags: DrainFlags): Promise
     const moved = flags.moveVolumes && {
       moved: await moveVolumes(program, client, node, flags),
     };
-    const staying = await drainNode(client, node, flags.seconds ?? flags.timeout, (text) => warnOfLosses([text]));
+    const request = { node, seconds: flags.seconds ?? flags.timeout, force: flags.force === true };
+    const staying = await drainNode(client, request, (text) => warnOfLosses([text]));
     const advice = moved
       ? 'because they have no claim or are not local-path volumes'
       : 'and their pods wait for it, unless you add --move-volumes';
@@ -98,7 +98,10 @@ export function addNode(program: Command): void {
     )
     .option('--move-volumes', 'first move its local-path volumes to other nodes, to retire it')
     .option('--to <node>', 'where to move them (default: the nodes with the most free space)')
-    .option('--force', 'also move the volumes of pods that no controller would create again')
+    .option(
+      '--force',
+      'do not wait for the quorum or for replicated volumes; with --move-volumes, also move the volumes of pods that no controller would create again',
+    )
     .addOption(outputOption())
     .action((node: string, flags: DrainFlags) => drain(program, node, flags));
   nodes

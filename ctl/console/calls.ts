@@ -112,7 +112,8 @@ export function callsOf(clients: ConsoleClients & { readonly nodes: NodesClient 
     }),
     drain: onNode(async ({ name }) => {
       const warnings: string[] = [];
-      const staying = await drainNode(clients.nodes, name, defaultDrainSeconds, (text) => warnings.push(text));
+      const request = { node: name, seconds: defaultDrainSeconds, force: false };
+      const staying = await drainNode(clients.nodes, request, (text) => warnings.push(text));
       const note = staying && `. These volumes stay on it, and their pods wait for it: ${staying}`;
       return { done: [`node/${name} drained${note}`, ...warnings].join('. Warning: ') };
     }),

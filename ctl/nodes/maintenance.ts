@@ -3,12 +3,24 @@ import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { describeVolumes } from '../../daemon/local-path/control-api/stranded.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { DrainNodeResponse, NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import type {
+  DrainNodeRequest,
+  DrainNodeResponse,
+  NodeObstaclesResponse,
+  NodesClient,
+} from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { call } from '../client/call.ts';
 import { get, patch } from '../objects/objects.ts';
 import { volumesOn } from '../volumes/move-all.ts';
 
 export const defaultDrainSeconds = 120;
+
+const unlessUnimplemented =
+  <T>(fallback: T) =>
+  (error: ServiceError): T => {
+    if (error.code !== status.UNIMPLEMENTED) throw error;
+    return fallback;
+  };
 
 /** Cordons or uncordons a node. Returns false if the node was already in that state. */
 export async function setUnschedulable(client: ControlClient, node: string, unschedulable: boolean): Promise<boolean> {
@@ -26,20 +38,22 @@ export async function setUnschedulable(client: ControlClient, node: string, unsc
  */
 export async function drainNode(
   client: NodesClient,
-  node: string,
-  seconds: number,
+  request: DrainNodeRequest,
   warn: (text: string) => void,
 ): Promise<string> {
-  const { left, warnings, replacesFirst } = await call<DrainNodeResponse>((done) =>
-    client.drain({ node, seconds }, done),
+  const { node, seconds, force } = request;
+  const { obstacles } = await call<NodeObstaclesResponse>((done) => client.listObstacles({ node }, done)).catch(
+    // compat(0.5.0): Such a server waits for nothing.
+    unlessUnimplemented({ obstacles: [] }),
   );
+  for (const obstacle of obstacles)
+    warn(`${obstacle}; ${force ? 'the drain goes on' : `the drain waits up to ${seconds} s for that`}`);
+
+  const { left, warnings, replacesFirst } = await call<DrainNodeResponse>((done) => client.drain(request, done));
   if (!replacesFirst)
     warn('no pod waited for its replacement, because fast-failover is off or the server is of 0.4.0 or earlier');
   for (const warning of warnings) warn(warning);
   if (left.length > 0) throw new Error(`pods are left on ${node} after ${seconds} s: ${left.join(', ')}`);
-  const volumes = await volumesOn(client, node).catch((error: ServiceError) => {
-    if (error.code !== status.UNIMPLEMENTED) throw error;
-    return [];
-  });
+  const volumes = await volumesOn(client, node).catch(unlessUnimplemented([]));
   return volumes.length === 0 ? '' : describeVolumes(volumes);
 }

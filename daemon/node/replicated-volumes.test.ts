@@ -138,7 +138,9 @@ t.test('a drain switches the volumes back', async (t) => {
   for (const { metadata } of await allPods())
     await client.delete(pods, { namespace, name: metadata.name ?? '' }, { gracePeriodSeconds: 0 });
   await eventSays('Pod', 'is being switched to its copy on node a');
-  const drainFor = (seconds: number) => drain({ client, fastFailover: false } as Drainer, { node: 'b', seconds });
+  const store = { store: { members: async () => [] } };
+  const drainFor = (seconds: number) =>
+    drain({ client, store, fastFailover: false } as Drainer, { node: 'b', seconds });
   const draining = drainFor(60);
   t.match((await drainFor(0)).warnings.join(), /claim default\/db has not switched/);
   await transition('b', 'handOver');

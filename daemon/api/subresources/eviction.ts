@@ -9,6 +9,7 @@ import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';
 import { badRequest, forbidden, unexplained } from '../status-errors.ts';
+import { volumeRefusalOf } from './eviction-volumes.ts';
 
 const evictionKind = {
   group: 'policy',
@@ -43,7 +44,10 @@ async function evict(request: SubresourceCreate): Promise<object> {
   const phase = pod.status?.phase;
   const counts =
     phase !== 'Succeeded' && phase !== 'Failed' && phase !== 'Pending' && pod.metadata?.deletionTimestamp === undefined;
-  if (counts) await takeDisruption(request, pod, dryRun);
+  // The budget speaks first, so a caller who overrules the volume knows that the budget allows it.
+  const refusal = counts ? volumeRefusalOf(request, pod) : undefined;
+  if (counts) await takeDisruption(request, pod, dryRun || refusal !== undefined);
+  if (refusal !== undefined) throw refusal;
   const preconditions = { ...(counts ? { uid: pod.metadata?.uid } : {}), ...options.preconditions };
   if (!dryRun) {
     const marked = await markEvicted(request, preconditions);

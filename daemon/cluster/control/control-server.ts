@@ -12,6 +12,7 @@ import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.
 import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import {
   type DrainNodeRequest,
+  type NodeObstaclesRequest,
   NodesService,
   type NodeVolumesRequest,
   type RemoveNodeRequest,
@@ -57,7 +58,7 @@ import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
 import { administrative, duplex, type Handlers, streaming, unary } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
-import { drain } from './drain.ts';
+import { drain, obstaclesTo } from './drain.ts';
 import { dryRun } from './dry-run.ts';
 import type { RunVolumeJob } from './fill-volume.ts';
 import { importImages, listImages, removeImage } from './images.ts';
@@ -257,6 +258,9 @@ function nodeHandlers(options: ControlServerOptions): Handlers<NodesService> {
       { outlivesCredential: true },
     ),
     drain: administrative('drain nodes', (request: DrainNodeRequest) => drain(removalOf(options), request)),
+    listObstacles: administrative("list a node's obstacles", async ({ node }: NodeObstaclesRequest) => ({
+      obstacles: await obstaclesTo(removalOf(options), node),
+    })),
     listVolumes: administrative("list a node's volumes", async ({ node }: NodeVolumesRequest) => ({
       volumes: await volumesOn(removalOf(options).client, node),
     })),

@@ -12,11 +12,14 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { waitForSwitches } from '../../local-path/control-api/drain-switches.ts';
-import type { ClusterStore } from '../cluster-store.ts';
+import { replicatedVolumeCause } from '../../local-path/rules/replication/departure.ts';
+import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { DrainReplacements } from './drain-replacements.ts';
+import { obstaclesToLeaving } from './node-obstacles.ts';
 
 const retryMs = 1000;
 const addressHandOverMs = 2000;
+const dryRun = { dryRun: ['All'] };
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[]> {
@@ -26,19 +29,36 @@ export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[
 
 export interface Drainer {
   readonly client: ApiClient;
-  readonly store: Pick<ClusterStore, 'store' | 'moveLeader'>;
+  readonly store: ClusterStore;
   readonly fastFailover: boolean;
 }
 
+export async function obstaclesTo({ client, store }: Drainer, node: string): Promise<string[]> {
+  return obstaclesToLeaving(client, isExternal(store) ? [] : await store.store.members(), node);
+}
+
+/** Nothing is changed before this wait ends, so a drain that fails here leaves the node in service. */
+async function waitUntilNodeMayGo(drainer: Drainer, { node, seconds }: DrainNodeRequest): Promise<void> {
+  const obstacles = await pollUntil(() => obstaclesTo(drainer, node), {
+    intervalMs: retryMs,
+    timeoutMs: seconds * 1000,
+    isDone: (found) => found.length === 0,
+  });
+  if (obstacles.length === 0) return;
+  const ways = 'Repeat the drain later or with a longer --timeout, or add --force to accept the outage';
+  throw apiError('BadRequest', `${node} was not drained: ${obstacles.join('; ')}. ${ways}`);
+}
+
 /**
- * Cordons a node and moves its pods, as disruption budgets allow, until it has none or the time is over.
+ * Waits until the node may go, cordons it, and moves its pods, as disruption budgets allow, until it has none or the time is over.
  * `left` names those that remain. It outlives its caller, who may depend on this node.
  */
 export async function drain(drainer: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
   const endsAt = performance.now() + request.seconds * 1000;
-  const drained = await (drainer.fastFailover
-    ? drainByReplacement(drainer, request)
-    : drainByEviction(drainer, request));
+  if (!request.force) await waitUntilNodeMayGo(drainer, request);
+
+  const rest = { ...request, seconds: Math.max(0, Math.ceil((endsAt - performance.now()) / 1000)) };
+  const drained = await (drainer.fastFailover ? drainByReplacement(drainer, rest) : drainByEviction(drainer, rest));
   if (drained.left.length > 0) return drained;
 
   const unswitched = await waitForSwitches(drainer.client, request.node, Math.max(0, endsAt - performance.now()));
@@ -47,7 +67,7 @@ export async function drain(drainer: Drainer, request: DrainNodeRequest): Promis
 
 async function drainByEviction({ client }: Drainer, request: DrainNodeRequest): Promise<DrainNodeResponse> {
   await client.patch(nodes, { name: request.node }, { spec: { unschedulable: true } }, { type: 'merge' });
-  const evictAll = (found: readonly Pod[]) => Promise.all(found.map((pod) => evict(client, pod)));
+  const evictAll = (found: readonly Pod[]) => Promise.all(found.map((pod) => evict(client, pod, request)));
   const { left, causes } = await moveUntilEmpty(client, request, evictAll);
   return { left, warnings: causes, replacesFirst: false };
 }
@@ -63,9 +83,9 @@ async function drainByReplacement(drainer: Drainer, request: DrainNodeRequest): 
 
   const replacements = new DrainReplacements(client, seconds);
   const movePod = async (pod: Pod): Promise<void> => {
-    const mayEvict = (): Promise<boolean> => evict(client, pod, { dryRun: ['All'] });
+    const mayEvict = async (): Promise<boolean> => (await requestEviction(client, pod, dryRun)) === 'granted';
     if (await replacements.replace(pod, mayEvict)) return;
-    if (await evict(client, pod)) replacements.noteEviction(pod);
+    if (await evict(client, pod, request)) replacements.noteEviction(pod);
   };
   const movePods = async (found: readonly Pod[]): Promise<void> => {
     const node = await client.get(nodes, { name });
@@ -100,7 +120,9 @@ async function moveUntilEmpty(
 
 async function whyLeft(client: ApiClient, pod: Pod): Promise<string> {
   const isStopping = pod.metadata.deletionTimestamp !== undefined;
-  if (!isStopping && !(await evict(client, pod, { dryRun: ['All'] }))) return 'is held by a PodDisruptionBudget';
+  const answer = isStopping ? 'granted' : await requestEviction(client, pod, dryRun);
+  if (answer === 'heldByBudget') return 'is held by a PodDisruptionBudget';
+  if (answer === 'heldByVolume') return 'waits until its replicated volume can switch nodes: see balsactl volume list';
   if (pod.spec.tolerations?.some((one) => tolerates(one, cordonTaint)))
     return 'tolerates the cordon, so such pods can come back to the node';
   return isStopping ? 'is still terminating' : 'needs more time to move';
@@ -132,15 +154,31 @@ async function waitForAddresses(client: ApiClient): Promise<void> {
   if (items.length > 0) await delay(addressHandOverMs);
 }
 
-async function evict(client: ApiClient, { metadata }: Pod, deleteOptions?: { dryRun: string[] }): Promise<boolean> {
+type EvictionAnswer = 'granted' | 'gone' | 'heldByBudget' | 'heldByVolume';
+
+async function requestEviction(
+  client: ApiClient,
+  { metadata }: Pod,
+  deleteOptions?: typeof dryRun,
+): Promise<EvictionAnswer> {
   const { namespace = '', name = '' } = metadata;
   const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name }, deleteOptions };
   try {
     await client.createSubresource(pods, { namespace, name }, 'eviction', eviction);
-    return true;
+    return 'granted';
   } catch (error) {
-    // Gone meanwhile, or held by a budget: asked again as long as there is time.
-    if (!isApiError(error, 'NotFound') && !isApiError(error, 'TooManyRequests')) throw error;
-    return false;
+    if (isApiError(error, 'NotFound')) return 'gone';
+    if (!isApiError(error, 'TooManyRequests')) throw error;
+    return error.status.details?.causes?.[0]?.reason === replicatedVolumeCause ? 'heldByVolume' : 'heldByBudget';
   }
+}
+
+/** Returns whether the pod is stopping now. A pod that is held is asked again as long as there is time. */
+async function evict(client: ApiClient, pod: Pod, { force }: DrainNodeRequest): Promise<boolean> {
+  const answer = await requestEviction(client, pod);
+  if (answer !== 'heldByVolume' || !force) return answer === 'granted';
+
+  const { namespace, name = '', uid } = pod.metadata;
+  await unlessNotFound(client.delete(pods, { namespace, name }, { preconditions: { uid } }));
+  return true;
 }

@@ -8,7 +8,7 @@ import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import { describeVolumes, volumesOn } from '../../local-path/control-api/stranded.ts';
+import { describeVolumes, replicationAtRemovalOf, volumesOn } from '../../local-path/control-api/stranded.ts';
 import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
@@ -64,13 +64,20 @@ async function revoke(client: ApiClient, name: string): Promise<void> {
   for (let round = 0; round < 2; round++) await retryOnSlowStore(() => revokeCertificatesOf(client, name));
 }
 
-function strandingRefusal(name: string, node: Node | undefined, volumes: readonly NodeVolume[]): Error {
+function strandingRefusal(
+  name: string,
+  node: Node | undefined,
+  volumes: readonly NodeVolume[],
+  advice: ReadonlyMap<string, string>,
+): Error {
   const rescue =
     node !== undefined && isNodeReady(node)
       ? `Move them: balsactl node drain ${name} --move-volumes`
       : `Restore their backups on another node: balsactl volume restore --from-node ${name} --to <node>`;
   const text = `${name} has the only copy of these volumes: ${describeVolumes(volumes)}`;
-  return apiError('BadRequest', `${text}. ${rescue}. Or leave them on its disk: add --leave-volumes`);
+  // A replicated volume's other copy is usually newer than its last backup.
+  const ways = new Set(volumes.map(({ volume }) => advice.get(volume) ?? rescue));
+  return apiError('BadRequest', `${text}. ${[...ways].join('. ')}. Or leave them on its disk: add --leave-volumes`);
 }
 
 /** Takes a node out of the cluster for good, dead or alive; yields what has been done. */
@@ -94,13 +101,18 @@ export async function* removeNode(
   if (name === ownName) throw apiError('BadRequest', `${name} cannot remove itself: ask another server with --server`);
 
   const volumes = await retryOnSlowStore(() => volumesOn(client, name));
-  if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes);
+  const { advice, leftWithOneCopy } = await retryOnSlowStore(() => replicationAtRemovalOf(client, name));
+  if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes, advice);
+  if (leftWithOneCopy.length > 0)
+    yield { text: `these claims have one copy until another node has got a second: ${leftWithOneCopy.join(', ')}` };
   if (volumes.length > 0)
     yield { text: `these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}` };
   const losses = evictionLosses(await retryOnSlowStore(() => podsToEvict(client, name)));
   for (const text of losses) yield { text };
   if (node !== undefined && isNodeReady(node)) {
-    const { left, warnings } = await retryOnSlowStore(() => drain(removal, { node: name, seconds: drainSeconds }));
+    // The volumes were judged above, and the end of its membership checks the quorum.
+    const request = { node: name, seconds: drainSeconds, force: true };
+    const { left, warnings } = await retryOnSlowStore(() => drain(removal, request));
     for (const text of warnings) yield { text };
     const drained = losses.length === 0 ? 'its pods have gone elsewhere' : 'its pods are evicted';
     yield { text: left.length === 0 ? drained : `pods left behind: ${left.join(', ')}` };

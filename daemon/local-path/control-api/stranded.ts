@@ -4,6 +4,8 @@ import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { nodeMatchesVolume } from '../rules/node-match.ts';
+import { lookupIn } from '../rules/replication/copy-health.ts';
+import { replicationHealth } from '../rules/replication/health.ts';
 import { isNodeUp } from '../rules/replication/placement.ts';
 import { copyOn, peerOf, type Replication, replicationOf } from '../rules/replication/record.ts';
 import { isLeftBehind } from '../rules/replication/transitions.ts';
@@ -45,6 +47,30 @@ export async function volumesOn(client: ApiClient, node: string): Promise<NodeVo
     const canMove = claim !== undefined && localPathOf(volume)?.node === node;
     return [{ volume: keyOf(volume), namespace, claim: name, canMove }];
   });
+}
+
+export interface ReplicationAtRemoval {
+  /** The way out for each stranded replicated volume whose node is down, as `balsactl status` gives it. */
+  readonly advice: ReadonlyMap<string, string>;
+  /** The claims that have a copy on the node, and their up-to-date copy elsewhere. */
+  readonly leftWithOneCopy: readonly string[];
+}
+
+export async function replicationAtRemovalOf(client: ApiClient, node: string): Promise<ReplicationAtRemoval> {
+  const all = (await client.list(nodes)).items;
+  const nodeNamed = lookupIn(all);
+  const advice = new Map<string, string>();
+  const leftWithOneCopy: string[] = [];
+  for (const volume of (await client.list(persistentvolumes)).items) {
+    const record = replicationOf(volume);
+    if (record === undefined || copyOn(record, node) === undefined || volume.status?.phase !== 'Bound') continue;
+
+    const claim = `${volume.spec.claimRef?.namespace}/${volume.spec.claimRef?.name}`;
+    const health = replicationHealth(volume, nodeNamed);
+    if (!hasLastCurrentCopy(node, all, record)) leftWithOneCopy.push(claim);
+    else if (health?.state === 'Waiting' && health.next) advice.set(keyOf(volume), `For ${claim}, ${health.next}`);
+  }
+  return { advice, leftWithOneCopy };
 }
 
 const maxNamed = 20;

@@ -1,5 +1,6 @@
 // balsactl's commands for replicated volumes, against a real server. The test plays the two nodes, so it needs no DRBD.
 import t from 'tap';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { volumeJobsAnnotation } from '../../../daemon/local-path/rules/operation.ts';
 import {
   type Replication,
@@ -36,7 +37,13 @@ await server.apply(
 );
 
 // Unlike a kubelet, kubectl reads a status before it patches it.
-await server.kubectl(['create', 'clusterrole', 'status', '--verb=get', '--resource=nodes/status,pv/status']);
+await server.kubectl([
+  'create',
+  'clusterrole',
+  'status',
+  '--verb=get',
+  '--resource=nodes/status,pv/status,pods/status',
+]);
 await server.kubectl(['create', 'clusterrolebinding', 'status', '--clusterrole=status', '--group=system:nodes']);
 
 const read = async () => JSON.parse(await server.kubectl(['get', 'pv', 'pvc-1', '-o', 'json']));
@@ -99,6 +106,29 @@ await t.test('a move to the standby ends when the primary has handed over', asyn
   ]);
   t.match(output, /default\/db moved to b/);
   t.equal(localPathOf(await read())?.node, 'b');
+});
+
+await t.test('a drain and an eviction wait while the other copy is behind', async (t) => {
+  await makeTransition('b', 'outdatePeer');
+  const volumes = [{ name: 'db', persistentVolumeClaim: { claimName: 'db' } }];
+  await server.apply({ apiVersion: 'v1', kind: 'Pod', ...pod('db', { nodeName: 'b', volumes }) });
+  await patchAs('b', 'pod/db', { status: { phase: 'Running' } });
+  const field = (object: string, path: string) => server.kubectl(['get', object, '-o', `jsonpath={${path}}`]);
+
+  const obstacle = 'claim default/db cannot leave b, because its copy on a is outdated';
+  const refused = await server.balsactl('node', 'drain', 'b', '--timeout=1s');
+  t.match(refused, { code: 1, stderr: new RegExp(`${obstacle}; the drain waits.*b was not drained.*--force`, 's') });
+  t.equal(await field('node/b', '.spec.unschedulable'), '', 'the node is still in service');
+
+  const { stderr } = await server.tryKubectl(['drain', 'b', '--force', '--timeout=1s']);
+  t.match(stderr, new RegExp(`will retry after 5s.*${obstacle}`));
+  t.equal(await field('pod/db', '.metadata.deletionTimestamp'), '');
+
+  // No kubelet ends the pod.
+  await reportReady();
+  t.match(await server.balsactl('node', 'drain', 'b', '--force', '--timeout=1s'), { stderr: /is still terminating/ });
+  await server.kubectl(['delete', 'pod', 'db', '--force', '--grace-period=0']);
+  await server.kubectl(['uncordon', 'b']);
 });
 
 await t.test('a user settles a dispute, and discards the other copy', async (t) => {

@@ -96,6 +96,7 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Images/Remove', admits: writers, request: node },
 
   { method: 'Nodes/Drain', admits: administrator, request: node },
+  { method: 'Nodes/ListObstacles', admits: administrator, request: node },
   { method: 'Nodes/ListVolumes', admits: administrator, request: node },
   { method: 'Nodes/Remove of another node', admits: administrator, request: node },
   { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },

@@ -1,7 +1,8 @@
 import t, { type Test } from 'tap';
 import type { NodeFields } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, secrets } from '../../../apimachinery/types/resources.ts';
-import { volumesOn } from '../../control-api/stranded.ts';
+import { replicationAtRemovalOf, volumesOn } from '../../control-api/stranded.ts';
+import { overdueAnnotation } from '../../rules/replication/departure.ts';
 import {
   type CopyState,
   replicatedVolumesAnnotation,
@@ -94,6 +95,28 @@ t.test('a copy that stays away is rebuilt, and kept', async (t) => {
   t.match((await cluster.names(secrets)).map((name) => name.includes('bbbbbbbb')).join(), /^false,false$/);
 });
 
+t.test('a copy that stays away, and that no node can replace, is overdue until it catches up', async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Outdated' }, new ReplicatingCluster({ a: {}, b: {} }));
+  const mark = async () => (await cluster.get(persistentvolumes, 'data')).metadata.annotations?.[overdueAnnotation];
+  cluster.clock.advance(590_000);
+  await cluster.advance(1);
+  t.equal(await mark(), undefined);
+  await cluster.advance(10);
+  t.equal(await mark(), 'bbbbbbbb');
+  await cluster.restart();
+  t.equal(await mark(), 'bbbbbbbb', 'under a new leader');
+  await cluster.transition('a', 'invitePeer');
+  t.equal(await mark(), undefined);
+});
+
+t.test('a copy that differs is not rebuilt', async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Outdated' });
+  await cluster.report('a', { verified: { at: '2026-01-01T00:00:00Z', differingBytes: 4096 } });
+  cluster.clock.advance(700_000);
+  await cluster.advance(20);
+  t.equal((await secondNodes(cluster))[0], 'b');
+});
+
 t.test('a deleted Node is not waited for', async (t) => {
   const cluster = await start(t, { a: 'Current', b: 'Outdated' });
   await cluster.client.delete(nodes, { name: 'b' });
@@ -116,6 +139,16 @@ t.test('only the last current copy is stranded on its node', async (t) => {
   t.same([await stranded('a'), await stranded('b')], [['data'], []]);
   await cluster.setConditions('a', verdict('MachineUnreachable'));
   t.same(await stranded('b'), ['wal']);
+});
+
+t.test("a node's removal names the other copy, and the claims that are left with one", async (t) => {
+  const cluster = await start(t, { a: 'Current', b: 'Current' });
+  t.same((await replicationAtRemovalOf(cluster.client, 'b')).leftWithOneCopy, ['default/data', 'default/wal']);
+
+  await cluster.transition('b', 'doubtOwnCopy');
+  await cluster.setConditions('a', [{ type: 'Ready', status: 'Unknown' }]);
+  const { advice } = await replicationAtRemovalOf(cluster.client, 'a');
+  t.match(advice.get('data'), /^For default.data, bring a back.*volume use-copy data -n default --node b/);
 });
 
 t.test('the copies of a deleted claim', async (t) => {

@@ -83,6 +83,20 @@ for (const [name, actions, request] of situations)
     t.equal(await cluster.request(), request);
   });
 
+t.test('a shutdown stops the pod gracefully, if the volume can switch', async (t) => {
+  const graceAfterShutdown = async (...before: Action[]) => {
+    const cluster = await start(t, (one) =>
+      one.seedPod(['data'], { nodeName: 'a', terminationGracePeriodSeconds: 30 }),
+    );
+    for (const action of [...before, shutDown]) await action(cluster);
+    await cluster.advance(2);
+    return (await cluster.get(pods, 'default/db-0')).metadata.deletionGracePeriodSeconds;
+  };
+  t.equal(await graceAfterShutdown(), 30);
+  t.equal(await graceAfterShutdown(cordon('b')), undefined);
+  t.equal(await graceAfterShutdown((cluster) => cluster.transition('a', 'outdatePeer')), undefined);
+});
+
 t.test('a new leader lets a failover stand', async (t) => {
   const cluster = await start(t);
   ignoreProbes(cluster);

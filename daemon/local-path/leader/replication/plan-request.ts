@@ -28,6 +28,8 @@ export interface RequestPlan {
   readonly request?: Replication['request'];
   /** The reason for a new request. */
   readonly cause?: string;
+  /** The pods on the primary are to stop now, because nothing else stops them before their host does. */
+  readonly stopsPods?: true;
   /** Why a lost primary keeps the volume. */
   readonly obstacle?: string;
 }
@@ -108,7 +110,8 @@ function planSwitch(facts: RequestFacts, standby: Node): RequestPlan {
   const primary = view.node(record.primary)!;
   const staying = view.podsOf(volume).filter((pod) => !isTerminating(pod));
   const canLeave = !standby.spec?.unschedulable && whyPodsStayBehind(facts, standby) === undefined;
-  if (canLeave && reportsShutdown(primary)) return because(`node ${record.primary} is shutting down`);
+  if (canLeave && reportsShutdown(primary))
+    return { ...because(`node ${record.primary} is shutting down`), stopsPods: true };
 
   if (staying.some(({ spec }) => spec.nodeName === record.primary)) return {};
 

@@ -1,10 +1,17 @@
 // Carries out the plans for one replicated volume. Each write carries the resourceVersion that its plan has seen.
 import { randomBytes } from 'node:crypto';
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { reportsShutdown } from '../../../apimachinery/balsa/node-loss.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes, storageclasses } from '../../../apimachinery/types/resources.ts';
+import {
+  nodes,
+  persistentvolumeclaims,
+  persistentvolumes,
+  pods,
+  storageclasses,
+} from '../../../apimachinery/types/resources.ts';
 import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import type { EventRecorder, EventType } from '../../../client/event-recorder.ts';
@@ -14,6 +21,7 @@ import type { Mutex } from '../../../lib/mutex.ts';
 import { operationOf } from '../../rules/operation.ts';
 import { failed, withOperation } from '../../rules/operation-writes.ts';
 import type { ClusterView } from '../../rules/replication/cluster-view.ts';
+import { overdueAnnotation, secondCopyId } from '../../rules/replication/departure.ts';
 import {
   isReplicated,
   peerOf,
@@ -97,10 +105,13 @@ export class VolumeSync {
   async #updateRequest(volume: PersistentVolume, record: Replication): Promise<boolean> {
     const { view, probes, recheck } = this.#context;
     const doesPrimaryAnswer = hasStandbyLostPrimary(volume, record) ? probes.doesAnswer(record.primary) : undefined;
-    const { request, cause, obstacle } = planRequest({ volume, record, view, doesPrimaryAnswer });
+    const { request, cause, obstacle, stopsPods } = planRequest({ volume, record, view, doesPrimaryAnswer });
     if (view.podsOf(volume).some(({ spec }) => !spec.nodeName)) recheck(fitRecheckMs);
     if (obstacle !== undefined) this.#warn(volume, 'FailoverBlocked', `The volume stays where it is: ${obstacle}`);
-    if (equalJson(request, record.request)) return false;
+    if (equalJson(request, record.request)) {
+      if (stopsPods) await this.#stopPodsForShutdown(volume, record);
+      return false;
+    }
 
     await this.#write(volume, withReplication(volume, { ...record, request }));
     if (request === undefined)
@@ -110,6 +121,20 @@ export class VolumeSync {
       this.#event(volume, type, `${request.type}Requested`, `Node ${request.to} is to take over, because ${cause}`);
     }
     return true;
+  }
+
+  /** A switch waits until no pod uses the volume. A deletion gives the pod its preStop hook and its stop signal. */
+  async #stopPodsForShutdown(volume: PersistentVolume, { primary }: Replication): Promise<void> {
+    const { client, view } = this.#context;
+    const running = view
+      .podsOf(volume)
+      .filter((pod) => pod.spec.nodeName === primary && !pod.metadata.deletionTimestamp);
+    if (running.length === 0 || !reportsShutdown(await client.get(nodes, { name: primary }))) return;
+
+    for (const { namespace, name = '', uid } of running.map(({ metadata }) => metadata)) {
+      await unlessNotFound(client.delete(pods, { namespace, name }, { preconditions: { uid } }));
+      this.#event(volume, 'Normal', 'PodReplaced', `Deleted pod ${name}, because node ${primary} is shutting down`);
+    }
   }
 
   async #replacePods(volume: PersistentVolume, { primary }: Replication): Promise<void> {
@@ -138,7 +163,7 @@ export class VolumeSync {
     const need = copyNeedOf(volume, record, view);
     const state = `${need}/${peerOf(record, record.primary)?.id}`;
     if (state !== this.#copyNeed.state) this.#copyNeed = { state, since: clock.elapsed() };
-    if (need === undefined) return false;
+    if (need === undefined) return this.#markOverdue(volume, undefined);
 
     const leftMs = this.#copyNeed.since + copyNeeds[need].afterMs - clock.elapsed();
     if (leftMs <= 0) return placing.run(() => this.#addCopy(volume, record, need));
@@ -157,7 +182,7 @@ export class VolumeSync {
     if (typeof place === 'string') {
       this.#warn(volume, 'NotProtected', `No node can take a second copy: ${place}`);
       recheck(fitRecheckMs);
-      return false;
+      return this.#markOverdue(volume, secondCopyId(record));
     }
 
     const { node, path, port, caveat } = place;
@@ -170,6 +195,13 @@ export class VolumeSync {
     await this.#checkSecret(written, next);
     if (!(await survivesServerLoss())) this.#event(volume, 'Warning', 'FailoverLimited', fewServersMessage);
     return true;
+  }
+
+  async #markOverdue(volume: PersistentVolume, copyId: string | undefined): Promise<boolean> {
+    const { [overdueAnnotation]: marked, ...others } = volume.metadata.annotations ?? {};
+    if (marked === copyId) return false;
+    const annotations = copyId === undefined ? others : { ...others, [overdueAnnotation]: copyId };
+    return this.#write(volume, { ...volume, metadata: { ...volume.metadata, annotations } });
   }
 
   async #pointClaimAtVolume(volume: PersistentVolume): Promise<void> {
