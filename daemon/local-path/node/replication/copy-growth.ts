@@ -2,6 +2,7 @@
 // disk/growth.ts takes the first step and the last, as for any file-backed volume.
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { imageBytesFor } from '../../rules/image-size.ts';
+import { isSecondCopyOverdue } from '../../rules/replication/departure.ts';
 import { reportOf } from '../../rules/replication/report.ts';
 import { isLeftBehind } from '../../rules/replication/transitions.ts';
 import { bytesOf, growRequestAnnotation, mayGrow, sizeNotApplied, sizeOf } from '../../rules/size.ts';
@@ -21,10 +22,16 @@ export function peerImageBytes({ volume, peer }: Pick<Findings, 'volume' | 'peer
 
 /** Whether the primary's device is smaller than its file, and can grow without a resync. */
 export async function canGrowDevice(findings: Findings): Promise<boolean> {
-  const { peer, copy, disk, status } = findings;
+  const { volume, record, peer, copy, disk, status } = findings;
   if (disk === undefined || status === undefined || (await copy.device.sizeBytes()) >= disk.imageBytes) return false;
-  if (status.state.connection === 'StandAlone') return isLeftBehind(peer);
+  const hasPeerGrown = peerImageBytes(findings) >= disk.imageBytes;
+  if (status.state.connection === 'StandAlone') {
+    // A smaller copy can never connect again, and its disk may lack the space to grow. So the growth waits for a copy
+    // that is only away, until the leader replaces it or gives up on it.
+    const mayLeaveBehind = peer?.state !== 'Outdated' || hasPeerGrown || isSecondCopyOverdue(volume, record);
+    return isLeftBehind(peer) && mayLeaveBehind;
+  }
 
   const isIdle = status.state.connection === 'Connected' && status.verifiedPercent === undefined;
-  return isIdle && peerImageBytes(findings) >= disk.imageBytes;
+  return isIdle && hasPeerGrown;
 }

@@ -4,11 +4,13 @@ import t from 'tap';
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { eventually } from '../../../lib/testing/eventually.ts';
+import { overdueAnnotation } from '../../rules/replication/departure.ts';
 import type { DeviceState } from '../../rules/replication/device-state.ts';
 import { type Copy, type Replication, replicationOf, withReplication } from '../../rules/replication/record.ts';
 import { reportOf } from '../../rules/replication/report.ts';
 import { localPathObject } from '../../rules/volume.ts';
 import { PodFreezes } from '../reading/pod-freezes.ts';
+import { canGrowDevice } from './copy-growth.ts';
 import { CopyRunner } from './copy-runner.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { NodeContext } from './node-context.ts';
@@ -185,3 +187,20 @@ for (const isInterrupted of [false, true])
     t.notOk((await advance()).includes('verify'));
     t.equal(reportOf(await read(), copyOf('a')).verified?.differingBytes, isInterrupted ? undefined : 8192);
   });
+
+t.test('a primary grows without its outdated copy only once that copy is overdue', async (t) => {
+  const grows = async (state: Copy['state'], annotations = {}) => {
+    const peer = { ...copyOf('b'), state };
+    return canGrowDevice({
+      volume: { metadata: { annotations }, spec: {} },
+      record: { copies: [copyOf('a'), peer], primary: 'a' },
+      peer,
+      copy: { device: { sizeBytes: async () => 4096 } },
+      disk: { imageBytes: 8192 },
+      status: { state: { connection: 'StandAlone' } },
+    });
+  };
+  t.equal(await grows('Outdated'), false);
+  t.equal(await grows('Outdated', { [overdueAnnotation]: 'bbbbbbbb' }), true);
+  t.equal(await grows('New'), true);
+});
