@@ -77,6 +77,7 @@ socat TCP-LISTEN:${shellPort},fork,range=${client?.address ?? benchAddresses[0]}
 echo ${share}/dist/balsad.js > /run/balsad.program
 while :; do
   read program < /run/balsad.program
+  test -e /run/balsad.env && . /run/balsad.env
   node ${nodeOptions.join(' ')} $program $(cat ${share}/${name}.flags) &
   echo $! > /run/balsad.pid
   wait $!
@@ -146,6 +147,26 @@ export class StorageMachine extends UmlMachine {
   /** `program` is the path of another build's balsad.js, as the machine sees it. */
   async startDaemon(program = `${this.#share}/dist/balsad.js`): Promise<void> {
     await this.sh(`echo ${program} > /run/balsad.program; rm -f /run/balsad.stopped`);
+  }
+
+  /**
+   * An imitation: balsad is restarted with systemd's variable, and gets SIGTERM while a script in place of systemctl says
+   * that the host is stopping. The power goes once balsad has ended. `untilBack` waits for the restart.
+   */
+  async shutDownAsUnderSystemd(untilBack: () => Promise<unknown>): Promise<void> {
+    await this.sh(`echo 'export NOTIFY_SOCKET=/run/notify PATH=/run/stand-ins:$PATH' > /run/balsad.env
+      mkdir /run/stand-ins; mount -t tmpfs none /run/stand-ins; cd /run/stand-ins
+      printf '#!/bin/sh\\necho stopping\\n' > systemctl
+      printf '#!/bin/sh\\necho "$@" >> /run/notified\\n' > systemd-notify
+      chmod +x *`);
+    await this.killDaemon();
+    await this.startDaemon();
+    await this.sh('until grep -qs READY=1 /run/notified; do sleep 1; done');
+    await untilBack();
+    await this.sh(
+      ': > /run/balsad.stopped; read pid < /run/balsad.pid; kill $pid; while test -e /proc/$pid; do sleep 1; done; sync',
+    );
+    await this.cutPower();
   }
 
   /** Ends balsad, the pods and the volumes, until `startDaemon` or the next boot. */

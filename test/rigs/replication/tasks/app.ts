@@ -106,3 +106,6 @@ export class App {
     await retry('the volumes are deleted', isClean, 2000);
   }
 }
+
+export const capacityOf = ({ site, name }: App): Promise<string> =>
+  site.server.kubectl(['get', 'pvc', name, '-o', 'jsonpath={.status.capacity.storage}']);

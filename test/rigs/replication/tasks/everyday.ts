@@ -3,10 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { claim, deploymentWithClaim } from '../../../harness/volumes.ts';
-import { type App, claimFields } from './app.ts';
-
-const capacityOf = ({ site, name }: App): Promise<string> =>
-  site.server.kubectl(['get', 'pvc', name, '-o', 'jsonpath={.status.capacity.storage}']);
+import { type App, capacityOf, claimFields } from './app.ts';
 
 async function grow(app: App): Promise<void> {
   const { server, retry } = app.site;

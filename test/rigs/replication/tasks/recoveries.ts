@@ -10,7 +10,7 @@ import type { App } from './app.ts';
 
 const outOfService = 'node.kubernetes.io/out-of-service';
 /** `show` prints each peer's address before the node's own. */
-const disconnectAll = `drbdsetup show | grep -oE '[0-9.]+:[0-9]+' | tac | xargs -n 2 drbdsetup disconnect --force`;
+export const disconnectAll = `drbdsetup show | grep -oE '[0-9.]+:[0-9]+' | tac | xargs -n 2 drbdsetup disconnect --force`;
 const mountedVolumes = (machine: StorageMachine) => machine.sh('grep balsa-images /proc/mounts; true');
 
 /** DRBD suspends the primary at once, as at the standby's reboot, and most likely in the middle of a flush. */

@@ -8,10 +8,13 @@ import { finish, log, optionsOf, refuse } from '../../program.ts';
 import { enterSiteHost, Site } from '../site.ts';
 import { App } from './app.ts';
 import { everydayTasks } from './everyday.ts';
+import { plannedTasks } from './planned-work.ts';
 import { recoveryTasks, releaseWithoutReplication } from './recoveries.ts';
 
 const { dist, out, only, timeout } = optionsOf('replication-tasks');
-const tasks = Object.entries({ ...everydayTasks, ...recoveryTasks }).filter(([name]) => only.test(name));
+const tasks = Object.entries({ ...everydayTasks, ...plannedTasks, ...recoveryTasks }).filter(([name]) =>
+  only.test(name),
+);
 if (tasks.length === 0) refuse('--only matches no task');
 programsOf(releaseWithoutReplication);
 await enterSiteHost(import.meta.url);

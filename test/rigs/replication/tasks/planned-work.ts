@@ -1,0 +1,92 @@
+// Drains, shutdowns and growth at awkward moments.
+import assert from 'node:assert/strict';
+import { volumeOf } from '../../../harness/volumes.ts';
+import { type StorageMachine, volumesDirectory } from '../machine.ts';
+import { type App, capacityOf, claimFields } from './app.ts';
+import { disconnectAll } from './recoveries.ts';
+
+/** The standby has just returned, and a slow link keeps it behind. */
+async function drainDuringResync(app: App): Promise<void> {
+  const { server, retry } = app.site;
+  const { primary, standby } = await app.protectedPair();
+  await standby.cutPower();
+  await app.run('dd if=/dev/urandom of=large bs=1M count=8; sync large');
+  await primary.sh('tc qdisc add dev eth1 root tbf rate 500kbit burst 16k latency 200ms');
+  await standby.powerOn();
+  await retry('the standby is Ready', () => app.site.isReady(standby));
+
+  const refused = await server.balsactl('node', 'drain', primary.name, '--timeout=3s');
+  assert.match(refused.stderr, /was not drained: .* cannot leave/, 'the drain has not waited for the other copy');
+  await app.write('still here');
+
+  await primary.sh('tc qdisc del dev eth1 root');
+  await server.balsactlOutput('node', 'drain', primary.name, '--timeout=100s');
+  await app.expect('still here');
+  assert.equal((await app.protectedPair()).primary, standby);
+  await server.balsactlOutput('node', 'uncordon', primary.name);
+}
+
+async function shutdown(app: App): Promise<void> {
+  const { server, retry } = app.site;
+  const preStop = { exec: { command: ['sh', '-c', 'echo hook >> /data/stops; sync /data/stops'] } };
+  const patch = [{ op: 'add', path: '/spec/template/spec/containers/0/lifecycle', value: { preStop } }];
+  await server.kubectl(['patch', 'deployment', app.name, '--type=json', '-p', JSON.stringify(patch)]);
+  await server.kubectl(['rollout', 'status', `deployment/${app.name}`], { timeout: 300_000 });
+  const { primary, standby } = await app.protectedPair();
+
+  await primary.shutDownAsUnderSystemd(() => retry('balsad has restarted', () => app.site.isReady(primary)));
+  assert.equal((await volumeOf(server, app.name)).node, standby.name, 'the volume has not switched');
+  assert.equal(await app.run('cat stops || true'), 'hook');
+  await primary.powerOn();
+  await app.protectedPair();
+}
+
+async function growthWithoutSpace(app: App): Promise<void> {
+  const { server, retry } = app.site;
+  const { standby } = await app.protectedPair();
+  const filler = `${volumesDirectory}/filler`;
+  await standby.sh(`fallocate -l $(($(df --output=avail -m ${volumesDirectory} | tail -n 1) - 50))M ${filler}`);
+  const patch = { spec: { resources: { requests: { storage: '600Mi' } } } };
+  await server.kubectl(['patch', 'pvc', app.name, '-p', JSON.stringify(patch)]);
+  await retry('the standby lacks space', async () => /it reports/.test(JSON.stringify(await app.health())), 2000);
+
+  await standby.sh(disconnectAll);
+  await app.write('after the break');
+  await app.protectedPair();
+  assert.equal(await capacityOf(app), claimFields.size);
+  await standby.sh(`rm ${filler}`);
+  await retry('the claim has grown', async () => (await capacityOf(app)) === '600Mi', 1000);
+  await app.protectedPair();
+}
+
+async function differingCopies(app: App): Promise<void> {
+  const { server, retry } = app.site;
+  const { primary, standby } = await app.protectedPair();
+  const file = `$(ls ${volumesDirectory}/.balsa-images/${(await volumeOf(server, app.name)).name}.*/replica)`;
+  const block = 'bs=4096 count=1 status=none';
+  const readBlock = (machine: StorageMachine) => machine.sh(`dd if=${file} ${block} skip=3000 | md5sum`);
+  const sound = await readBlock(standby);
+  await primary.sh(`dd if=/dev/urandom of=${file} ${block} seek=3000 conv=notrunc,fsync`);
+  await primary.sh("for minor in $(grep -oP '\\d+(?=: cs:)' /proc/drbd); do drbdsetup verify $minor --start=0; done");
+  const differs = async () => /the copies differed/.test((await app.health())[0]!.message);
+  await retry('the comparison has ended', differs, 2000);
+
+  // The pod's other claim shows how long a resync takes.
+  await standby.sh(disconnectAll);
+  await app.write('after the break');
+  await app.reaches('Protected', app.claims.slice(1));
+  await app.write('later');
+  assert.equal(await readBlock(standby), sound, "the primary's block has overwritten the standby's");
+  assert.ok(await differs(), 'the warning has gone');
+
+  await server.balsactlOutput('volume', 'use-copy', app.name, `--node=${primary.name}`, '--yes');
+  await app.reaches('Protected');
+  await app.expect('later');
+}
+
+export const plannedTasks = {
+  'drain-during-resync': drainDuringResync,
+  shutdown,
+  'growth-without-space': growthWithoutSpace,
+  'differing-copies': differingCopies,
+};
