@@ -307,15 +307,18 @@ const rows = {
     },
   },
   replication: {
-    summary: 'faults of the machines of a replicated volume, under PostgreSQL',
+    summary: 'faults and planned work on the machines of a replicated volume, under PostgreSQL',
     subjects: ['storage'],
     fullRun: [
       ['--seeds=100'],
       ['--seeds=20', '--three-servers'],
+      ['--planned', '--seeds=34'],
+      ['--planned', '--seeds=17', '--three-servers'],
       ['--without-arbiter', '--seeds=5', '--only=^failover'],
     ],
     options: {
       ...{ ...series, dist, only, hold, 'keep-going': keepGoing, out: out('replication') },
+      planned: flag('drains, reboots, upgrades, growth and removal under systemd, alone and with a fault'),
       'three-servers': flag('the machines are servers too, instead of agents'),
       machines: positive('that can hold a copy', 2),
       'without-arbiter': flag('take the arbiter out of the build, and pass only if a trial then fails'),

@@ -39,6 +39,7 @@ async function isListening({ namespace }: StorageMachine): Promise<boolean> {
 
 /** A PostgreSQL, and a client outside that offers transfers to every machine all the time. No partition affects the client. */
 export class Ledger {
+  readonly pod = 'ledger-0';
   readonly claim = 'data-ledger-0';
   readonly acknowledged: Acknowledgement[] = [];
   readonly #site: Site;
@@ -50,7 +51,7 @@ export class Ledger {
     scope.teardown(() => this.stop());
   }
 
-  async start(storageClassName: ClassName, pod: object, size = '64Mi'): Promise<void> {
+  async start(storageClassName: ClassName, pod: object, size = '256Mi'): Promise<void> {
     await this.#site.addClass(storageClassName);
     await deployPostgres(this.#site, { name: 'ledger', port, claim: { storageClassName, size }, pod });
     for (const machine of this.#site.machines) void this.#keepWriting(machine);

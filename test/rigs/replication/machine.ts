@@ -10,6 +10,7 @@ import { benchAddresses } from '../../bench/common/testbed.ts';
 import { runCommand, sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import type { ScriptResult } from '../../harness/machines/machine.ts';
+import type { Image } from '../../harness/machines/uml-image.ts';
 import { UmlMachine } from '../../harness/machines/uml-machine.ts';
 import type { Namespace, Switch } from '../../harness/namespace.ts';
 
@@ -38,14 +39,30 @@ export interface MachineOptions {
   readonly memoryMebibytes?: number;
 }
 
-/** Starting a process is dear on user-mode Linux, so this script stands in for systemd, and socat for sshd. */
-function initScript({ name, namespace }: UmlMachine, { wires, share, logs, client }: MachineOptions): string {
-  const programs = dirname(process.env['BALSA_NATIVE_DIR']!);
-  const path = [`${programs}/bin`, '/usr/sbin', '/usr/bin', `${programs}/fallback`].join(delimiter);
+/** Has the archive's programs. */
+export const shippedPrograms = (): string => dirname(process.env['BALSA_NATIVE_DIR']!);
+
+/** The lines of fstab for the host's files and the volumes' disk. The host's root directory must be at /mnt. */
+export function siteMounts({ share, logs }: MachineOptions): string {
   // Unlike hostfs itself, an overlay keeps a closed file in the page cache.
-  const overlays = [programs, fetched.postgresql()].map(
+  const overlays = [shippedPrograms(), fetched.postgresql()].map(
     (directory) => `none ${directory} overlay X-mount.mkdir,lowerdir=/mnt${directory}:/srv`,
   );
+  return `none ${share} hostfs X-mount.mkdir,${share}
+none ${logs} hostfs X-mount.mkdir,${logs}
+/dev/ubdb ${volumesDirectory} ext4 X-mount.mkdir,noinit_itable
+${overlays.join('\n')}`;
+}
+
+/** The arguments with which socat serves `StorageMachine.try`. */
+export const shellListener = ({ client }: MachineOptions): string =>
+  `TCP-LISTEN:${shellPort},fork,range=${client?.address ?? benchAddresses[0]}/32 EXEC:sh,nofork,stderr`;
+
+/** Starting a process is dear on user-mode Linux, so this script stands in for systemd, and socat for sshd. */
+function initScript({ name, namespace }: UmlMachine, options: MachineOptions): string {
+  const { wires, share, logs } = options;
+  const programs = shippedPrograms();
+  const path = [`${programs}/bin`, '/usr/sbin', '/usr/bin', `${programs}/fallback`].join(delimiter);
   return `export PATH=${path} HOME=/root NODE_COMPILE_CACHE=${share}/compile-cache
 export BALSA_NATIVE_DIR=${process.env['BALSA_NATIVE_DIR']} BALSA_CNI_BIN_DIR=${process.env['BALSA_CNI_BIN_DIR']}
 echo 'none /proc proc
@@ -55,10 +72,7 @@ none /run tmpfs
 none /run/lock tmpfs X-mount.mkdir
 none /dev/pts devpts X-mount.mkdir
 none /dev/shm tmpfs X-mount.mkdir
-none ${share} hostfs X-mount.mkdir,${share}
-none ${logs} hostfs X-mount.mkdir,${logs}
-/dev/ubdb ${volumesDirectory} ext4 X-mount.mkdir,noinit_itable
-${overlays.join('\n')}' > /etc/fstab
+${siteMounts(options)}' > /etc/fstab
 mount --all
 mount --make-rshared /
 exec >> ${logs}/${name}.log 2>&1 < /dev/null
@@ -73,11 +87,10 @@ address add ${namespace.address}/24 dev eth1
 route add default via ${wires.prefix}.1' | ip -batch -
 
 dmesg --follow-new --time-format=iso &
-socat TCP-LISTEN:${shellPort},fork,range=${client?.address ?? benchAddresses[0]}/32 EXEC:sh,nofork,stderr &
+socat ${shellListener(options)} &
 echo ${share}/dist/balsad.js > /run/balsad.program
 while :; do
   read program < /run/balsad.program
-  test -e /run/balsad.env && . /run/balsad.env
   node ${nodeOptions.join(' ')} $program $(cat ${share}/${name}.flags) &
   echo $! > /run/balsad.pid
   wait $!
@@ -92,8 +105,9 @@ export class StorageMachine extends UmlMachine {
   readonly #client: Namespace | undefined;
   readonly #memoryMebibytes: number;
 
-  constructor(name: string, options: MachineOptions) {
-    super(name, options.wires);
+  /** `init` returns the script that runs as process 1. */
+  constructor(name: string, options: MachineOptions, image?: Image, init = initScript) {
+    super(name, options.wires, image);
     this.hostCpu = Number(this.namespace.address.split('.')[3]) % availableParallelism();
     this.#share = options.share;
     this.#client = options.client;
@@ -101,12 +115,18 @@ export class StorageMachine extends UmlMachine {
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });
     sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} 4G`);
-    writeFileSync(join(options.share, `${name}.init`), initScript(this, options));
+    writeFileSync(join(options.share, `${name}.init`), init(this, options));
   }
 
   /** Sets the flags for balsad's next start. */
   configure(flags: readonly string[]): void {
     writeFileSync(join(this.#share, `${this.name}.flags`), flags.join(' '));
+  }
+
+  /** Boots it for the first time, and starts balsad with these flags. */
+  async install(flags: readonly string[]): Promise<void> {
+    this.configure(flags);
+    await this.powerOn();
   }
 
   override powerOn(): Promise<void> {
@@ -147,26 +167,6 @@ export class StorageMachine extends UmlMachine {
   /** `program` is the path of another build's balsad.js, as the machine sees it. */
   async startDaemon(program = `${this.#share}/dist/balsad.js`): Promise<void> {
     await this.sh(`echo ${program} > /run/balsad.program; rm -f /run/balsad.stopped`);
-  }
-
-  /**
-   * An imitation: balsad is restarted with systemd's variable, and gets SIGTERM while a script in place of systemctl says
-   * that the host is stopping. The power goes once balsad has ended. `untilBack` waits for the restart.
-   */
-  async shutDownAsUnderSystemd(untilBack: () => Promise<unknown>): Promise<void> {
-    await this.sh(`echo 'export NOTIFY_SOCKET=/run/notify PATH=/run/stand-ins:$PATH' > /run/balsad.env
-      mkdir /run/stand-ins; mount -t tmpfs none /run/stand-ins; cd /run/stand-ins
-      printf '#!/bin/sh\\necho stopping\\n' > systemctl
-      printf '#!/bin/sh\\necho "$@" >> /run/notified\\n' > systemd-notify
-      chmod +x *`);
-    await this.killDaemon();
-    await this.startDaemon();
-    await this.sh('until grep -qs READY=1 /run/notified; do sleep 1; done');
-    await untilBack();
-    await this.sh(
-      ': > /run/balsad.stopped; read pid < /run/balsad.pid; kill $pid; while test -e /proc/$pid; do sleep 1; done; sync',
-    );
-    await this.cutPower();
   }
 
   /** Ends balsad, the pods and the volumes, until `startDaemon` or the next boot. */

@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { imageArchive } from '../../../scripts/image-archive.mjs';
+import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { runCommand, sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { postgresProgram } from '../volumes/manifests.ts';
@@ -15,20 +17,16 @@ const schema = `create extension amcheck
 create table accounts (id int primary key, balance int not null)
 insert into accounts select generate_series(0, ${accounts - 1}), 0
 create table transfers (id int primary key, position int unique, payer int, payee int, amount int)
-update pg_database set datistemplate = false
-drop database template0
-drop database template1
 `;
 
+/** Everything else is PostgreSQL's default. Add no setting that makes a stop or a recovery cheaper than a user's. */
 const settings = `listen_addresses = '*'
-unix_socket_directories = ''
-shared_buffers = 8MB
-max_connections = 20
-min_wal_size = 2MB
-max_wal_size = 8MB
-checkpoint_timeout = 30s
-recovery_init_sync_method = syncfs
-log_checkpoints = off`;
+unix_socket_directories = ''`;
+
+const image = 'example.test/postgres:1';
+
+/** On the volume. It gets the line `hook` from the preStop hook, and `start` or `start after a crash` from each start. */
+const eventsFile = '/data/events';
 
 /** Returns a directory with `pgdata.tar`. initdb runs on the host, where it is several times faster. */
 function initialFiles({ share }: Site): string {
@@ -41,7 +39,7 @@ function initialFiles({ share }: Site): string {
       cwd: directory,
       input,
     });
-  asUser('initdb', '--no-sync --no-locale --data-checksums --wal-segsize=1 --username=postgres --auth=trust pgdata');
+  asUser('initdb', '--no-sync --no-locale --data-checksums --username=postgres --auth=trust pgdata');
   asUser('postgres', '--single -F --exit_on_error=on -D pgdata postgres', schema);
   sh(
     `echo "${settings}" > pgdata/postgresql.conf; echo 'host all all all trust' > pgdata/pg_hba.conf
@@ -50,6 +48,27 @@ function initialFiles({ share }: Site): string {
   );
   return directory;
 }
+
+/** Gives every node an image with a shell and the official image's stop signal. After SIGTERM, PostgreSQL waits for its clients. */
+export async function importImage({ share, server }: Site): Promise<void> {
+  const files = [
+    { name: 'bin', type: 'directory' as const, mode: 0o755 },
+    { name: 'bin/busybox', mode: 0o755, content: readFileSync(staticBusybox()!) },
+    ...['sh', 'tar', 'sync', 'touch'].map((name) => ({
+      name: `bin/${name}`,
+      type: 'symlink' as const,
+      linkname: 'busybox',
+    })),
+  ];
+  const { archive } = await imageArchive([
+    { name: image, files, config: { Env: ['PATH=/bin'], StopSignal: 'SIGINT' } },
+  ]);
+  const file = join(share, 'postgres-image.tar');
+  writeFileSync(file, archive);
+  await server.balsactlOutput('image', 'import', file);
+}
+
+const imports = new WeakMap<Site, Promise<void>>();
 
 export interface PostgresOptions {
   readonly name: string;
@@ -62,19 +81,22 @@ export interface PostgresOptions {
 
 /** Creates a StatefulSet, whose PostgreSQL listens at the address of its node. */
 export async function deployPostgres(site: Site, { name, port, claim, pod }: PostgresOptions): Promise<void> {
-  // The programs and the C library come from the machine, in place of an image.
+  if (!imports.has(site)) imports.set(site, importImage(site));
+  await imports.get(site);
+
+  // The programs and the C library come from the machine, which is faster than a large image.
   const initial = initialFiles(site);
   const hostPaths = [fetched.postgresql(), initial, '/lib', '/lib64'];
   const script = `cd /data
     test -e initialized || { tar xf ${initial}/pgdata.tar; sync; touch initialized; sync; }
+    if test -e pgdata/postmaster.pid; then echo start after a crash; else echo start; fi >> ${eventsFile}
     exec ${postgresProgram('postgres')} -D pgdata -p ${port}`;
   const container = {
     name: 'postgres',
-    image: 'balsa.local/demo:v1',
+    image,
     command: ['sh', '-ec', script],
     ports: [{ containerPort: port, hostPort: port }],
-    // The official image's stop signal. After SIGTERM, PostgreSQL waits for its clients.
-    lifecycle: { preStop: { exec: { command: ['sh', '-c', 'kill -INT 1'] } } },
+    lifecycle: { preStop: { exec: { command: ['sh', '-c', `echo hook >> ${eventsFile}`] } } },
     volumeMounts: [
       { name: 'data', mountPath: '/data' },
       ...hostPaths.map((mountPath, index) => ({ name: `host-${index}`, mountPath, readOnly: true })),
@@ -121,3 +143,8 @@ export async function runClient(endpoint: Endpoint, program: string, args: reado
 
 export const sql = (endpoint: Endpoint, query: string): Promise<string> =>
   runClient(endpoint, 'psql', [...psqlFlags, '--command', query]);
+
+/** Returns the lines of `eventsFile`. A power cut may lose the last of them. */
+export async function startsAndStops(endpoint: Endpoint): Promise<string[]> {
+  return (await sql(endpoint, `select encode(pg_read_binary_file('${eventsFile}'), 'escape')`)).split('\n');
+}

@@ -5,6 +5,10 @@
 // be lost, no two nodes may have acknowledged different histories, and pg_amcheck must pass. If Balsa waits for its user
 // instead, the rig runs the command that it prints, and counts that. Only a finding ends a cluster.
 //
+// With --planned, the machines run systemd and a seed is planned work, such as behind:reboot-primary. A chore runs alone,
+// while the standby is behind, or with a fault. Without a fault, PostgreSQL must stop cleanly, and may pause for 10 s, or
+// for 5 s more than a plain restart of its pod takes on that cluster. Any 17 consecutive seeds have every chore.
+//
 // A power cut loses a machine's page cache, but nothing that has reached its disk. The server on the host is only killed.
 // With --hold, no trial runs until you ask for it. The temporary directory must be on ext4.
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,12 +19,17 @@ import { finish, log, optionsOf, refuse, seedsOf } from '../program.ts';
 import { checkHistory, SafetyViolation } from './history.ts';
 import { hold } from './hold.ts';
 import { Ledger } from './ledger.ts';
+import { fetchPlannedWorkTools } from './planned/chores.ts';
+import { Disruption, plannedWorkOf, runPlannedTrial } from './planned/trial.ts';
 import { enterSiteHost, Site } from './site.ts';
 import { planOf, runTrial } from './trial.ts';
 
 const options = optionsOf('replication');
 if (options.machines < 2) refuse('two copies need two machines');
+if (options.planned) fetchPlannedWorkTools();
 await enterSiteHost(import.meta.url);
+
+const nameOf = (seed: number): string => (options.planned ? plannedWorkOf(seed) : planOf(seed)).name;
 
 /** A writer that loses its peer then goes on at once, instead of waiting for the store's decision. */
 function removeArbiter({ share }: Site): void {
@@ -31,8 +40,8 @@ function removeArbiter({ share }: Site): void {
 }
 
 async function startSite(scope: Scope, logs: string): Promise<[Site, Ledger]> {
-  const { dist, machines, timeout, 'three-servers': hasThreeServers } = options;
-  const site = new Site(scope, { dist, logs, machines, hasThreeServers, timeoutMs: timeout * 1000 });
+  const { dist, machines, timeout, 'three-servers': hasThreeServers, planned: hasSystemd } = options;
+  const site = new Site(scope, { dist, logs, machines, hasThreeServers, hasSystemd, timeoutMs: timeout * 1000 });
   if (options['without-arbiter']) removeArbiter(site);
   log(`starting a cluster, with logs in ${logs}`);
   await site.start();
@@ -40,17 +49,17 @@ async function startSite(scope: Scope, logs: string): Promise<[Site, Ledger]> {
 }
 
 function* chosenSeeds(): Generator<number, undefined> {
-  for (const seed of seedsOf(options)) if (options.only.test(planOf(seed).name)) yield seed;
+  for (const seed of seedsOf(options)) if (options.only.test(nameOf(seed))) yield seed;
 }
 
 const counts = { passed: 0, failed: 0, violations: 0, advised: 0 };
 
-/** Returns whether the trial has passed. */
+/** Returns whether the cluster can take another trial. */
 async function judge(site: Site, ledger: Ledger, seed: number): Promise<boolean> {
-  const title = `seed ${seed} ${planOf(seed).name}`;
+  const title = `seed ${seed} ${nameOf(seed)}`;
   try {
     // A forked history also counts if the volume never recovers.
-    const trial = runTrial(site, ledger, seed).catch((error: unknown) => {
+    const trial = (options.planned ? runPlannedTrial : runTrial)(site, ledger, seed).catch((error: unknown) => {
       if (!(error instanceof SafetyViolation)) checkHistory(ledger.acknowledged);
       throw error;
     });
@@ -63,6 +72,7 @@ async function judge(site: Site, ledger: Ledger, seed: number): Promise<boolean>
     counts.failed++;
     if (error instanceof SafetyViolation) counts.violations++;
     log(`FAILED ${title}: ${errorMessage(error).replaceAll('\n', ' | ')}`);
+    if (error instanceof Disruption) return options['keep-going'];
     await site.saveState();
     writeFileSync(join(site.options.logs, 'acknowledged.json'), JSON.stringify(ledger.acknowledged));
     return false;

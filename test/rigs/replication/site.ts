@@ -16,6 +16,8 @@ import { programsIn, type TestNode } from '../../harness/test-node.ts';
 import { localPathClass } from '../../harness/volumes.ts';
 import { enterNamespaces, ownProcesses } from '../namespaces.ts';
 import { extraPackages, installBuild, StorageMachine } from './machine.ts';
+import { SystemdMachine } from './systemd-machine.ts';
+import { packRelease } from './thin-archive.ts';
 
 export interface SiteOptions {
   readonly dist: string;
@@ -24,6 +26,8 @@ export interface SiteOptions {
   readonly machines: number;
   /** Whether the first two machines are servers. */
   readonly hasThreeServers: boolean;
+  /** Whether the machines are `SystemdMachine`s, which are slower. */
+  readonly hasSystemd?: boolean;
   readonly timeoutMs: number;
 }
 
@@ -58,13 +62,15 @@ export class Site {
     this.retry = (what, check, intervalMs = 250) => eventually(what, check, options.timeoutMs, intervalMs);
     this.share = scratchDirectory(scope);
     installBuild(options.dist, this.share);
+    if (options.hasSystemd) packRelease(this.share);
+    const Machine = options.hasSystemd ? SystemdMachine : StorageMachine;
 
     const testbed = new Testbed(scope, programsIn(join(this.share, 'dist'), 'node'));
     this.wires = testbed.wires;
     this.server = testbed.host('server');
     symlinkSync(join(options.logs, 'server.log'), this.server.log);
     this.machines = Array.from({ length: options.machines }, (_, index) => {
-      const machine = new StorageMachine(`m${index + 1}`, { ...options, wires: this.wires, share: this.share });
+      const machine = new Machine(`m${index + 1}`, { ...options, wires: this.wires, share: this.share });
       scope.teardown(() => machine.destroy());
       return machine;
     });
@@ -73,22 +79,26 @@ export class Site {
 
   async start(): Promise<void> {
     const { server, machines, options } = this;
-    server.configure('--disable=ingress,gateway,dns,metrics,helm,load-balancer', '--node-taint=no-pods:NoSchedule');
+    server.configure('--node-taint=no-pods:NoSchedule');
     await server.start(options.timeoutMs);
     const tls = readKubeconfig(server.kubeconfig);
     this.client = createHttpsClient({ servers: [`https://${server.namespace.address}:6443`], tls });
 
-    const joining = machines.map(async (machine, index) => {
-      const isServer = options.hasThreeServers && index < 2;
-      const flags = isServer
-        ? [...(await joinFlags(server, 'server')), '--role=server,agent']
-        : await joinFlags(server);
-      machine.configure(flags);
-      await machine.powerOn();
+    const joining = machines.map(async (machine) => {
+      await machine.install(await this.joinFlagsOf(machine));
       await this.retry(`${machine.name} is Ready`, () => this.isReady(machine));
       await machine.sh('sync');
     });
     await Promise.all(joining);
+  }
+
+  isServer(machine: StorageMachine): boolean {
+    return this.options.hasThreeServers && this.machines.indexOf(machine) < 2;
+  }
+
+  async joinFlagsOf(machine: StorageMachine): Promise<string[]> {
+    if (!this.isServer(machine)) return joinFlags(this.server);
+    return [...(await joinFlags(this.server, 'server')), '--role=server,agent'];
   }
 
   async addClass(name: ClassName): Promise<void> {

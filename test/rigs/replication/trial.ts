@@ -49,7 +49,7 @@ async function brief(trial: Trial): Promise<void> {
   await heal();
 }
 
-const rewriteBallast = `drop table if exists ballast;
+export const rewriteBallast = `drop table if exists ballast;
   create table ballast as select repeat(md5(random()::text), 50) from generate_series(1, 2000)`;
 
 async function resync(trial: Trial): Promise<void> {
@@ -128,6 +128,8 @@ export function planOf(seed: number) {
   return { name: `${circumstance}:${fault.name}`, fault, play };
 }
 
+export const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
 export interface TrialResult {
   readonly summary: string;
   readonly followedAdvice: readonly string[];
@@ -152,7 +154,6 @@ export async function runTrial(site: Site, ledger: Ledger, seed: number): Promis
   await play({ ...cast, ledger, fault, random: new Random(seed), strike });
   const followedAdvice = await recover(site, ledger);
 
-  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   const parts = [
     `struck at [${struckAt}]`,
     `${ledger.acknowledged.length - commitsBefore} commits`,

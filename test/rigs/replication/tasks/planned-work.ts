@@ -1,4 +1,4 @@
-// Drains, shutdowns and growth at awkward moments.
+// Drains and growth at awkward moments.
 import assert from 'node:assert/strict';
 import { volumeOf } from '../../../harness/volumes.ts';
 import { type StorageMachine, volumesDirectory } from '../machine.ts';
@@ -24,21 +24,6 @@ async function drainDuringResync(app: App): Promise<void> {
   await app.expect('still here');
   assert.equal((await app.protectedPair()).primary, standby);
   await server.balsactlOutput('node', 'uncordon', primary.name);
-}
-
-async function shutdown(app: App): Promise<void> {
-  const { server, retry } = app.site;
-  const preStop = { exec: { command: ['sh', '-c', 'echo hook >> /data/stops; sync /data/stops'] } };
-  const patch = [{ op: 'add', path: '/spec/template/spec/containers/0/lifecycle', value: { preStop } }];
-  await server.kubectl(['patch', 'deployment', app.name, '--type=json', '-p', JSON.stringify(patch)]);
-  await server.kubectl(['rollout', 'status', `deployment/${app.name}`], { timeout: 300_000 });
-  const { primary, standby } = await app.protectedPair();
-
-  await primary.shutDownAsUnderSystemd(() => retry('balsad has restarted', () => app.site.isReady(primary)));
-  assert.equal((await volumeOf(server, app.name)).node, standby.name, 'the volume has not switched');
-  assert.equal(await app.run('cat stops || true'), 'hook');
-  await primary.powerOn();
-  await app.protectedPair();
 }
 
 async function growthWithoutSpace(app: App): Promise<void> {
@@ -86,7 +71,6 @@ async function differingCopies(app: App): Promise<void> {
 
 export const plannedTasks = {
   'drain-during-resync': drainDuringResync,
-  shutdown,
   'growth-without-space': growthWithoutSpace,
   'differing-copies': differingCopies,
 };

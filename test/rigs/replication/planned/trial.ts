@@ -1,0 +1,177 @@
+// A trial of planned work: one or two chores on a node, and what PostgreSQL's client has noticed of them.
+import { setTimeout as delay } from 'node:timers/promises';
+import { errorMessage } from '../../../../daemon/lib/errors.ts';
+import { limitBandwidth } from '../../failover/network-faults.ts';
+import { log } from '../../program.ts';
+import { Random } from '../../simulation/random.ts';
+import { type Cast, type Fault, faultKinds, partition } from '../faults.ts';
+import type { Ledger } from '../ledger.ts';
+import { sql, startsAndStops } from '../postgres.ts';
+import { protectedCast, recover } from '../recovery.ts';
+import type { Site } from '../site.ts';
+import type { SystemdMachine } from '../systemd-machine.ts';
+import { rewriteBallast, seconds, type TrialResult } from '../trial.ts';
+import { type ChoreName, chores, type Work } from './chores.ts';
+
+/** Planned work has paused PostgreSQL for too long, or has not stopped it cleanly. The cluster is sound again. */
+export class Disruption extends Error {}
+
+const goalMs = 10_000;
+const beyondRestartMs = 5000;
+
+type Circumstance = 'alone' | 'behind' | 'fault';
+type Role = 'primary' | 'standby';
+
+/** Consecutive seeds go through these rows. The seed draws a role that a row leaves open, the fault, and a second chore. */
+const rows: readonly (readonly [Circumstance, ChoreName, Role?])[] = [
+  ['alone', 'reboot', 'primary'],
+  ['behind', 'drain', 'primary'],
+  ['alone', 'grow'],
+  ['fault', 'drain', 'primary'],
+  ['alone', 'upgrade'],
+  ['alone', 'reboot', 'standby'],
+  ['behind', 'kubectl-drain', 'primary'],
+  ['alone', 'leave'],
+  ['fault', 'reboot'],
+  ['alone', 'in-turn', 'primary'],
+  ['fault', 'grow'],
+  ['behind', 'reboot', 'primary'],
+  ['alone', 'remove'],
+  ['fault', 'kubectl-drain', 'primary'],
+  ['alone', 'playbook', 'primary'],
+  ['alone', 'kubectl-drain', 'primary'],
+  ['fault', 'drain-and-reboot'],
+];
+const quickChores: readonly ChoreName[] = ['drain', 'kubectl-drain', 'grow'];
+
+/** A fault's start or end is repeated while its machine reboots. That would start the server twice after these. */
+const isRepeatable = ({ name }: Fault): boolean => !['cut-all', 'kill-all'].includes(name);
+
+export function plannedWorkOf(seed: number) {
+  const random = new Random(seed);
+  const [circumstance, chore, role = random.pick<Role>(['primary', 'standby'])] = rows[seed % rows.length]!;
+  const fault = circumstance === 'fault' ? random.pick(random.pick(faultKinds).filter(isRepeatable)) : undefined;
+
+  const names = [chore];
+  if (circumstance === 'alone' && random.chance(0.5)) {
+    const second = random.pick(quickChores);
+    // After a drain, the node would no longer have the role that the row asks for.
+    if (second === 'grow' && random.chance(0.5)) names.unshift(second);
+    else names.push(second);
+  }
+  return {
+    name: `${fault?.name ?? circumstance}:${names.join('+')}-${role}`,
+    circumstance,
+    names,
+    role,
+    fault,
+    random,
+  };
+}
+
+const restartTimes = new WeakMap<Site, number>();
+
+/** The median pause of three plain restarts of the pod, measured once for each site. */
+async function restartMs(site: Site, ledger: Ledger): Promise<number> {
+  const known = restartTimes.get(site);
+  if (known !== undefined) return known;
+
+  const pauses: number[] = [];
+  while (pauses.length < 3) {
+    await site.retry('two current copies', () => protectedCast(site, ledger));
+    const began = Date.now();
+    await site.server.kubectl(['delete', 'pod', ledger.pod]);
+    await ledger.nextCommit();
+    pauses.push(ledger.longestPauseMs(began));
+  }
+  const median = pauses.sort((a, b) => a - b)[1]!;
+  log(`a plain restart of the pod pauses for ${seconds(median)}, the median of ${pauses.map(seconds).join(', ')}`);
+  restartTimes.set(site, median);
+  return median;
+}
+
+/** Leaves the standby in a resync that a slow link keeps going for longer than any pause may last. Returns the link's repair. */
+async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<() => void> {
+  const { site, standby } = cast;
+  const reconnect = await partition('primary', 'standby').inject(cast);
+  await ledger.nextCommit();
+  await sql(ledger.endpoint, rewriteBallast);
+  await sql(ledger.endpoint, 'checkpoint');
+
+  const speedUp = limitBandwidth(site.wires, standby, '3mbit');
+  await reconnect();
+  await standby.sh('until grep cs:SyncTarget /proc/drbd; do sleep 0.5; done', site.options.timeoutMs);
+  return speedUp;
+}
+
+/** The fault comes during the work. A command that it makes fail is run again afterwards, as its user would. */
+async function workWithFault(cast: Cast, fault: Fault, random: Random, work: () => Promise<void>): Promise<void> {
+  const { site } = cast;
+  const hasWorked = work().then(
+    () => true,
+    (error: unknown) => site.note(`the work has failed: ${errorMessage(error)}`),
+  );
+  await delay(random.between(0, 5000));
+  site.note(`${fault.name} begins`);
+  const heal = await site.retry(`${fault.name} begins`, async () => fault.inject(cast), 1000);
+  await delay(random.between(1000, 12_000));
+  site.note(`${fault.name} ends`);
+  const end = async (): Promise<true> => {
+    await heal();
+    return true;
+  };
+  await site.retry(`${fault.name} ends`, end, 1000);
+  if (!(await hasWorked)) await site.retry('the work is done', () => work().then(() => true), 2000);
+}
+
+/** Returns what was wrong with PostgreSQL's stops, given the lines that they and the starts have added to its events. */
+async function uncleanStops(site: Site, ledger: Ledger, events: readonly string[]): Promise<string[]> {
+  if (events.length === 0) return [];
+  const problems = /^(hook,start,)+$/.test(`${events},`) ? [] : [`the pod's events are "${events.join(', ')}"`];
+  const output = await site.retry("PostgreSQL's log is read", () => site.server.kubectl(['logs', ledger.pod]), 1000);
+  if (!output.includes('database system was shut down at')) problems.push('PostgreSQL needed crash recovery');
+  return problems;
+}
+
+/** Throws on a finding, and leaves the site as it is then. */
+export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number): Promise<TrialResult> {
+  const { name, circumstance, names, role, fault, random } = plannedWorkOf(seed);
+  const limitMs = Math.max(goalMs, (await restartMs(site, ledger)) + beyondRestartMs);
+  const cast = await site.retry('two current copies', () => protectedCast(site, ledger));
+  const [trialBegan, commitsBefore] = [Date.now(), ledger.acknowledged.length];
+  const eventsBefore = (await startsAndStops(ledger.endpoint)).length;
+
+  const other = cast[role === 'primary' ? 'standby' : 'primary'] as SystemdMachine;
+  const work: Work = { site, ledger, machine: cast[role] as SystemdMachine, other };
+  const doChores = async (): Promise<void> => {
+    for (const chore of names) {
+      site.note(`seed ${seed} ${name}: ${chore} of ${work.machine.name} begins`);
+      await chores[chore](work);
+    }
+  };
+
+  const speedUp = circumstance === 'behind' ? await leaveStandbyBehind(cast, ledger) : undefined;
+  const began = Date.now();
+  await (fault === undefined ? doChores() : workWithFault(cast, fault, random, doChores));
+  speedUp?.();
+  site.note(`seed ${seed}: the work has ended`);
+  // The checks of `recover` freeze the volume, so a pause that is judged is read before them.
+  if (fault === undefined) await site.retry('two current copies', () => protectedCast(site, ledger));
+  const judgedPauseMs = fault === undefined && (await ledger.nextCommit()) && ledger.longestPauseMs(began);
+  const followedAdvice = await recover(site, ledger);
+  const pauseMs = judgedPauseMs || ledger.longestPauseMs(began);
+
+  const summary = [
+    `${ledger.acknowledged.length - commitsBefore} commits`,
+    `longest pause ${seconds(pauseMs)}${fault === undefined ? ` (limit ${seconds(limitMs)})` : ''}`,
+    `ends on ${ledger.endpoint.machine.name} after ${seconds(Date.now() - trialBegan)}`,
+    ...followedAdvice.map((command) => `followed the advice "${command}"`),
+  ].join(', ');
+  if (fault !== undefined) return { summary, followedAdvice };
+
+  const events = (await startsAndStops(ledger.endpoint)).slice(eventsBefore);
+  const problems = await uncleanStops(site, ledger, events);
+  if (pauseMs > limitMs) problems.push('the pause is too long');
+  if (problems.length > 0) throw new Disruption(`${problems.join('; ')}: ${summary}`);
+  return { summary: `${summary}, ${events.length / 2} clean stops`, followedAdvice };
+}
