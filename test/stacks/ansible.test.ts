@@ -118,10 +118,19 @@ const deleteToken = `s1: balsactl [token] [delete] [${tokenId}]`;
 
 const options = {
   balsa_server_args: `--notify-url https://ntfy.test/${optionSecret}?a=1&b=2 \\\n--eviction-hard memory.available<1Gi\n--max-pods 200\n`,
-  balsa_agent_args: `--node-label "a b" --node-label=version=0.10 --provider-id "it's;\`id\`"`,
+  balsa_agent_args: [
+    `--node-label "a b" --node-label=version=0.10 --provider-id 'a;\`id\`$USER\\' # It's a comment.`,
+    `--node-name $(cat </etc/hostname | (tr a b)) --node-label "$(echo "it's" | cut -d'"' -f1) <$USER>"`,
+    `--node-label \`hostname\`-\${UNSET:-a|b} --tls-san .* --node-label a\\&b;(c)#d \\`,
+    '',
+  ].join('\n'),
 };
 const serverWords = `[--notify-url] [https://ntfy.test/${optionSecret}?a=1&b=2] [--eviction-hard] [memory.available<1Gi] [--max-pods] [200]`;
-const agentWords = "[--node-label] [a b] [--node-label=version=0.10] [--provider-id] [it's;`id`]";
+const agentWords = [
+  '[--node-label] [a b] [--node-label=version=0.10] [--provider-id] [a;`id`$USER\\]',
+  "[--node-name] [b1] [--node-label] [it's <root>]",
+  '[--node-label] [a1-a|b] [--tls-san] [.*] [--node-label] [a&b;(c)#d]',
+].join(' ');
 
 function testInstallation(t: Test, lab: Lab): void {
   const { s1, s2, a1, run } = lab;
@@ -170,6 +179,14 @@ function testInstallation(t: Test, lab: Lab): void {
     const again = await run('site.yml', { vars: options });
     expectSuccess(t, again);
     t.strictSame([again.changes, again.calls], [[0, 0, 0], []]);
+  });
+
+  t.test('a substitution that is not closed stops the run before the installer', async (t) => {
+    const vars = { ...options, balsa_agent_args: `--notify-url ${optionSecret} --node-name $(hostname` };
+    const refused = await run('site.yml', { vars, flags: ['--limit', a1.address] });
+    expectFailure(t, refused, /A quote or a substitution is not closed/);
+    t.strictSame(refused.calls, []);
+    expectNoSecret(t, lab, refused);
   });
 
   t.test('an upgrade, and options from a vault or without a value', async (t) => {

@@ -22,7 +22,8 @@
   ansible.builtin.assert:
     that:
       - query('ansible.builtin.vars', item, default='') | first in [none, text]
-      - text is match(closed_quotes)
+      # Quotes in substitutions and comments follow other rules, so the node's shell checks such a text.
+      - text is match(closed_quotes) or text is search('[$][({]|[`#]')
     fail_msg: >-
       {{ item }} must be one string, in which every quote is closed.
       Write it as on a command line, and not as a list, a mapping, a number or a boolean.
@@ -40,11 +41,10 @@
   ansible.builtin.set_fact:
     balsa_settings:
       archives: "{{ [balsa_archives | default([], true)] | flatten | map('string') | map('expanduser') | list }}"
-      options: "{{ options | replace(continued_line, ' ') | trim }}"
+      options: "{{ options | trim }}"
       # An IPv6 address needs brackets.
       join_address: "{{ address | string | regex_replace('^([0-9a-fA-F]*:){2,}[0-9a-fA-F]*$', '[\\g<0>]') | string }}"
   vars:
     options: "{{ (balsa_server_args if 'server' in group_names else balsa_agent_args) | default('', true) }}"
-    continued_line: "\\\n"
     address: "{{ balsa_join_address | default(ansible_host, true) | default(inventory_hostname) }}"
   no_log: true

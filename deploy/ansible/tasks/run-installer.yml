@@ -2,16 +2,47 @@
 
 # The token goes through standard input, because a command line is public on the node, and sudo logs the variables of
 # "environment". The input is never empty: Ansible would then leave the terminal of ssh in its place, and "read" would
-# wait for ever. No shell reads the options, so characters such as < and & are part of a value.
+# wait for ever. The options follow the token, because Ansible replaces variables in a command, even in single quotes.
+#
+# The shell expands the options' quotes, variables and substitutions. But the options are one list of words, in which
+# memory.available<1Gi is no redirection and a line break ends nothing. So the script first escapes the shell's operators
+# and wildcards, and drops line breaks and comments. It does that only outside quotes and substitutions, which is where
+# the shell itself can parse the text so far.
 #
 # Without no_log, Ansible writes the token and the options into the node's system log, and into its verbose output.
 # no_log also hides why the task failed, so the next task reports that.
 - name: Run the installer, which ends when the node is Ready
   ansible.builtin.command:
-    cmd: >-
-      sh -c 'read -r BALSA_TOKEN; [ -z "$BALSA_TOKEN" ] || export BALSA_TOKEN; exec timeout 900 "$@" </dev/null' sh
-      {{ balsa_installer }} {{ balsa_settings.options }}
-    stdin: "{{ balsa_token.stdout | default('') }}\n"
+    argv:
+      - timeout
+      - "900"
+      - sh
+      - -c
+      - |
+        read -r token
+        rest=$(cat) words= newline='
+        '
+        is_closed() { printf ': %s\n' "$words" | sh -n 2>/dev/null; }
+        while [ -n "$rest" ]; do
+          case $rest in
+            '\') break ;;
+            '\'?* | '$('*) next=${rest%"${rest#??}"} ;;
+            *) next=${rest%"${rest#?}"} ;;
+          esac
+          rest=${rest#"$next"}
+          case $next in
+            ['<>&|;()*?[']) if is_closed; then next="\\$next"; fi ;;
+            "$newline") if is_closed; then next=' '; fi ;;
+            '#') case $words in '' | *[[:space:]]) if is_closed; then next= rest=${rest#"${rest%%"$newline"*}"}; fi ;; esac ;;
+          esac
+          words=$words$next
+        done
+        is_closed || { echo 'A quote or a substitution is not closed in balsa_server_args or balsa_agent_args.' >&2; exit 2; }
+
+        eval "set -- $words"
+        [ -z "$token" ] || export BALSA_TOKEN="$token"
+        exec {{ balsa_installer }} "$@" </dev/null
+    stdin: "{{ balsa_token.stdout | default('') }}\n{{ balsa_settings.options }}"
   register: balsa_installation
   changed_when: true
   ignore_errors: true
