@@ -23,6 +23,7 @@ import { startTaintEvictionController } from './node/taint-eviction.ts';
 import { startResourceQuotaController } from './quota/resourcequota-controller.ts';
 import { startClusterRoleAggregation } from './rbac/clusterrole-aggregation.ts';
 import { startFailoverController } from './replacement/failover-controller.ts';
+import { startMayRunTwiceController } from './replacement/may-run-twice-controller.ts';
 import { startRespreadController } from './replacement/respread-controller.ts';
 import { startReplicaSetController, startReplicationController } from './replicaset/replica-controller.ts';
 import { startResourceClaimController } from './resourceclaim/resource-claim-controller.ts';
@@ -92,6 +93,7 @@ export const controllerRows: readonly ControllerRow[] = [
   row('taint-eviction-controller', 'node-controller', 4, startTaintEvictionController, 'taint-eviction-controller'),
   row('failover-controller', 'node-controller', rolloutWorkers, startFailoverController, 'failover-controller'),
   row('respread-controller', 'node-controller', 1, startRespreadController, 'respread-controller'),
+  row('may-run-twice-controller', 'node-controller', 5, startMayRunTwiceController),
   row('pod-garbage-collector-controller', 'pod-garbage-collector', 1, startPodGarbageCollector),
   row('ttl-controller', 'ttl-controller', 1, startTtlController),
   row(

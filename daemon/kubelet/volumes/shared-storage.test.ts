@@ -1,6 +1,6 @@
 import t from 'tap';
 import { node, pod } from '../../apimachinery/testing/objects.ts';
-import { endpointslices, nodes } from '../../apimachinery/types/resources.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { requireNoOtherWriter } from './shared-storage.ts';
@@ -13,23 +13,21 @@ const logger = createLogger('test', 'silent');
 const offline = { client: { get: () => Promise.reject(new Error('not asked')) }, offline: {}, nodeName: 'n1', logger };
 
 async function waits(source: object, spec?: object, directory = {}, mount = {}, metadata = {}, situation = {}) {
-  const { isRunning = false, ...options } = { ...offline, ...situation };
+  const { isRunning = false, conditions = [], ...options } = { ...offline, ...situation };
   const volume = { name: 'data', ...source };
   const containers = [{ name: 'db', volumeMounts: [{ name: 'data', mountPath: '/data', ...mount }] }];
   const examine = async () => ({ fileSystem: 'ext4', isExported: false, ...directory });
   const claimed = spec && { claim: { metadata: {}, spec }, persistent: { metadata: {}, spec } };
-  const db = pod('db', { containers, volumes: [volume] }, { uid: 'first', ...metadata });
+  const db = { ...pod('db', { containers, volumes: [volume] }, { uid: 'first', ...metadata }), status: { conditions } };
   return requireNoOtherWriter(options, db, { volume, claimed, isRunning }, examine).then(
     () => false,
     (error: Error) => /other nodes can mount the volume data/.test(error.message) || Promise.reject(error),
   );
 }
 
-function lastSeen(nodeNames: string[], annotations = {}) {
+function lastSeen(nodeNames: string[]) {
   const networkClient = new FakeClient();
   networkClient.seed(nodes, ...nodeNames.map((name) => node(name)));
-  const endpoints = [{ addresses: [], targetRef: { uid: 'first' } }];
-  networkClient.seed(endpointslices, { metadata: { name: 'db', namespace: 'default', annotations }, endpoints });
   return { networkClient };
 }
 
@@ -58,14 +56,16 @@ t.test('it starts if it only reads, is never moved, or may run twice', async (t)
   t.notOk(await waits({ nfs: {} }, undefined, {}, {}, { ownerReferences: [{ kind: 'DaemonSet', controller: true }] }));
 });
 
-t.test('it starts on a share if it may run twice, or if there is no other node', async (t) => {
-  const onNfs = (kind: string, situation: object) =>
-    waits({ nfs: {} }, undefined, {}, {}, { ownerReferences: [{ kind, controller: true }] }, situation);
-  const replicated = lastSeen(['n1', 'n2'], { 'balsa.io/fast-failover': 'true' });
-  t.notOk(await onNfs('ReplicaSet', lastSeen(['n1'])));
-  t.ok(await onNfs('ReplicaSet', lastSeen(['n1', 'n2'])));
-  t.notOk(await onNfs('ReplicaSet', replicated));
-  t.ok(await onNfs('StatefulSet', replicated));
+t.test('it starts on a share if there is no other node', async (t) => {
+  t.notOk(await waits({ nfs: {} }, undefined, {}, {}, {}, lastSeen(['n1'])));
+  t.ok(await waits({ nfs: {} }, undefined, {}, {}, {}, lastSeen(['n1', 'n2'])));
+});
+
+t.test('one of several replicas starts on a share, unless its claim allows one writer', async (t) => {
+  const replica = { ...lastSeen(['n1', 'n2']), conditions: [{ type: 'balsa.io/MayRunTwice', status: 'True' }] };
+  t.notOk(await waits({ nfs: {} }, undefined, {}, {}, {}, replica));
+  t.notOk(await waits(claimed, { nfs: {}, accessModes: ['ReadWriteMany'] }, {}, {}, {}, replica));
+  t.ok(await waits(claimed, { nfs: {}, accessModes: ['ReadWriteOnce'] }, {}, {}, {}, replica));
 });
 
 t.test('a container restarts on a shared ReadWriteOnce claim only if a server knows its pod', async (t) => {

@@ -1,13 +1,15 @@
 // A node without a server cannot know whether a pod was replaced on another node meanwhile. If that node can mount the
 // pod's volume too, starting a container here would give the volume a second writer. So these wait for a server:
 //
-// - The start of a pod from the checkpoint, whatever its access mode. Kubernetes starts no pod without its API.
-// - The restart of a container on a ReadWriteOnce claim, whose owner has asked for one writer.
+// - The start of a pod from the checkpoint, unless the leader had found that it may run twice, as one of several replicas
+//   may. Kubernetes starts no pod without its API.
+// - Every start of a container on a ReadWriteOnce claim, whose owner has asked for one writer.
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
+import { isMarkedToRunTwice } from '../../apimachinery/balsa/may-run-twice-condition.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
-import { endpointslices, nodes, pods } from '../../apimachinery/types/resources.ts';
+import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { writtenVolumesOf } from '../../apimachinery/written-volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
@@ -28,7 +30,7 @@ const sharedFileSystems =
 
 export interface SharedStorageOptions {
   readonly client: Pick<ApiClient, 'get'>;
-  /** Its informers of Nodes and EndpointSlices show what the node last knew, also without a server. */
+  /** Its informer of Nodes shows what the node last knew, also without a server. */
   readonly networkClient?: ApiClient | undefined;
   readonly nodeName: string;
   /** Set while `client` answers from the checkpoint. */
@@ -86,19 +88,14 @@ async function whyShared(
   return isExported && mayMove ? 'this host exports it' : undefined;
 }
 
-/** Whether the cluster had no other node when this one last saw it, or the leader had found that the pod may run twice. */
-async function wasSafeWhenLastSeen({ networkClient, logger }: SharedStorageOptions, pod: Pod): Promise<boolean> {
+/** Whether the cluster had no other node when this one last saw it. */
+async function wasOnlyNode({ networkClient, logger }: SharedStorageOptions): Promise<boolean> {
   if (networkClient === undefined) return false;
   const informers = createSharedInformers(networkClient, logger);
-  const [knownNodes, slices] = [informers.informer(nodes), informers.informer(endpointslices)];
+  const knownNodes = informers.informer(nodes);
   try {
     await within(cacheTimeoutMs, informers.start());
-    const allowsTwo = slices.lister
-      .list(pod.metadata.namespace)
-      .filter((slice) => fastFailoverChoiceOf(slice) === true)
-      .some(({ endpoints }) => endpoints?.some(({ targetRef }) => targetRef?.uid === pod.metadata.uid));
-    // The slices of a StatefulSet say the same, but only because its pods are not replaced while they run.
-    return knownNodes.lister.list().length === 1 || (allowsTwo && controllerOf(pod)?.kind === 'ReplicaSet');
+    return knownNodes.lister.list().length === 1;
   } finally {
     await informers.stop();
   }
@@ -117,7 +114,7 @@ async function whyInDoubt(options: SharedStorageOptions, pod: Pod): Promise<stri
       if (isApiError(error, 'NotFound')) return 'the pod was deleted';
       silence = errorMessage(error);
     }
-  return (await wasSafeWhenLastSeen(options, pod)) ? undefined : silence;
+  return (await wasOnlyNode(options)) ? undefined : silence;
 }
 
 /** Rejects if the pod would write to a volume that its replacement may be using on another node. */
@@ -131,7 +128,7 @@ export async function requireNoOtherWriter(
   const modes = claimed?.claim.spec?.accessModes ?? [];
   const allowsOneWriter = modes.some((mode) => mode.startsWith('ReadWriteOnce')) && !modes.includes('ReadWriteMany');
   const startsFromCheckpoint = options.offline !== undefined && !isRunning;
-  if (!allowsOneWriter && !startsFromCheckpoint) return;
+  if (!allowsOneWriter && (!startsFromCheckpoint || isMarkedToRunTwice(pod))) return;
 
   const isNeverMoved = isStatic(pod) || controllerOf(pod)?.kind === 'DaemonSet';
   const isWritten = writtenVolumesOf(pod.spec).some(({ name }) => name === volume.name);

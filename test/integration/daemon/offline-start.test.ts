@@ -2,7 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { isMarkedToRunTwice } from '../../../daemon/apimachinery/balsa/may-run-twice-condition.ts';
+import { pod, workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import { endpointslices, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { openCheckpoint } from '../../../daemon/cluster/checkpoint/checkpoint-client.ts';
 import { CheckpointFiles } from '../../../daemon/cluster/checkpoint/files.ts';
@@ -77,7 +78,26 @@ const database = (name: string) => {
   return { ...one, spec: { ...one.spec, nodeName: agent.name, terminationGracePeriodSeconds: 30 } };
 };
 const onShare = { storageClassName: 'shared', accessModes: ['ReadWriteOnce'] };
+/** Two replicas without a Service on a ReadWriteMany share. Their namespace keeps them out of `apiPods`. */
+function replicasOnShare(): object[] {
+  const metadata = { name: 'replicas', namespace: 'kube-public' };
+  const forMany = { storageClassName: 'for-many', accessModes: ['ReadWriteMany'] };
+  const size = { storage: '1Mi' };
+  const { spec } = scriptPod(
+    'replicas',
+    'echo -n x >>/claim/replicas; exec sleep 86400',
+    {},
+    { claim: { persistentVolumeClaim: { claimName: 'replicas' } } },
+  );
+  const deployment = workload('replicas', { replicas: 2 }, { ...spec, automountServiceAccountToken: false });
+  return [
+    object('PersistentVolume', 'replicas', { spec: { ...forMany, capacity: size, hostPath: { path: shared } } }),
+    object('PersistentVolumeClaim', 'replicas', { metadata, spec: { ...forMany, resources: { requests: size } } }),
+    object('Deployment', 'replicas', { ...deployment, metadata }, 'apps/v1'),
+  ];
+}
 const items = [
+  ...replicasOnShare(),
   // Without another node, no pod could have been moved.
   object('Node', 'other', { spec: { unschedulable: true } }),
   object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
@@ -160,6 +180,7 @@ await t.test('an agent reboots without its server', async (t) => {
   await server.kubectl(['wait', '--for=condition=Established', 'crds', '--all']);
   await server.apply(...items);
   await server.kubectl(['wait', '--for=condition=Ready', 'pods', '--all', '--timeout=120s']);
+  await within('both replicas have started', () => sharedFile('replicas') === 'xx');
   await within('the Service answers', () => lines('friend').includes(answer('x')));
   await server.kubectl(['wait', '--for=condition=Programmed', 'gateway/web', '--timeout=120s']);
   const addresses = addressesOf(await apiPods());
@@ -167,8 +188,9 @@ await t.test('an agent reboots without its server', async (t) => {
     const checkpoint = await openCheckpoint(agent.dataDir, agent.name);
     const { items } = await checkpoint.list(pods, { fieldSelector: `spec.nodeName=${agent.name}` });
     const slices = JSON.stringify(await checkpoint.list(endpointslices));
-    // Five tokens, four Secrets, two claims, their volumes, and two ConfigMaps with the cluster's CA.
-    return items.length === 5 && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 15;
+    const hasPods = items.length === 7 && items.filter(isMarkedToRunTwice).length === 2;
+    // Five tokens, four Secrets, three claims, their volumes, and two ConfigMaps with the cluster's CA.
+    return hasPods && slices.includes(`"${addresses.web}"`) && (await checkpointed()).length === 17;
   });
   // So that the last changes are written too.
   await agent.stop();
@@ -196,6 +218,7 @@ await t.test('an agent reboots without its server', async (t) => {
   const hasLogged = (text: RegExp) => within(`the log has ${text}`, () => text.test(readFileSync(agent.log, 'utf8')));
   await hasLogged(/other nodes can mount the volume claim \(this host exports it\)/);
   t.equal(sharedFile('writer'), 'x', 'a pod whose volume other nodes can mount does not start');
+  await within('but several replicas start there', () => sharedFile('replicas') === 'xxxx');
   t.ok(existsSync(unknownPod), 'what the checkpoint does not list is kept');
 
   await within('the deleted database runs again', () => lines('databases').length === 2);
