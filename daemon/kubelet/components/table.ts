@@ -113,6 +113,9 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
   'qos-cgroups': row({
     needs: ['pods'],
     async start({ pods: { context, resources } }, { options: { hostProblems } }) {
+      await context.cgroups
+        .orderShutdown?.()
+        .catch((err: unknown) => context.logger.warn({ err }, 'a shutdown may end pods before they are handed over'));
       const tiers = new QosTiers(resources.budget, context.cgroups, context.events);
       await tiers.update().catch(async (err: unknown) => {
         if (!(await hostProblems?.())?.length) throw err;

@@ -14,6 +14,7 @@ import {
 } from '../../host/cgroup-names.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { stopContainersAfterDaemon } from '../../lib/systemd/shutdown-order.ts';
 import { removeSlices, setSlice } from '../../lib/systemd/slice.ts';
 import { cgroupFacts, podControllers } from '../node/host-probes.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
@@ -29,6 +30,8 @@ export interface Cgroups extends CgroupHost {
   /** A value that the kernel refuses is passed over, unless `strict` is set. */
   set(name: readonly string[], resources: CgroupResources, options?: { strict: boolean }): Promise<void>;
   removePod(uid: string): Promise<void>;
+  /** Keeps a shutdown of the host from ending containers before balsad has stopped. */
+  readonly orderShutdown?: () => Promise<void>;
   /** To be asked once a pod's cgroup exists. Absent: no. */
   readonly hasSwapController?: () => boolean;
 }
@@ -39,6 +42,7 @@ export function linuxCgroups(host: CgroupHost): Cgroups {
     ...host,
     set: (name, resources, options) => setCgroup(name, resources, host, options?.strict ?? false),
     removePod: (uid) => removePodCgroup(uid, host),
+    ...(host.systemd && { orderShutdown: stopContainersAfterDaemon }),
     hasSwapController() {
       hasSwap ??= hasSwapController(cgroupMount, host.cgroup2);
       return hasSwap;
