@@ -154,7 +154,8 @@ async function run(): Promise<void> {
 
 /** Pods outlive a stop of balsad, but not a shutdown of the host. systemd ends them only after its services. */
 async function handOverAtShutdown(node: RunningNode | undefined, manager: ServiceManager): Promise<void> {
-  const timeoutMs = 60_000;
+  // More than the limits of all its steps together, of which the replicated volumes' are the longest.
+  const timeoutMs = 420_000;
   if (node !== undefined && (await manager.delayShutdown(timeoutMs + stopTimeoutMs)))
     await within(timeoutMs, node.handOver());
 }

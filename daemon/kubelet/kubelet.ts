@@ -117,6 +117,8 @@ export interface Kubelet {
   troubledParts(): ComponentStatus[];
   /** Moves the node's traffic to other nodes, before the host shuts down. Absent while the runtime is awaited. */
   readonly handOver?: () => Promise<void>;
+  /** Delays a shutdown of the host while a replicated volume cannot switch to its other copy yet. */
+  readonly waitForOtherCopies?: (onWaiting: (status: string) => void) => Promise<void>;
   /** Ends the users of replicated volumes and removes their devices, before the host shuts down. */
   readonly leaveReplicatedVolumes?: () => Promise<void>;
   /** Stops looking after pods; they run on. */
@@ -157,12 +159,14 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   const runtimeProblem = (): string => health.hostProblems.join('; ') || health.runtimeProblem;
   if (isWaiting) return { port, pods, problem: runtimeProblem, troubledParts: () => [], stop };
   const shutdown = parts.get('shutdown');
+  const replication = () => parts.get('pods').context.localPaths.replication;
   logger.info({ node: nodeName, port, pods: workers.all.length }, 'kubelet is running');
   return {
     port,
     pods,
     handOver: () => parts.get('shutdown-handover').run(),
-    leaveReplicatedVolumes: async () => parts.get('pods').context.localPaths.replication?.leaveForShutdown(),
+    waitForOtherCopies: async (onWaiting) => replication()?.waitForOtherCopies(onWaiting),
+    leaveReplicatedVolumes: async () => replication()?.leaveForShutdown(),
     volumeJobs: parts.get('volume-jobs'),
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     troubledParts: () => [

@@ -75,10 +75,16 @@ const readyConditions = [
   { part: 'controllers', condition: 'once it has a pod CIDR' },
 ] as const;
 
-/** The lead goes first, so that the controllers which replace this node's pods are not interrupted. */
-async function handOver(manager: ComponentManager<NodeParts, NodeEnv>, { role, fastFailover }: Config): Promise<void> {
+/** The lead goes before the pods, so that the controllers which replace them are not interrupted. */
+async function handOver(
+  manager: ComponentManager<NodeParts, NodeEnv>,
+  { role, fastFailover }: Config,
+  { onWaiting = () => {} }: Startup,
+): Promise<void> {
   const kubelet = () => (role.includes('agent') ? manager.get('kubelet') : undefined);
   if (fastFailover) {
+    await kubelet()?.waitForOtherCopies?.(onWaiting);
+    onWaiting('handing over to the other nodes');
     const store = role.includes('server') ? manager.get('store').running : undefined;
     if (store !== undefined && !isExternal(store)) await store.handOver();
     await kubelet()?.handOver?.();
@@ -172,7 +178,7 @@ export async function startNode(
   );
   return {
     stop: () => manager.stop(),
-    handOver: () => handOver(manager, config),
+    handOver: () => handOver(manager, config, startup),
     mayFallBack: async () => canUseFallbackAddress(config) && (await env.state.isOnlyServer?.()) === true,
   };
 }

@@ -2,6 +2,7 @@ import t from 'tap';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
+import { PodWorkers } from './pod-workers.ts';
 
 // What test/rigs/differential/node/ends cannot show.
 const key = { namespace: 'default', name: 'app' };
@@ -70,3 +71,24 @@ t.test('a pod that has succeeded is not failed by its deadline at the next start
   const { status } = await node.client.get(pods, key);
   t.same([status.startTime, status.phase, status.reason], [startTime, 'Succeeded', undefined]);
 });
+
+t.test(
+  'a pod that is stopped for a shutdown has its hook and grace period, and runs again after the boot',
+  async (t) => {
+    const updates = t.capture(PodWorkers.prototype, 'update', PodWorkers.prototype.update);
+    const node = await startStubbornNode(t);
+    const hooks = t.capture(node.runtime, 'execSync', async () => ({ exitCode: 0 }));
+    const lifecycle = { preStop: { exec: { command: ['drain'] } } };
+    const { pod } = await node.run('app', { terminationGracePeriodSeconds: 600 }, { lifecycle });
+
+    const stopping = updates()[0].receiver.get(pod.metadata.uid).stopForShutdown();
+    t.same(await node.stopped(1), ['app 600']);
+    t.same(hooks()[0].args[1], ['drain']);
+    node.exit('app');
+    await stopping;
+
+    await node.restart();
+    const { status } = await node.until('app', ({ status }) => status.containerStatuses[0].restartCount === 1);
+    t.equal(status.phase, 'Running');
+  },
+);

@@ -13,7 +13,7 @@ import { releaseClaims, releasePod, removeContainers, removePod } from './clean-
 import { isCritical } from './critical-pod.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { unsupportedByHost } from './host-support.ts';
-import { killPod } from './kill.ts';
+import { killContainers, killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
 import { hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
 import { newPodState, type PodState, podVersion, type Verdict } from './pod-state.ts';
@@ -152,6 +152,18 @@ export class PodWorker {
     this.#stopped = true;
     this.wake();
     return this.#running;
+  }
+
+  /**
+   * Ends the worker, and then the containers, with their hooks and stop signals. Unlike a condemned pod, this one keeps
+   * its phase. So it runs again after the boot, even without a controller or a server.
+   */
+  async stopForShutdown(): Promise<void> {
+    this.state.ending.abort();
+    await this.stop();
+    this.#context.probes.forget(this.uid);
+    const runtime = await readPodRuntime(this.#context.runtime, this.uid, this.state.runtime);
+    await killContainers(this.#context, this.state.pod, runtime, new GracePeriod(this.#graceSeconds()));
   }
 
   #graceSeconds(): number {

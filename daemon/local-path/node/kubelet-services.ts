@@ -56,6 +56,8 @@ interface PodWorker {
   };
   /** Ends the pod, whose phase becomes Failed. */
   condemn(verdict: { reason: string; message: string; isDisruption?: boolean }, maxGraceSeconds: number): void;
+  /** Stops the pod's containers, which run again after the boot. */
+  stopForShutdown(): Promise<void>;
 }
 
 export interface PodWorkers {

@@ -31,6 +31,10 @@ export class ReplicationOnDemand {
     if (resource === 'persistentvolumes') this.#volumes?.wake(name);
   }
 
+  async waitForOtherCopies(onWaiting: (status: string) => void): Promise<void> {
+    await this.#volumes?.waitForOtherCopies(onWaiting);
+  }
+
   async leaveForShutdown(): Promise<void> {
     await this.#volumes?.leaveForShutdown();
   }

@@ -13,6 +13,7 @@ import { copyOn, replicationOf } from '../../rules/replication/record.ts';
 import { watchDevices } from '../drbd/watch.ts';
 import { copiesBeside } from './copy-files.ts';
 import { fromServer, type NodeContext, type ReplicationOptions } from './node-context.ts';
+import { type OnWaiting, podStopTimeoutMs, waitForOtherCopies, waitForSwitches } from './shutdown-waits.ts';
 import { stopCopiesAtShutdown } from './stop-copies.ts';
 import { Verifications } from './verification.ts';
 import { VolumeLoop } from './volume-loop.ts';
@@ -20,7 +21,6 @@ import { VolumeLoop } from './volume-loop.ts';
 /** A promotion or a new volume takes a moment, which is worth neither a pod's warning nor a job's failure. */
 const mountWaitMs = { pod: 20_000, job: 120_000 };
 const mountPollMs = 200;
-const switchTimeoutMs = 15_000;
 const stopTimeoutMs = 2000;
 
 export class ReplicatedVolumes {
@@ -94,12 +94,36 @@ export class ReplicatedVolumes {
     return gate.runJob((abandoned) => job(AbortSignal.any([signal, abandoned])));
   }
 
-  /** The host's network goes before its pods do, so a volume that stayed would be suspended, and hold up the shutdown. */
+  /** Delays a shutdown of the host while the other copy of a volume that pods use is catching up. */
+  waitForOtherCopies(onWaiting: OnWaiting): Promise<void> {
+    const used = [...this.#loops].filter(([, loop]) => loop.podUids.length > 0).map(([name]) => name);
+    return waitForOtherCopies(this.#context, used, onWaiting);
+  }
+
+  /**
+   * The host's network goes before its pods do, so a volume that stayed would be suspended, and hold up the shutdown.
+   * The pods of a volume that has not switched are stopped here, and run again after the boot.
+   */
   async leaveForShutdown(): Promise<void> {
-    const haveSwitched = (): boolean => ![...this.#loops.values()].some(({ isSwitching }) => isSwitching);
-    await pollUntil(haveSwitched, { intervalMs: mountPollMs, timeoutMs: switchTimeoutMs });
+    const { workers, dataDir, logger } = this.#context;
+    const loops = () => [...this.#loops.values()];
+    const users = () =>
+      [...new Set(loops().flatMap(({ podUids }) => podUids))].flatMap((uid) => workers.get(uid) ?? []);
+    const primaries = [...this.#loops].filter(([, loop]) => loop.isPrimary).map(([name]) => name);
+    await waitForSwitches(this.#context, primaries, () => users().some(({ phase }) => phase === 'terminating'));
+
+    const stops = users().map((worker) =>
+      worker.stopForShutdown().catch((err: unknown) => logger.warn({ err }, 'cannot stop a pod for the shutdown')),
+    );
+    let haveStopped = false;
+    const podsStopped = within(podStopTimeoutMs, Promise.all(stops)).then(() => {
+      haveStopped = true;
+    });
+    // If the other node goes meanwhile, a loop lets the pods' last writes go on. Without a server it cannot.
+    const isOver = (): boolean => haveStopped || loops().some(({ problem }) => problem !== undefined);
+    await pollUntil(isOver, { intervalMs: mountPollMs });
     await this.stop();
-    await stopCopiesAtShutdown(this.#context.dataDir, this.#context.logger);
+    await stopCopiesAtShutdown(dataDir, logger, podsStopped);
   }
 
   /** The devices stay as they are. */

@@ -46,9 +46,10 @@ export async function stopCopiesAfter<T>(
   return result;
 }
 
-/** Ends the volumes' processes as the host's shutdown would a moment later. Their pods run again after the boot. */
-export function stopCopiesAtShutdown(dataDir: string, logger: Logger): Promise<unknown> {
+/** Waits for `podsStopped`, and ends the volumes' other processes as the host's shutdown would a moment later. */
+export function stopCopiesAtShutdown(dataDir: string, logger: Logger, podsStopped: Promise<void>): Promise<unknown> {
   const endProcesses = async (copy: LocalCopy): Promise<void> => {
+    await podsStopped;
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
       const pids = await copy.processes();
       for (const pid of pids) signalProcess(pid, signal);

@@ -67,6 +67,11 @@ export class VolumeGate {
     return job(abandoned.signal).finally(() => this.#jobs.delete(abandoned));
   }
 
+  get podUids(): string[] {
+    this.#forgetEndedPods();
+    return [...this.#pods];
+  }
+
   hasUsers(): boolean {
     this.#forgetEndedPods();
     return this.#pods.size + this.#jobs.size > 0;

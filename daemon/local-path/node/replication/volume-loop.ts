@@ -46,9 +46,14 @@ export class VolumeLoop {
     return this.#problem;
   }
 
-  get isSwitching(): boolean {
-    const record = this.#volume && replicationOf(this.#volume);
-    return record?.primary === this.#context.nodeName && record.request?.type === 'Switch';
+  /** By the record that the last round has read. */
+  get isPrimary(): boolean {
+    return (this.#volume && replicationOf(this.#volume))?.primary === this.#context.nodeName;
+  }
+
+  /** The pods that have the volume on this node. */
+  get podUids(): string[] {
+    return [...this.#runners.values()].flatMap(({ gate }) => gate.podUids);
   }
 
   runnerOf(location: { readonly id: string; readonly path: string }): CopyRunner {
