@@ -38,6 +38,7 @@ function initialFiles({ share }: Site): string {
     execFileSync('unshare', ['--map-user=nobody', postgresProgram(program), ...args.split(' ')], {
       cwd: directory,
       input,
+      stdio: 'pipe',
     });
   asUser('initdb', '--no-sync --no-locale --data-checksums --username=postgres --auth=trust pgdata');
   asUser('postgres', '--single -F --exit_on_error=on -D pgdata postgres', schema);

@@ -4,7 +4,7 @@ import { errorMessage } from '../../../../daemon/lib/errors.ts';
 import { limitBandwidth } from '../../failover/network-faults.ts';
 import { log } from '../../program.ts';
 import { Random } from '../../simulation/random.ts';
-import { type Cast, type Fault, faultKinds, partition } from '../faults.ts';
+import { type Cast, type Fault, faultKinds, type Heal, partition } from '../faults.ts';
 import type { Ledger } from '../ledger.ts';
 import { sql, startsAndStops } from '../postgres.ts';
 import { protectedCast, recover } from '../recovery.ts';
@@ -19,25 +19,27 @@ export class Disruption extends Error {}
 const goalMs = 10_000;
 const beyondRestartMs = 5000;
 
-type Circumstance = 'alone' | 'behind' | 'fault';
+/** In the last two, the volume does not switch before a reboot. The stop must still be clean, but may take its time. */
+type Circumstance = 'alone' | 'behind' | 'fault' | 'standby-cordoned' | 'no-fast-failover';
 type Role = 'primary' | 'standby';
+type Choice<T> = T | T[];
 
-/** Consecutive seeds go through these rows. The seed draws a role that a row leaves open, the fault, and a second chore. */
-const rows: readonly (readonly [Circumstance, ChoreName, Role?])[] = [
+/** Consecutive seeds go through these rows. The seed draws what a row leaves open, the fault, and a second chore. */
+const rows: readonly (readonly [Choice<Circumstance>, Choice<ChoreName>, Role?])[] = [
   ['alone', 'reboot', 'primary'],
   ['behind', 'drain', 'primary'],
   ['alone', 'grow'],
-  ['fault', 'drain', 'primary'],
+  ['fault', ['drain', 'kubectl-drain'], 'primary'],
   ['alone', 'upgrade'],
   ['alone', 'reboot', 'standby'],
   ['behind', 'kubectl-drain', 'primary'],
   ['alone', 'leave'],
   ['fault', 'reboot'],
   ['alone', 'in-turn', 'primary'],
-  ['fault', 'grow'],
+  ['fault', ['grow', 'upgrade']],
   ['behind', 'reboot', 'primary'],
   ['alone', 'remove'],
-  ['fault', 'kubectl-drain', 'primary'],
+  [['standby-cordoned', 'no-fast-failover'], 'reboot', 'primary'],
   ['alone', 'playbook', 'primary'],
   ['alone', 'kubectl-drain', 'primary'],
   ['fault', 'drain-and-reboot'],
@@ -49,7 +51,9 @@ const isRepeatable = ({ name }: Fault): boolean => !['cut-all', 'kill-all'].incl
 
 export function plannedWorkOf(seed: number) {
   const random = new Random(seed);
-  const [circumstance, chore, role = random.pick<Role>(['primary', 'standby'])] = rows[seed % rows.length]!;
+  const draw = <T>(choice: Choice<T>): T => (Array.isArray(choice) ? random.pick(choice) : choice);
+  const row = rows[seed % rows.length]!;
+  const [circumstance, chore, role] = [draw(row[0]), draw(row[1]), draw<Role>(row[2] ?? ['primary', 'standby'])];
   const fault = circumstance === 'fault' ? random.pick(random.pick(faultKinds).filter(isRepeatable)) : undefined;
 
   const names = [chore];
@@ -104,6 +108,23 @@ async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<() => voi
   return speedUp;
 }
 
+/** Brings the circumstance about, and returns what ends it. */
+async function prepare(circumstance: Circumstance, cast: Cast, ledger: Ledger): Promise<Heal | undefined> {
+  const balsactl = cast.site.server.balsactlOutput;
+  switch (circumstance) {
+    case 'behind':
+      return leaveStandbyBehind(cast, ledger);
+    case 'standby-cordoned':
+      await balsactl('node', 'cordon', cast.standby.name);
+      return () => balsactl('node', 'uncordon', cast.standby.name);
+    case 'no-fast-failover':
+      await balsactl('config', 'set', 'fast-failover=false');
+      return () => balsactl('config', 'set', 'fast-failover=true');
+    default:
+      return undefined;
+  }
+}
+
 /** The fault comes during the work. A command that it makes fail is run again afterwards, as its user would. */
 async function workWithFault(cast: Cast, fault: Fault, random: Random, work: () => Promise<void>): Promise<void> {
   const { site } = cast;
@@ -137,6 +158,7 @@ async function uncleanStops(site: Site, ledger: Ledger, events: readonly string[
 export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number): Promise<TrialResult> {
   const { name, circumstance, names, role, fault, random } = plannedWorkOf(seed);
   const limitMs = Math.max(goalMs, (await restartMs(site, ledger)) + beyondRestartMs);
+  const hasLimit = circumstance === 'alone' || circumstance === 'behind';
   const cast = await site.retry('two current copies', () => protectedCast(site, ledger));
   const [trialBegan, commitsBefore] = [Date.now(), ledger.acknowledged.length];
   const eventsBefore = (await startsAndStops(ledger.endpoint)).length;
@@ -150,10 +172,10 @@ export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number):
     }
   };
 
-  const speedUp = circumstance === 'behind' ? await leaveStandbyBehind(cast, ledger) : undefined;
+  const restore = await prepare(circumstance, cast, ledger);
   const began = Date.now();
   await (fault === undefined ? doChores() : workWithFault(cast, fault, random, doChores));
-  speedUp?.();
+  await restore?.();
   site.note(`seed ${seed}: the work has ended`);
   // The checks of `recover` freeze the volume, so a pause that is judged is read before them.
   if (fault === undefined) await site.retry('two current copies', () => protectedCast(site, ledger));
@@ -163,7 +185,7 @@ export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number):
 
   const summary = [
     `${ledger.acknowledged.length - commitsBefore} commits`,
-    `longest pause ${seconds(pauseMs)}${fault === undefined ? ` (limit ${seconds(limitMs)})` : ''}`,
+    `longest pause ${seconds(pauseMs)}${hasLimit ? ` (limit ${seconds(limitMs)})` : ''}`,
     `ends on ${ledger.endpoint.machine.name} after ${seconds(Date.now() - trialBegan)}`,
     ...followedAdvice.map((command) => `followed the advice "${command}"`),
   ].join(', ');
@@ -171,7 +193,7 @@ export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number):
 
   const events = (await startsAndStops(ledger.endpoint)).slice(eventsBefore);
   const problems = await uncleanStops(site, ledger, events);
-  if (pauseMs > limitMs) problems.push('the pause is too long');
+  if (hasLimit && pauseMs > limitMs) problems.push('the pause is too long');
   if (problems.length > 0) throw new Disruption(`${problems.join('; ')}: ${summary}`);
   return { summary: `${summary}, ${events.length / 2} clean stops`, followedAdvice };
 }
