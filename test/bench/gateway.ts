@@ -34,6 +34,7 @@ await withCleanUp(async (scope) => {
     scope.teardown(() => server.stop());
     return server;
   };
+  // kubectl validates a List itself. That would add its own time to the figures, and not Balsa's.
   const apply = (items: readonly object[]) =>
     node.kubectl(['apply', '--server-side', '--validate=false', '-f', '-'], {
       timeout: 300_000,

@@ -28,7 +28,6 @@ export function spawnMember(program: string, args: readonly string[], member: Et
     `--listen-peer-urls=http://${member.peer}`,
     `--listen-client-urls=${member.clientUrl}`,
     `--advertise-client-urls=${member.clientUrl}`,
-    '--unsafe-no-fsync',
     '--log-level=error',
   ];
   return spawn(program, [...args, ...flags], { stdio: 'ignore' });

@@ -1,4 +1,5 @@
 // An empty restic repository whose key opens at once. `restic init` chooses a key that costs every command half a second of CPU time.
+// So a rig that measures a backup's time or memory must not use it.
 // The format is that of https://restic.readthedocs.io/en/stable/100_references.html.
 import { createCipheriv, createHash, randomBytes, scryptSync } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';

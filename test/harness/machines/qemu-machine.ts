@@ -75,6 +75,7 @@ export class QemuMachine extends Machine {
         ...['-monitor', `unix:${join(directory, `${name}.monitor`)},server,nowait`],
         ...['-kernel', image.kernel, '-initrd', image.initramfs],
         ...['-append', [...kernelOptions, ...withoutUnits, ...moreKernelOptions].join(' ')],
+        // The host's cache outlives QEMU, so a flush of the host's disk would change nothing that the machine can see.
         ...['-drive', `file=${this.#disk},format=raw,if=virtio,cache=unsafe`],
         ...['-netdev', `user,id=host,restrict=on,${forwards}`, '-device', 'virtio-net-pci,netdev=host'],
         ...['-netdev', `${cable},id=link`],

@@ -19,6 +19,7 @@ const boxPackages = [
   ...['openssh-server', 'sudo', 'ca-certificates', 'procps', 'less'],
 ];
 
+// The services of preinstalled packages are masked. Balsa runs its own containerd and HAProxy, and provision.sh disables these too.
 const setUp = `useradd --create-home --shell /bin/bash vagrant
 echo 'vagrant ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/vagrant
 # Vagrant's SSH library reads this kind of key without further help.

@@ -92,7 +92,7 @@ export const faults: Readonly<Record<string, Fault>> = {
         data,
       });
       const count = Math.ceil((0.83 * maxStoredBytes - storedBytes) / (filler.length + 1024));
-      await first.kubectl(['create', '--validate=false', '-f', '-'], { input: filler.repeat(count) });
+      await first.kubectl(['create', '-f', '-'], { input: filler.repeat(count) });
       return [targetOf(first)];
     },
     problem: () => /^warning\/api\/storage-limit$/,

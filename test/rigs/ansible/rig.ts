@@ -30,6 +30,7 @@ spec:
     metadata: { labels: { app: web } }
     spec:
       containers:
+        # Four user-mode Linux machines share the host's CPUs. Hence the longer timeout.
         - { name: web, image: 'balsa.local/demo:v1', readinessProbe: { httpGet: { port: 8080 }, timeoutSeconds: 5 } }
 ---
 apiVersion: v1

@@ -24,7 +24,10 @@ const audit = `select count(*), max(n), (select sum(balance) from accounts where
 
 const environment = `export PATH=${postgres}/bin:${sqlite}/bin:$PATH PGHOST=127.0.0.1 PGDATA=/data/pgdata`;
 
-/** Each new pod checks the files that it finds, and reports to /dev/shm, before it transfers anything. */
+/**
+ * Each new pod checks the files that it finds, and reports to /dev/shm, before it transfers anything. It removes the
+ * lock file, which PostgreSQL ignores by itself only if it has the same process ID as before, as in the official image.
+ */
 const script = `cd /data; ${environment}
 start() { pg_ctl start -s -l /dev/shm/log -o '-c unix_socket_directories= -c shared_buffers=16MB -c log_checkpoints=off'; }
 if test -e pgdata; then

@@ -3,7 +3,10 @@ import { test } from './progress.ts';
 
 const server = '192.168.57.2';
 
-/** The kernel's NFS server, in a network namespace of the machine. */
+/**
+ * The kernel's NFS server, in a network namespace of the machine. With root_squash, no kubelet could make the pods'
+ * subPaths. The default grace time would only add 80 s of waiting.
+ */
 const startServer = `set -e
 ip netns add nas
 ip link add nas type veth peer name eth0 netns nas

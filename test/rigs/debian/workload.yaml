@@ -11,6 +11,7 @@ spec:
         - name: web
           image: balsa.local/demo
           ports: [{ containerPort: 8080 }]
+          # An emulated machine is many times slower than hardware. Hence the longer timeout.
           readinessProbe: { httpGet: { path: /, port: 8080 }, timeoutSeconds: 20 }
           resources:
             requests: { cpu: 100m, memory: 32Mi }

@@ -42,7 +42,8 @@ export async function writeImage({ dataDir }: TestNode): Promise<string> {
 const container = {
   command: ['/server'],
   env: [{ name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
-  readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 },
+  // Five times as frequent as the default, so that a fault of a few seconds meets a probe.
+  readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 2 },
 };
 const port = { port: 80, targetPort: 8080 };
 

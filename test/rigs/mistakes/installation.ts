@@ -24,6 +24,7 @@ const readAtStart = ['ConfigMap', 'Secret', 'ServiceAccount', 'PersistentVolumeC
 function complete(manifest: Manifest, { certificate }: Cluster, nodeName: string): Manifest {
   const object = structuredClone(manifest);
   for (const { parent, key, value } of fieldsOf([object])) {
+    // Many applications start at once, and a probe that timed out would be a second mistake.
     if (/Probe$/.test(String(key))) parent[key] = { periodSeconds: 2, timeoutSeconds: 10, ...value };
     if (value === '$CERTIFICATE') parent[key] = certificate.cert;
     if (value === '$KEY') parent[key] = certificate.key;

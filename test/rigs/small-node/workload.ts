@@ -12,6 +12,7 @@ function deployment(namespace: string, name: string, replicas: number, container
 
 /** Web servers in three namespaces, an Ingress for those of the first, and one pod that writes to a claim. */
 export function* workload(podCount: number) {
+  // User-mode Linux starts 30 pods on one CPU, several times slower than hardware does. Hence the longer timeout.
   const probed = { readinessProbe: { httpGet: { path: '/', port: 8080 }, timeoutSeconds: 10 } };
   for (let index = 0; index < namespaceCount; index++) {
     const namespace = `app-${index}`;

@@ -6,7 +6,7 @@ import { eventually } from '../../../harness/test-node.ts';
 import { type Activity, object, onNode, podOf, serviceOf, workloadOf } from './activity.ts';
 
 const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
-const probe = { periodSeconds: 1, timeoutSeconds: 30 };
+const probe = { periodSeconds: 1 };
 
 export const workloads: Record<string, Activity> = {
   async deployment(turn) {

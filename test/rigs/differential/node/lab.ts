@@ -90,7 +90,7 @@ export async function startLab(scope: Scope, side: Side, { prepare }: LabOptions
   const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: readObjects() });
   const [socket] = await Promise.all([
     buildImages(host.directory).then((images) => startRuntime(host, [images], runtime)),
-    host.kubectl([`--kubeconfig=${server.kubeconfig}`, 'create', '--validate=false', '-f', '-'], { input }),
+    host.kubectl([`--kubeconfig=${server.kubeconfig}`, 'create', '-f', '-'], { input }),
   ]);
   const relay = join(host.runDir, 'relay.sock');
   const calls = await startCriRelay(scope, relay, socket);

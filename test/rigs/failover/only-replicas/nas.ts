@@ -68,8 +68,8 @@ async function startNfsServer({ namespace, directory }: TestNode, path: string):
   writeFileSync(
     config,
     `NFS_CORE_PARAM { Protocols = 3; Enable_NLM = false; Plugins_Dir = ${root}/usr/lib/${tripletIn(root)}/ganesha; }
-    NFSV4 { Graceless = true; UseGetpwnam = true; }
-    EXPORT { Export_Id = 1; Path = ${path}; Protocols = 3; Access_Type = RW; Squash = None; FSAL { Name = VFS; } }\n`,
+    NFSV4 { UseGetpwnam = true; }
+    EXPORT { Export_Id = 1; Path = ${path}; Protocols = 3; Access_Type = RW; FSAL { Name = VFS; } }\n`,
   );
   const flags = ['-F', '-f', config, '-L', 'STDERR', '-p', join(directory, 'ganesha.pid')];
   const command = [...unpackedCommand(root, 'usr/bin/ganesha.nfsd'), ...flags];

@@ -9,6 +9,7 @@ import { type Program, probesOf } from './program.ts';
 
 const port = 8080;
 
+// Several shells of one pod write at once. Without a busy timeout, each would end at the first lock of another.
 const script = `trap exit TERM
 set -- sqlite3 -bail -cmd '.timeout 600000' -cmd ".parameter set @pod \\"'$HOSTNAME'\\"" /data/app.db
 "$@" 'create table if not exists writes (id text primary key, writer text)'
