@@ -39,7 +39,9 @@ export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly Persis
     const volume = volumes.find(({ metadata }) => metadata.name === row.volume);
     const awaited = volume && row.reclaimPolicy !== '' ? importAdviceFor(volume) : undefined;
     // A replicated volume has a better way out than its backup, which replication.ts shows.
-    const isExplained = row.isNodeGone && volume !== undefined && isReplicated(volume);
+    // A released volume has no claim to restore.
+    const isExplained =
+      row.isNodeGone && volume !== undefined && (isReplicated(volume) || volume.status?.phase === 'Released');
     const advice = awaited ?? (isExplained ? undefined : messageFor(row));
     if (advice === undefined) return [];
     const message = [advice, (volume && failedRestoreOf(volume)) ?? []].flat().join('. ');

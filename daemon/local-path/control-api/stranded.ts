@@ -9,7 +9,7 @@ import { replicationHealth } from '../rules/replication/health.ts';
 import { isNodeUp } from '../rules/replication/placement.ts';
 import { copyOn, peerOf, type Replication, replicationOf } from '../rules/replication/record.ts';
 import { isLeftBehind } from '../rules/replication/transitions.ts';
-import { hasDeleteRequest, localPathOf } from '../rules/volume.ts';
+import { isToBeDeleted, localPathOf } from '../rules/volume.ts';
 
 /** A copy on a node that is down does not count, because that node may never return. */
 function hasLastCurrentCopy(name: string, all: readonly Node[], record: Replication): boolean {
@@ -36,7 +36,7 @@ function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume):
 export async function volumesOn(client: ApiClient, node: string): Promise<NodeVolume[]> {
   const all = (await client.list(nodes)).items;
   const volumes = (await client.list(persistentvolumes)).items.filter(
-    (volume) => isOnlyOn(node, all, volume) && !hasDeleteRequest(volume),
+    (volume) => isOnlyOn(node, all, volume) && !isToBeDeleted(volume),
   );
   if (volumes.length === 0) return [];
   const claims = new Map((await client.list(persistentvolumeclaims)).items.map((claim) => [claim.metadata.uid, claim]));

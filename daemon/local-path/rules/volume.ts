@@ -139,10 +139,12 @@ export function localPathObject(
 export const deleteRequestFor = ({ metadata, spec }: PersistentVolume): string =>
   `${metadata.uid}/${spec.claimRef?.uid}`;
 
+/** Its claim is deleted, and its policy asks for the deletion of its data. That alone is no order to a node. */
+export const isToBeDeleted = ({ spec, status }: PersistentVolume): boolean =>
+  spec.persistentVolumeReclaimPolicy === 'Delete' && status?.phase === 'Released';
+
 export const hasDeleteRequest = (volume: PersistentVolume): boolean =>
-  volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
-  volume.status?.phase === 'Released' &&
-  volume.metadata.annotations?.[deleteRequestAnnotation] === deleteRequestFor(volume);
+  isToBeDeleted(volume) && volume.metadata.annotations?.[deleteRequestAnnotation] === deleteRequestFor(volume);
 
 function generationIn({ metadata }: PersistentVolume, annotation: string): number {
   const text = metadata.annotations?.[annotation] ?? '';
@@ -167,10 +169,21 @@ export const isMissing = (volume: PersistentVolume): boolean =>
 /**
  * Describes a missing volume, with the remedy. `movedTo` is another parent directory in which the volume's directory was found.
  */
-export function missingMessage({ volume, node, path }: LocalPath, problem: string, movedTo?: string): string {
+export function missingMessage(
+  { volume, node, path }: LocalPath,
+  problem: string,
+  movedTo?: string,
+  phase: 'Bound' | 'Released' = 'Bound',
+): string {
+  const ways = {
+    Bound:
+      'Mount its disk, restore a backup of its claim, or stop its pods and give up its files for whatever is at that path',
+    Released:
+      'Its claim is deleted. Mount its disk to have its files deleted, or end the deletion with whatever is at that path',
+  };
   const remedy =
     movedTo === undefined
-      ? `Mount its disk, restore a backup of its claim, or stop its pods and give up its files for whatever is at that path: balsactl volume accept ${volume}`
+      ? `${ways[phase]}: balsactl volume accept ${volume}`
       : `It is in ${movedTo}, as after a change of --data-dir: make ${dirname(path)} a symbolic link to that directory`;
   return `the volume is missing on node ${node}: ${path} ${problem}. ${remedy}`;
 }

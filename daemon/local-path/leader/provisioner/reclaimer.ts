@@ -1,4 +1,5 @@
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { isSilent } from '../../../apimachinery/balsa/node-loss.ts';
 import { stableStringify } from '../../../apimachinery/hash.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
@@ -21,6 +22,11 @@ import type { ProvisionerContext } from './provisioner-context.ts';
 
 /** How long the deletion of a volume waits for a Node that no longer exists. A deleted Node may register again. */
 const missingNodeTimeoutMs = 120_000;
+/**
+ * How long the deletion of a replicated volume waits for nodes that are down. Such a volume is meant to outlive a node, so
+ * nobody need ever repair or remove that one. A node that returns later keeps its copy, and reports it as orphaned.
+ */
+const downNodeTimeoutMs = 600_000;
 const recheckMs = 20_000;
 /** The most volumes to delete that a Node lists at once, which keeps the object small. The rest follow as these are deleted. */
 const maxToldVolumes = 200;
@@ -37,7 +43,7 @@ export class LocalPathReclaimer {
   readonly #nodes: Informer<Node>;
   readonly #volumes: Informer<PersistentVolume>;
   readonly #recheck: (volume: string, afterMs: number) => void;
-  /** When each volume's node was first found missing, by the volume's name, in elapsed milliseconds. */
+  /** Since when no node has been there to delete what is left of each volume, by the volume's name, in elapsed milliseconds. */
   readonly #nodeMissingSince = new Map<string, number>();
 
   constructor(context: ProvisionerContext, recheck: (volume: string, afterMs: number) => void) {
@@ -114,12 +120,8 @@ export class LocalPathReclaimer {
     const remaining = [...(isRemoved ? [] : [local]), ...copies, ...formerCopies];
     if (remaining.length === 0) return this.#delete(volume);
     this.#recheck(local.volume, recheckMs);
-    if (
-      this.#areNodesGone(
-        local.volume,
-        remaining.map(({ node }) => node),
-      )
-    ) {
+    const holders = remaining.map(({ node }) => node);
+    if (this.#areNodesGone(volume, holders)) {
       for (const { node, path } of remaining)
         this.#warn(volume, `node ${node} is gone: the directory ${path} stays on its disk`);
       return this.#delete(volume);
@@ -138,15 +140,17 @@ export class LocalPathReclaimer {
     await this.#update(volume, copiesOrdered?.metadata ?? { ...volume.metadata, annotations });
   }
 
-  #areNodesGone(volume: string, names: readonly string[]): boolean {
-    if (names.some((name) => this.#nodes.lister.get(name) !== undefined)) {
-      this.#nodeMissingSince.delete(volume);
+  #areNodesGone(volume: PersistentVolume, names: readonly string[]): boolean {
+    const existing = names.flatMap((name) => this.#nodes.lister.get(name) ?? []);
+    const waitsForEver = replicationOf(volume) === undefined;
+    if (existing.some((node) => waitsForEver || !isSilent(node))) {
+      this.#nodeMissingSince.delete(keyOf(volume));
       return false;
     }
     const now = this.#context.clock.elapsed();
-    const since = this.#nodeMissingSince.get(volume) ?? now;
-    this.#nodeMissingSince.set(volume, since);
-    return now - since >= missingNodeTimeoutMs;
+    const since = this.#nodeMissingSince.get(keyOf(volume)) ?? now;
+    this.#nodeMissingSince.set(keyOf(volume), since);
+    return now - since >= (existing.length === 0 ? missingNodeTimeoutMs : downNodeTimeoutMs);
   }
 
   /**

@@ -5,6 +5,7 @@ import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { pretendMounted } from '../../../kubelet/testing/mount-table.ts';
 import { createLogger } from '../../../lib/logger.ts';
+import { replicationAnnotation } from '../../rules/replication/record.ts';
 import {
   deleteRequestAnnotation,
   generationAnnotation,
@@ -162,6 +163,25 @@ t.test('a deletion without a directory ends if it was never made, or is given up
     await ordered(name, annotated({ [makeRequestAnnotation]: order }), join(directory(''), `${name}_default_a`));
   await volumes.reclaim();
   for (const name of Object.keys(orders)) t.match(await statusOf(name), { reason: 'DirectoryRemoved' }, name);
+});
+
+t.test("a reinstalled node ends a replicated volume's deletion, and spares what else is at its path", async (t) => {
+  const { volumes, directory, ordered, statusOf } = setUp(t);
+  const made = { [generationAnnotation]: '1' };
+  const replicated = annotated({ ...made, [replicationAnnotation]: JSON.stringify({ copies: [], primary: 'n' }) });
+  await ordered('pvc-1', replicated, join(directory(''), 'pvc-1_default_a'));
+  const other = await ordered('pvc-2', replicated);
+  await ordered('pvc-3', annotated(made), join(directory(''), 'pvc-3_default_a'));
+  await volumes.reclaim();
+
+  t.match(await statusOf('pvc-1'), { reason: 'DirectoryRemoved' });
+  t.ok(existsSync(other));
+  for (const name of ['pvc-2', 'pvc-3']) {
+    const { reason, message } = await statusOf(name);
+    t.equal(reason, 'VolumeMissing');
+    t.match(message, /Its claim is deleted.*volume accept/);
+    t.notMatch(message, /restore/);
+  }
 });
 
 t.test('a deletion whose report was lost is reported again', async (t) => {

@@ -25,7 +25,8 @@ import {
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
 import { removeDirectory } from './backing.ts';
-import { isRecorded, migrateRecords, removeRecord, volumeDirectories } from './directories.ts';
+import { exists, isRecorded, migrateRecords, removeRecord, volumeDirectories } from './directories.ts';
+import { whyNotMounted } from './disks.ts';
 import { removeFence } from './fence.ts';
 import { isAbsent, isNew } from './guard.ts';
 import { generationOnDisk, removeIdentity, whyMissing, writeIdentity } from './identity.ts';
@@ -137,14 +138,25 @@ export class LocalPathVolumes {
     const problem = whyMissing(found, generationOf(volume));
     const isOnThisDisk = found.generation >= Math.max(generationOf(volume), firstGeneration);
     const isUnmade = isNew(volume, found, await isRecorded(dataDir, local.volume));
-    if (problem !== undefined && !isOnThisDisk && !isUnmade && !isAccepted(volume))
-      return { reason: volumeMissing, message: missingMessage(local, problem, found.movedTo) };
+    if (problem !== undefined && !isOnThisDisk && !isUnmade && !isAccepted(volume)) {
+      if (found.movedTo === undefined && (await this.#hasNothingLeftOf(volume, local))) return removed;
+      return { reason: volumeMissing, message: missingMessage(local, problem, found.movedTo, 'Released') };
+    }
     // A full disk must not keep a volume from being deleted.
     if (problem === undefined && !isOnThisDisk)
       await writeIdentity(local, firstGeneration).catch((err: unknown) => logger.debug({ err, path }, 'no identity'));
     await removeDirectory(path, signal);
     logger.info({ volume: local.volume, path }, 'removed the directory of a deleted volume');
     return removed;
+  }
+
+  /**
+   * A replicated volume's files are in its copies, and this node has reported its own as deleted before it got the order for
+   * the path. If the node was reinstalled or has a new disk, no identity is there to confirm that, and none will ever come.
+   */
+  async #hasNothingLeftOf(volume: PersistentVolume, local: LocalPath): Promise<boolean> {
+    if (replicationOf(volume) === undefined || (await exists(local.path))) return false;
+    return (await whyNotMounted(this.#options.dataDir, local)) === undefined;
   }
 
   /** A directory whose volume is on another node counts even while a pod uses it, but not while it moves. */
