@@ -9,6 +9,8 @@ import { list } from './objects.ts';
 export interface MissingVolume extends LocalPath {
   readonly claim: string;
   readonly message: string;
+  /** A user has ordered its restore already. */
+  readonly isRecovering: boolean;
 }
 
 /** A sentence on the volume's last restore, if that has failed. */
@@ -40,6 +42,7 @@ export async function missingVolumes(client: ControlClient): Promise<MissingVolu
     ...localPathOf(volume)!,
     claim: `${volume.spec.claimRef?.namespace}/${volume.spec.claimRef?.name}`,
     message: messageOf(volume),
+    isRecovering: operationOf(volume)?.isRecovery === true,
   }));
 }
 

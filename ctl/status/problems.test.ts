@@ -5,7 +5,7 @@ import { problemsOf } from './problems.ts';
 const members = ['a', 'b', 'c'].map((name, index) => ({ name, id: BigInt(index + 1) }));
 const row = (server, name, state, message, more = {}) => ({ server, name, state, message, ...more });
 
-function problemsWith(rows, { silent = '', failingChecks = [] } = {}) {
+function problemsWith(rows, { silent = '', failingChecks = [], volumes = {} } = {}) {
   return problemsOf({
     reply: {
       ...{ store: { leaderId: 1n, errors: [] }, members, apiError: '', nodes: [] },
@@ -14,6 +14,7 @@ function problemsWith(rows, { silent = '', failingChecks = [] } = {}) {
     answering: new Set(members.filter(({ name }) => name !== silent).map(({ id }) => id)),
     components: { components: rows, failing: rows.filter(({ state }) => state !== 'running') },
     ...{ failingChecks, pluginDifferences: [], missingVolumes: [], decisions: [], replicatedVolumes: [] },
+    ...volumes,
     causes: noCauses,
   });
 }
@@ -70,4 +71,20 @@ t.test("a cause quotes no log, and no chart's values", async (t) => {
     problemsWith(rows).map(({ cause }) => cause),
     ['it did not start; see /run/dns.log', undefined],
   );
+});
+
+t.test('a lost node stands for no volume that needs a user', async (t) => {
+  const volume = (name, more) => ({ volume: name, claim: `shop/${name}`, message: 'why', ...more });
+  const volumes = {
+    missingVolumes: [volume('missing', { isRecovering: false }), volume('restoring', { isRecovering: true })],
+    decisions: [volume('diverged', { isFault: true })],
+    replicatedVolumes: [
+      volume('degraded', { state: 'Degraded' }),
+      volume('waiting', { state: 'Waiting' }),
+      volume('differing', { state: 'Degraded', needsDecision: true }),
+    ],
+  };
+  const problems = problemsWith([], { volumes });
+  t.strictSame(idsOf(problems.filter((one) => one.mayFollowLostNode)), ['volume/restoring', 'volume/degraded']);
+  t.strictSame(idsOf(problems.filter((one) => one.needsDecision)), ['volume/differing']);
 });

@@ -112,6 +112,7 @@ function ofNodes(findings: Findings): StatusProblem[] {
   return problems;
 }
 
+/** A lost node's message stands only for a volume that goes on without a user. */
 function ofVolumes({ missingVolumes, decisions, replicatedVolumes }: Findings): StatusProblem[] {
   const problemOf = ({ volume, claim }: { volume: string; claim: string }, cause: string, next = runStatus) => ({
     id: `volume/${volume}`,
@@ -119,12 +120,15 @@ function ofVolumes({ missingVolumes, decisions, replicatedVolumes }: Findings): 
     cause,
     next,
     namespace: claim.split('/')[0] || undefined,
-    mayFollowLostNode: true,
   });
   return [
-    ...missingVolumes.map((one) => problemOf(one, one.message)),
+    ...missingVolumes.map((one) => ({ ...problemOf(one, one.message), mayFollowLostNode: one.isRecovering })),
     ...decisions.filter(({ isFault }) => isFault).map((one) => problemOf(one, one.message)),
-    ...replicatedVolumes.filter(lacksProtection).map((one) => problemOf(one, `it ${verdictText(one)}`, one.next)),
+    ...replicatedVolumes.filter(lacksProtection).map((one) => ({
+      ...problemOf(one, `it ${verdictText(one)}`, one.next),
+      mayFollowLostNode: one.state !== 'Waiting' && !one.needsDecision,
+      needsDecision: one.needsDecision,
+    })),
   ];
 }
 

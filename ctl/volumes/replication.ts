@@ -67,9 +67,9 @@ export const copiesCell = ({ copies }: ReplicationHealth): string =>
     .join(',') || '<unknown>';
 
 const needsAttention = (health: ReplicationHealth): boolean =>
-  lacksProtection(health) || health.copies.some(({ state }) => state === 'Kept');
+  lacksProtection(health) || health.growth !== undefined || health.copies.some(({ state }) => state === 'Kept');
 
-/** Explains each volume that is not protected, or that has a kept copy. */
+/** Explains each volume that is not protected, whose growth waits, or that has a kept copy. */
 export function replicationNotes(volumes: readonly ReplicatedVolume[]): string {
   const lines = volumes
     .filter(needsAttention)
@@ -77,6 +77,7 @@ export function replicationNotes(volumes: readonly ReplicatedVolume[]): string {
       '',
       `The volume ${health.claim ? `of ${health.claim}` : health.volume} ${verdictText(health)}`,
       ...health.copies.map((copy) => `  ${copyLine(copy)}`),
+      ...(health.growth ? [`  ${health.growth}`] : []),
       ...(health.next ? [`  Next: ${health.next}.`] : []),
     ]);
   return lines.map((line) => `${escapeControls(line)}\n`).join('');

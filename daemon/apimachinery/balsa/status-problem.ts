@@ -17,6 +17,8 @@ export interface StatusProblem {
   readonly isLostNode?: boolean;
   /** A lost node may be its only reason. */
   readonly mayFollowLostNode?: boolean;
+  /** It lasts until a user decides, so it is sent at once, and again if `next` changes. */
+  readonly needsDecision?: boolean;
 }
 
 export const quorumProblemId = 'quorum';

@@ -120,3 +120,20 @@ t.test("whatever a tenant does, its messages are bounded and another's arrive", 
   });
   t.equal((await fc.check(property, { seed: 1, numRuns: 50 })).counterexample, null);
 });
+
+t.test('a volume that waits for a decision is sent at once, whatever was sent before', async (t) => {
+  const { lasts, newLeader } = cluster();
+  const others = Array.from({ length: maxAnnouncementsPerHour }, (_, index) =>
+    problem(`${index}`, { namespace: 'shop' }),
+  );
+  const before = [lostNode, ...others];
+  const volume = workload('shop', 'db');
+  const waiting = (next) => problem(volume.id, { namespace: 'shop', needsDecision: true, next });
+  t.notMatch((await lasts(3, [...before, volume])).join(), volume.id, 'the lost node stands for the volume');
+
+  t.strictSame(await lasts(0.5, [...before, waiting('restore')]), ['+shop/db']);
+  t.strictSame(await lasts(0.5, [...before, waiting('use-copy')]), ['+shop/db'], 'and again with another command');
+  newLeader();
+  t.strictSame(await lasts(30, [...before, waiting('use-copy')]), []);
+  t.match((await lasts(2, [lostNode])).join(), '-shop/db');
+});

@@ -41,8 +41,10 @@ const fieldsOf = ({ id, summary, cause, next, namespace, since }: OpenProblem) =
 });
 
 function textOf({ cluster, isTest, began, ended }: News): string {
-  // The cluster's own problems come first, so that no namespace can push them out.
-  const ownFirst = began.toSorted((a, b) => Number(a.namespace !== undefined) - Number(b.namespace !== undefined));
+  // The cluster's own problems and those that need a decision come first, so that no namespace can push them out.
+  const rankOf = ({ namespace, needsDecision }: OpenProblem): number =>
+    namespace === undefined || needsDecision ? 0 : 1;
+  const ownFirst = began.toSorted((a, b) => rankOf(a) - rankOf(b));
   const paragraphs = [
     ...(isTest ? [testText] : []),
     ...ownFirst

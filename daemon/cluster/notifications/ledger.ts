@@ -75,6 +75,14 @@ export class ProblemTimes {
     const began: OpenProblem[] = [];
     for (const problem of seen) {
       const { id, namespace } = problem;
+      // No wait can end such a problem, and neither an earlier message nor a namespace's limit may hide its command.
+      if (problem.needsDecision) {
+        if (isTold(id) && ledger.open[id]!.next === problem.next) continue;
+        open.set(id, problem);
+        began.push(problem);
+        continue;
+      }
+
       if (!due.seen.has(id) || open.has(open.get(id)?.coveredBy ?? '')) continue;
 
       const coveredBy = lostNodes.find((node) => follows(problem, node))?.id;

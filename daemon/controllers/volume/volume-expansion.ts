@@ -1,7 +1,7 @@
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import { persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { requestOf } from '../../apimachinery/volume-match.ts';
 import { expandLocalPath } from '../../local-path/leader/provisioner/expansion.ts';
 import { localPathOf } from '../../local-path/rules/volume.ts';
@@ -12,11 +12,13 @@ const capacityOf = ({ status }: PersistentVolumeClaim): Quantity => parseQuantit
 
 /** Grows local-path volumes. Reports that another claim waits for its driver: it asks for more than it has, or a resize is unfinished. */
 export function startVolumeExpansion(context: ControllerContext, workers: number): void {
+  const knownNodes = context.informer(nodes).lister;
   const queue = context.reconciler('volume_expand', workers, async (key) => {
     const claim = claims.lister.get(key);
     if (claim === undefined || claim.status?.phase !== 'Bound') return;
     const volume = volumes.lister.get(claim.spec.volumeName ?? '');
-    if (volume !== undefined && localPathOf(volume) !== undefined) return expandLocalPath(context, claim, volume);
+    if (volume !== undefined && localPathOf(volume) !== undefined)
+      return expandLocalPath(context, claim, volume, (name) => knownNodes.get(name) ?? null);
     const isResizing = volume?.metadata.annotations?.[preResizeCapacity] !== undefined;
     if (!isResizing && requestOf(claim).compare(capacityOf(claim)) <= 0) return;
     const message = 'waiting for an external controller to expand this PVC';

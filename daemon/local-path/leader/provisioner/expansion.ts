@@ -5,6 +5,8 @@ import { withCondition } from '../../../apimachinery/conditions.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import type { NodeLookup } from '../../rules/replication/copy-health.ts';
+import { whyGrowthWaits } from '../../rules/replication/growth-obstacle.ts';
 import {
   bytesOf,
   enforcesSize,
@@ -74,12 +76,11 @@ function growingStatus(
   { status }: PersistentVolumeClaim,
   volume: PersistentVolume,
   storage: string,
+  message: string | undefined,
   now: Date,
 ): ClaimStatus {
   const waiting = mayGrow(volume) ? {} : { message: 'The volume grows once it has been moved or restored' };
   const conditions = withCondition(status?.conditions, { type: 'Resizing', status: 'True', ...waiting }, now);
-  // Any problem that the node reports, such as a missing volume, keeps the volume from growing.
-  const message = volume.status?.message;
   return {
     ...status,
     conditions: message
@@ -98,6 +99,7 @@ export async function expandLocalPath(
   context: ProvisionerContext,
   claim: PersistentVolumeClaim,
   volume: PersistentVolume,
+  nodeNamed: NodeLookup,
 ): Promise<void> {
   const event = (type: 'Normal' | 'Warning', reason: string, message: string): void =>
     context.event(persistentvolumeclaims, claim, type, reason, message);
@@ -120,7 +122,9 @@ export async function expandLocalPath(
       : event('Normal', 'VolumeResizeSuccessful', `Volume ${name} now states ${size}; its class enforces no size`);
   }
   await writeVolume(context, volume, size);
-  if (!(await writeStatus(context, claim, growingStatus(claim, volume, size, context.now())))) return;
-  if (message) event('Warning', 'VolumeResizeFailed', message);
+  // Any problem that the node reports, such as a missing volume, keeps the volume from growing.
+  const problem = whyGrowthWaits(volume, nodeNamed) ?? message;
+  if (!(await writeStatus(context, claim, growingStatus(claim, volume, size, problem, context.now())))) return;
+  if (problem) event('Warning', 'VolumeResizeFailed', problem);
   else event('Normal', 'Resizing', `The node is resizing volume ${name} to ${size}`);
 }

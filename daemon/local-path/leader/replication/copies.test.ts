@@ -2,7 +2,9 @@ import t, { type Test } from 'tap';
 import type { NodeFields } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, secrets } from '../../../apimachinery/types/resources.ts';
 import { replicationAtRemovalOf, volumesOn } from '../../control-api/stranded.ts';
+import { lookupIn } from '../../rules/replication/copy-health.ts';
 import { overdueAnnotation } from '../../rules/replication/departure.ts';
+import { replicationHealth } from '../../rules/replication/health.ts';
 import {
   type CopyState,
   replicatedVolumesAnnotation,
@@ -11,7 +13,9 @@ import {
   withReplication,
 } from '../../rules/replication/record.ts';
 import { drbdAnnotation, reportOf } from '../../rules/replication/report.ts';
+import { deviceWith } from '../../rules/replication/testing/reported-volume.ts';
 import { withoutDeletedCopy } from '../../rules/replication/transitions.ts';
+import { enforceSizeAnnotation } from '../../rules/size.ts';
 import { directoryRemoved, hasDeleteRequest } from '../../rules/volume.ts';
 import { freeSpace, ReplicatingCluster, verdict } from './testing/replicating-cluster.ts';
 
@@ -187,4 +191,58 @@ t.test('the copies of a deleted claim', async (t) => {
   await client.delete(nodes, { name: 'b' });
   await cluster.advance(150);
   t.same(await cluster.names(persistentvolumes), ['wal']);
+});
+
+t.test('the volume of a deleted claim goes, although its primary stays down', async (t) => {
+  const cluster = await start(
+    t,
+    { a: 'Current', b: 'Current' },
+    new ReplicatingCluster(undefined, ['persistentvolume-binder-controller']),
+  );
+  const standby = (await cluster.record()).copies[1]!;
+  const down = { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } };
+  await cluster.client.patch(nodes, { name: 'a' }, down, { type: 'merge', subresource: 'status' });
+  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.advance(700);
+  t.same(await cluster.names(persistentvolumes), ['data', 'wal'], 'it waits for the copy that can be deleted');
+  t.same(await volumesOn(cluster.client, 'a'), [], 'nothing is to be rescued before a removal of the node');
+
+  await cluster.change('data', (old) =>
+    withReplication(old, withoutDeletedCopy(replicationOf(old)!, 'b', standby.id)!),
+  );
+  await cluster.advance(500);
+  t.same(await cluster.names(persistentvolumes), ['data', 'wal'], 'a node that returns soon gets its order');
+  await cluster.advance(150);
+  t.same(await cluster.names(persistentvolumes), ['wal']);
+});
+
+t.test('a growth that waits names the standby and the space that it lacks', async (t) => {
+  const given = { a: {}, b: { annotations: freeSpace('b', 0.125) } };
+  const controllers = ['persistentvolume-expander-controller'];
+  const cluster = await start(t, { a: 'Current', b: 'Current' }, new ReplicatingCluster(given, controllers));
+  const { client } = cluster;
+  const key = { namespace: 'default', name: 'data' };
+  const annotations = { [enforceSizeAnnotation]: 'true' };
+  await client.patch(persistentvolumes, { name: 'data' }, { metadata: { annotations } }, { type: 'merge' });
+  await client.patch(
+    persistentvolumeclaims,
+    key,
+    { status: { phase: 'Bound' } },
+    { type: 'merge', subresource: 'status' },
+  );
+  await client.patch(
+    persistentvolumeclaims,
+    key,
+    { spec: { resources: { requests: { storage: '20Gi' } } } },
+    { type: 'merge' },
+  );
+  await cluster.report('a', { imageBytes: 20 * 2 ** 30 });
+  await cluster.report('b', { ...deviceWith(), imageBytes: 19 * 2 ** 30, problem: 'not enough free space' });
+  await cluster.advance(2);
+
+  const message = 'the growth to 20Gi waits for node b, which needs 1024 MiB more in /b, and has 128 MiB free';
+  const { status } = await client.get(persistentvolumeclaims, key);
+  t.match(status.conditions, [{ type: 'Resizing' }, { type: 'NodeResizeError', message }]);
+  const volume = await client.get(persistentvolumes, { name: 'data' });
+  t.equal(replicationHealth(volume, lookupIn((await client.list(nodes)).items)).growth, message);
 });

@@ -102,3 +102,21 @@ t.test('each copy has one line, whatever its node reports', async (t) => {
     /former copy on c: kept.*discard-copy data -n default --node c$/,
   ]);
 });
+
+t.test('a decision is asked for only when the advice has its command', async (t) => {
+  const volume = reportedVolume({ a: 'Current', b: 'Outdated' });
+  t.match(healthOf(volume, { a: 'down' }), { needsDecision: true, next: /use-copy data -n default --node b/ });
+  t.notOk(healthOf(volume, { a: 'silent' }).needsDecision, 'the node may only reboot');
+  t.notOk(healthOf(volume, { b: 'down' }).needsDecision);
+
+  const verified = { at: '2026-01-01T00:00:00Z', differingBytes: 4096 };
+  t.ok(healthOf(reportedVolume(both, { a: { verified } })).needsDecision, 'the copies differ');
+});
+
+t.test('the advice for a released volume names no claim', async (t) => {
+  const formerCopies = [{ id: 'cccccccc', node: 'c', path: '/v/pvc-1_', fate: 'Keep' } as const];
+  const volume = reportedVolume({ a: 'Current', b: 'Outdated' }, {}, { formerCopies });
+  const health = healthOf({ ...volume, status: { phase: 'Released' } }, { a: 'down' });
+  t.match(health.next, /claim is deleted.*balsactl volume remove pvc-1/);
+  t.notMatch(JSON.stringify(health), /use-copy|discard-copy|restore|needsDecision/);
+});

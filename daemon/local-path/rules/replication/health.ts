@@ -10,8 +10,10 @@ import {
   observeCopy,
   obstacleText,
 } from './copy-health.ts';
-import { lastComparisonOf } from './differences.ts';
+import { doCopiesDiffer, lastComparisonOf } from './differences.ts';
+import { whyGrowthWaits } from './growth-obstacle.ts';
 import { type FormerCopy, type Replication, replicationAnnotation, replicationOf } from './record.ts';
+import { adviceIfReleased } from './released.ts';
 import type { CopyReport } from './report.ts';
 import { isDisputed } from './transitions.ts';
 import {
@@ -19,6 +21,7 @@ import {
   adviceForKeptCopy,
   adviceToChoose,
   adviceWhileAwaiting,
+  mayPass,
   repairStep,
 } from './ways-out.ts';
 
@@ -48,6 +51,10 @@ export interface ReplicationHealth extends Verdict {
   readonly copies: readonly CopyHealth[];
   /** When the two copies were last compared. */
   readonly verifiedAt?: string;
+  /** Balsa cannot end this state, and no node is likely to end it by coming back in a moment. */
+  readonly needsDecision?: true;
+  /** Why a growth of the volume waits for its standby. */
+  readonly growth?: string;
 }
 
 interface Situation {
@@ -213,16 +220,17 @@ function verdictOn(situation: Situation): Verdict {
   return { state: 'Protected', message: 'both copies are connected and up to date' };
 }
 
-const describeFormerCopy = ({ node, fate }: FormerCopy, claim: string): CopyHealth =>
+const describeFormerCopy = ({ node, fate }: FormerCopy, claim: string, released: string | undefined): CopyHealth =>
   fate === 'Delete'
     ? { node, role: 'Former', state: 'Deleting', message: 'waits for its node to delete it' }
-    : { node, role: 'Former', state: 'Kept', message: `kept; ${adviceForKeptCopy(claim, node)}` };
+    : { node, role: 'Former', state: 'Kept', message: `kept; ${released ?? adviceForKeptCopy(claim, node)}` };
 
 const damagedRecord: ReplicationHealth = {
   state: 'Waiting',
   message: `its annotation ${replicationAnnotation} is damaged, so no node knows which copy is up to date`,
   next: 'keep the claim, because its data is still on the nodes; read a copy as the guide to replicated volumes shows',
   copies: [],
+  needsDecision: true,
 };
 
 /** Returns undefined for an ordinary volume. */
@@ -233,7 +241,8 @@ export function replicationHealth(volume: PersistentVolume, nodeNamed: NodeLooku
 
   const { name, namespace } = volume.spec.claimRef ?? {};
   const claim = name && namespace ? `${shellWord(name)} -n ${shellWord(namespace)}` : '<claim>';
-  const former = (record.formerCopies ?? []).map((copy) => describeFormerCopy(copy, claim));
+  const released = adviceIfReleased(volume);
+  const former = (record.formerCopies ?? []).map((copy) => describeFormerCopy(copy, claim, released));
   const observed = record.copies.map((copy) => observeCopy(volume, copy, nodeNamed));
   const primary = observed.find(({ node }) => node === record.primary);
   if (primary === undefined)
@@ -244,8 +253,14 @@ export function replicationHealth(volume: PersistentVolume, nodeNamed: NodeLooku
   const standby = observed.find((copy) => copy !== primary);
   const copies = standby ? [primary, standby] : [primary];
   const verifiedAt = standby && lastVerification(copies)?.at;
+  const verdict = verdictOn({ record, claim, primary, standby, copies });
+  const needsDecision = verdict.state === 'Waiting' ? !copies.some(mayPass) : doCopiesDiffer(volume, record);
+  const growth = whyGrowthWaits(volume, nodeNamed);
   return {
-    ...verdictOn({ record, claim, primary, standby, copies }),
+    ...verdict,
+    ...(released && verdict.next && { next: released }),
+    ...(needsDecision && !released && { needsDecision }),
+    ...(growth && { growth }),
     copies: [
       describeCopy(primary, standby, true),
       ...(standby ? [describeCopy(standby, primary, false)] : []),

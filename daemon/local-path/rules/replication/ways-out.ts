@@ -23,7 +23,7 @@ function lastResort(claim: string, awaited: ObservedCopy, other: ObservedCopy | 
 }
 
 /** A silent node may be back in a moment, or its pods may still write. A device also lacks its disk while it is set up. */
-const mayPass = ({ obstacle, report }: ObservedCopy): boolean =>
+export const mayPass = ({ obstacle, report }: ObservedCopy): boolean =>
   obstacle === 'Silent' || obstacle === 'DaemonSilent' || (obstacle === 'DiskFailed' && report.problem === undefined);
 
 export function adviceWhileAwaiting(claim: string, awaited: ObservedCopy, other: ObservedCopy | undefined): string {
