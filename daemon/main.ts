@@ -90,7 +90,7 @@ async function leaveCluster(config: Config): Promise<void> {
   for (const warning of warnings) warnOnStderr(warning);
   const isRunning = holderOf(config.runDir) !== undefined;
   const { leave } = await import('./cluster/leave.ts');
-  await leave(config, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
+  await leave(config, flags['force'] === true, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
   if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
   process.stdout.write(
     `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,

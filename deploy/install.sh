@@ -17,6 +17,7 @@ Run it again to upgrade: pods go on running and the options are kept.
   --public-key <file>  install only if <archive>.sig is a signature by this key (PEM)
   --sha256 <sum>       the archive's SHA-256 (default: read from <archive>.sha256, unless a key is given)
   --no-start           install, but do not enable, start or restart the service
+  --force              restart a server even if the cluster has no quorum meanwhile
 
 To join a cluster:  install.sh <archive> --join <server> --token <token>
 From k3s:           install.sh <archive> --k3s-config /etc/rancher/k3s/config.yaml

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
 import { judgeOptions } from '../../daemon/cluster/option-problems.ts';
+import { holderOf } from '../../daemon/cluster/run-dir.ts';
 import { allChecks, portableChecks } from '../../daemon/config/checks/problems.ts';
 import { addConfigOptions, ConfigError, loadConfig } from '../../daemon/config/config.ts';
 import { defaultDataDir } from '../../daemon/config/default-directories.ts';
@@ -18,6 +19,10 @@ import { environmentWarnings } from '../../daemon/config/sources.ts';
 import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/customary-link.ts';
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubelet/security-modules/selinux-host.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { connect } from '../client/connection.ts';
+import { waitUntilServerMayRestart } from '../cluster/node-obstacles.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examineAppArmor } from '../doctor/apparmor-check.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
@@ -55,6 +60,7 @@ import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 
 const unit = 'balsad.service';
+const quorumWaitSeconds = 120;
 /** This directory exists while systemd runs this host. */
 const systemdDirectory = '/run/systemd/system';
 
@@ -107,6 +113,22 @@ async function requireUsableHost(optionsFile: string): Promise<void> {
     );
 }
 
+/** Pods and their volumes outlive a restart, so only the quorum can need this node's balsad, and only if that runs. */
+async function waitForQuorum(optionsFile: string): Promise<void> {
+  const given = loadConfig({}, readOptions(optionsFile));
+  const { nodeName, dataDir, runDir } = withMembership(given, readMembership(given.dataDir));
+  const kubeconfig = join(dataDir, 'admin.kubeconfig');
+  if (!existsSync(kubeconfig) || holderOf(runDir) === undefined) return;
+
+  let client: NodesClient;
+  try {
+    client = connect({ kubeconfig }, NodesClient);
+  } catch (error) {
+    return warnOnStderr(`not checked whether the quorum needs ${nodeName}: ${errorMessage(error)}`);
+  }
+  await waitUntilServerMayRestart(client, nodeName, quorumWaitSeconds, warnOnStderr).finally(() => client.close());
+}
+
 /** These faults do not keep a node from becoming Ready. */
 async function warnOfHost(optionsFile: string): Promise<void> {
   const config = loadConfig({}, readOptions(optionsFile));
@@ -143,7 +165,7 @@ export function withInstallWords(program: Command, words: readonly string[]): re
   return ['install', ...withK3sWordsLast(words.slice(1), takesValueIn(program, install), process.env, installed)];
 }
 
-type InstallFlags = OutputFlags & Record<string, unknown> & { root: string; start: boolean };
+type InstallFlags = OutputFlags & Record<string, unknown> & { root: string; start: boolean; force?: boolean };
 
 /** Checks the options, so that wrong ones are told now and not in the journal. Returns what the service needs. Writes nothing. */
 function planOptions(k3sWords: readonly string[], flags: InstallFlags, options: string) {
@@ -183,6 +205,7 @@ export function addInstall(program: Command): void {
     .argument('[k3s...]', 'server or agent, with the flags of k3s')
     .option('--root <directory>', 'put the files below this directory, as for an image; starts nothing', '/')
     .option('--no-start', 'install without starting the service')
+    .option('--force', 'restart a server even if the cluster has no quorum meanwhile')
     .addOption(outputOption())
     .action(async (k3sWords: string[], flags: InstallFlags) => {
       requireRoot();
@@ -203,6 +226,7 @@ export function addInstall(program: Command): void {
       systemctl('daemon-reload');
       systemctl('enable', unit);
       await requireUsableHost(options);
+      if (!flags.force) await waitForQuorum(options);
       restart();
       // The node has joined, so the token is removed from its options.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });

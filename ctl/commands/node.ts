@@ -45,6 +45,13 @@ interface DrainFlags extends OutputFlags, MoveAllFlags {
   readonly moveVolumes?: boolean;
 }
 
+interface RemoveFlags extends OutputFlags {
+  readonly timeout: number;
+  readonly drainSeconds?: number;
+  readonly leaveVolumes?: boolean;
+  readonly force?: boolean;
+}
+
 const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: DrainFlags): Promise<string[]> =>
   withServer(program, (control) =>
     withVolumes(program, (volumes) =>
@@ -110,23 +117,23 @@ export function addNode(program: Command): void {
     .addOption(timeoutOption())
     .addOption(secondsOption('--drain-seconds'))
     .option('--leave-volumes', 'remove the node even if it has volumes; their data stays on its disk')
+    .option('--force', 'do not wait until its replicated volumes can do without it')
     .addOption(outputOption())
-    .action(
-      async (node: string, flags: OutputFlags & { timeout: number; drainSeconds?: number; leaveVolumes?: boolean }) => {
-        const client = connect(program.opts<ConnectionFlags>(), NodesClient);
-        try {
-          const request = {
-            node,
-            drainSeconds: flags.drainSeconds ?? flags.timeout,
-            refuseWithVolumes: !flags.leaveVolumes,
-          };
-          for await (const step of client.remove(request)) {
-            const { text } = step as RemoveNodeStep;
-            tell(flags, `${node}: ${text}`, { node, text });
-          }
-        } finally {
-          client.close();
+    .action(async (node: string, flags: RemoveFlags) => {
+      const client = connect(program.opts<ConnectionFlags>(), NodesClient);
+      try {
+        const request = {
+          node,
+          drainSeconds: flags.drainSeconds ?? flags.timeout,
+          refuseWithVolumes: !flags.leaveVolumes,
+          force: flags.force === true,
+        };
+        for await (const step of client.remove(request)) {
+          const { text } = step as RemoveNodeStep;
+          tell(flags, `${node}: ${text}`, { node, text });
         }
-      },
-    );
+      } finally {
+        client.close();
+      }
+    });
 }

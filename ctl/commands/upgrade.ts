@@ -6,11 +6,14 @@ import { stepTimeoutMs } from '../../daemon/cluster/upgrade/node-upgrader.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { UpgradesClient } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { call, withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { obstaclesToRestart } from '../cluster/node-obstacles.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
+import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { readArchives, type VerifyFlags } from '../upgrade/archive-file.ts';
 import { nodesInOrder } from '../upgrade/plan.ts';
@@ -49,6 +52,10 @@ async function upgrade(program: Command, files: readonly string[], flags: Upgrad
     // Later than the server's own deadline, whose error says more.
     send: (step) =>
       call((done) => client.step(step, new Metadata(), { deadline: Date.now() + stepTimeoutMs(step) + 2000 }, done)),
+    obstaclesToRestart(server) {
+      const nodes = connect(program.opts<ConnectionFlags>(), NodesClient);
+      return obstaclesToRestart(nodes, server, (text) => warnOfLosses([text])).finally(() => nodes.close());
+    },
     async takeSnapshot() {
       if (!flags.snapshot) return;
       if (cluster.store?.isExternal)

@@ -14,9 +14,11 @@ import { groupBy } from '../../daemon/lib/group-by.ts';
 import { copyOn, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { Departure, type NodeObstacle, NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { call, withServer } from '../client/call.ts';
-import type { ConnectionFlags } from '../client/connection.ts';
+import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { askMembers } from '../cluster/member-status.ts';
+import { askObstacles } from '../cluster/node-obstacles.ts';
 import { readFastFailover } from '../cluster/settings.ts';
 import { outlookOf, worstFirst } from '../losses/lost-node.ts';
 import type { Outlook } from '../losses/outlook.ts';
@@ -50,6 +52,8 @@ interface Losses {
 interface LossReport extends Losses {
   readonly node: string;
   readonly notChecked: readonly { what: string; reason: string }[];
+  /** What a drain would wait for. Absent if the server does not tell. */
+  readonly obstacles?: readonly NodeObstacle[];
 }
 
 interface Circumstances {
@@ -199,6 +203,14 @@ async function readLossReport(program: Command, client: ControlClient, name: str
   };
 }
 
+async function withObstacles(program: Command, report: LossReport): Promise<LossReport> {
+  const client = connect(program.opts<ConnectionFlags>(), NodesClient);
+  const { obstacles, whyUnknown } = await askObstacles(client, { node: report.node, departure: Departure.DRAIN });
+  client.close();
+  if (whyUnknown === undefined) return { ...report, obstacles };
+  return { ...report, notChecked: [...report.notChecked, { what: 'what a drain would wait for', reason: whyUnknown }] };
+}
+
 const headings: Readonly<Record<Outlook['returns'], string>> = {
   never: 'Would stay down:',
   unknown: 'Might stay down:',
@@ -211,7 +223,9 @@ function podLine({ pod, returns, message, readyElsewhere }: PodLoss): string {
   return `  ${pod}${others}${returns === 'soon' ? '' : ` ${message}`}`;
 }
 
-function reportText({ node, pods, warnings, notChecked }: LossReport): string {
+function reportText({ node, pods, warnings, notChecked, obstacles }: LossReport): string {
+  // The warning of a budget is only a guess, and the server's answer knows which pods a drain replaces first.
+  const shown = warnings.filter(({ reason }) => obstacles === undefined || reason !== 'DisruptionBudget');
   const lines = [
     `If node/${node} were lost (dry run, nothing was changed):`,
     ...(pods.length === 0 ? ['No pod would have to move.'] : []),
@@ -219,13 +233,15 @@ function reportText({ node, pods, warnings, notChecked }: LossReport): string {
       headings[returns],
       ...same.map(podLine),
     ]),
-    ...warnings.map(({ message }) => `Warning: ${message}`),
+    ...shown.map(({ message }) => `Warning: ${message}`),
+    ...(obstacles ?? []).map(({ message }) => `A drain would wait: ${message}`),
     ...notChecked.map(({ what, reason }) => `Not checked: ${what} (${reason})`),
   ];
   return lines.map((line) => `${escapeControls(line)}\n`).join('');
 }
 
 export async function printLossReport(program: Command, node: string, flags: OutputFlags): Promise<void> {
-  const report = await withServer(program, (client) => readLossReport(program, client, node));
+  const losses = await withServer(program, (client) => readLossReport(program, client, node));
+  const report = await withObstacles(program, losses);
   process.stdout.write(flags.output ? serialize(flags, report) : reportText(report));
 }

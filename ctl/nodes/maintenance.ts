@@ -3,13 +3,14 @@ import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { describeVolumes } from '../../daemon/local-path/control-api/stranded.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import type {
-  DrainNodeRequest,
-  DrainNodeResponse,
-  NodeObstaclesResponse,
-  NodesClient,
+import {
+  Departure,
+  type DrainNodeRequest,
+  type DrainNodeResponse,
+  type NodesClient,
 } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { call } from '../client/call.ts';
+import { askObstacles } from '../cluster/node-obstacles.ts';
 import { get, patch } from '../objects/objects.ts';
 import { volumesOn } from '../volumes/move-all.ts';
 
@@ -42,12 +43,12 @@ export async function drainNode(
   warn: (text: string) => void,
 ): Promise<string> {
   const { node, seconds, force } = request;
-  const { obstacles } = await call<NodeObstaclesResponse>((done) => client.listObstacles({ node }, done)).catch(
-    // compat(0.5.0): Such a server waits for nothing.
-    unlessUnimplemented({ obstacles: [] }),
-  );
-  for (const obstacle of obstacles)
-    warn(`${obstacle}; ${force ? 'the drain goes on' : `the drain waits up to ${seconds} s for that`}`);
+  const { obstacles, whyUnknown } = await askObstacles(client, { node, departure: Departure.DRAIN });
+  if (whyUnknown !== undefined) warn(`not checked whether ${node} may go now: ${whyUnknown}`);
+  for (const { reason, message } of obstacles) {
+    const isOverruled = force && reason !== 'DisruptionBudget';
+    warn(`${message}; ${isOverruled ? 'the drain goes on' : `the drain waits up to ${seconds} s for that`}`);
+  }
 
   const { left, warnings, replacesFirst } = await call<DrainNodeResponse>((done) => client.drain(request, done));
   if (!replacesFirst)

@@ -25,6 +25,7 @@ class Cluster {
   readonly reports: string[] = [];
   now = 0;
   afterStep = (_step: UpgradeStep): void => {};
+  obstaclesToRestart = (_server: string): string[] => [];
   #returnsAt = 0;
 
   constructor(changes: Record<string, Partial<NodeRelease>> = {}) {
@@ -59,6 +60,7 @@ class Cluster {
       sleep: async (ms) => {
         this.now += ms;
       },
+      obstaclesToRestart: async (server) => this.obstaclesToRestart(server),
       takeSnapshot: async () => void this.events.push('snapshot'),
     });
   }
@@ -154,4 +156,17 @@ t.test('after a lost answer or an interruption at any point, each node restarts 
         event,
       );
     }
+});
+
+t.test('a server restarts only when the quorum can do without it', async (t) => {
+  const cluster = new Cluster();
+  cluster.obstaclesToRestart = (server) => (server === 's2' ? [] : ['the quorum needs it']);
+  await t.rejects(cluster.upgrade(), /the quorum needs it.*To insist/s);
+  t.equal(cluster.events.at(-1), 's1 staged');
+  t.ok(cluster.reports.includes('waiting: the quorum needs it'));
+
+  const endsAt = cluster.now + 10_000;
+  cluster.obstaclesToRestart = () => (cluster.now < endsAt ? ['the quorum needs it'] : []);
+  await cluster.upgrade();
+  t.equal(cluster.events.at(-1), 'a kept');
 });

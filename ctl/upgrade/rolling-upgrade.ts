@@ -16,12 +16,15 @@ export interface RollingUpgrade extends UpgradeContext {
   /** The nodes, in the order of their upgrades. */
   readonly nodes: readonly ClusterNode[];
   readonly takeSnapshot: () => Promise<void>;
+  /** Returns a sentence for each obstacle to a restart of the server's balsad. */
+  readonly obstaclesToRestart: (server: string) => Promise<readonly string[]>;
 }
 
 /** Outlasts a change of leader, or the restart that an interrupted run has begun. */
 const healthTimeoutMs = 30_000;
 
-const unhealthyAdvice = 'if the repair needs the new release, see "Upgrade node by node" in the upgrade guide';
+const unhealthyAdvice =
+  'remove a server that is lost for good with balsactl node remove. To insist, as when the repair needs the new release, see "Upgrade node by node" in the upgrade guide';
 
 const listed = (lines: readonly string[]): string => lines.map((line) => `\n  ${line}`).join('');
 
@@ -32,8 +35,15 @@ function problemsOf(node: DescribedNode): string[] {
   return problems.map((problem) => `${node.name}: ${problem}`);
 }
 
-/** Describes the nodes once they are healthy. First finishes a trial that an interrupted run has left. */
-async function whenHealthy(upgrade: RollingUpgrade, nodes: readonly ClusterNode[]): Promise<DescribedNode[]> {
+/**
+ * Describes the nodes once they are healthy, and `next` may restart. First finishes a trial that an interrupted run has
+ * left. Pods and their volumes outlive a restart, so nothing needs an agent's balsad.
+ */
+async function whenHealthy(
+  upgrade: RollingUpgrade,
+  nodes: readonly ClusterNode[],
+  next?: ClusterNode,
+): Promise<DescribedNode[]> {
   const deadline = upgrade.elapsedMs() + healthTimeoutMs;
   for (let polls = 0; ; polls++) {
     const described = await Promise.all(
@@ -44,15 +54,17 @@ async function whenHealthy(upgrade: RollingUpgrade, nodes: readonly ClusterNode[
     if (switching !== undefined && archive !== undefined) {
       upgrade.report(switching.name, 'resuming', 'resuming its upgrade');
       await followTrial(upgrade, switching.name, archive);
-      return whenHealthy(upgrade, nodes);
+      return whenHealthy(upgrade, nodes, next);
     }
     const problems = described.flatMap(problemsOf);
+    const isHealthy = problems.length === 0;
+    if (isHealthy && next?.role === 'server') problems.push(...(await upgrade.obstaclesToRestart(next.name)));
     if (problems.length === 0) return described;
     if (upgrade.elapsedMs() >= deadline)
       throw new Error(
         `the cluster is not healthy; repair these nodes, or leave an agent out with --skip:${listed(problems)}\nhint: ${unhealthyAdvice}`,
       );
-    if (polls === 0) upgrade.report('', 'waiting', `waiting for ${problems[0]}`);
+    if (polls === 0) upgrade.report('', 'waiting', `${isHealthy ? 'waiting:' : 'waiting for'} ${problems[0]}`);
     await upgrade.sleep(pollIntervalMs);
   }
 }
@@ -73,6 +85,7 @@ export async function upgradeCluster(upgrade: RollingUpgrade): Promise<void> {
       await whenHealthy(
         upgrade,
         nodes.filter(({ name, role }) => role === 'server' || watched.includes(name)),
+        node,
       );
       await startTrial(upgrade, node.name, archive);
       await followTrial(upgrade, node.name, archive);

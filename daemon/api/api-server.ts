@@ -113,6 +113,8 @@ export interface ApiServerOptions {
   readonly shutdownDelayMs?: number;
   /** The status that the agents are told through their tunnels, besides whether this server is ready. */
   readonly statusForAgents?: () => Pick<ServerStatus, 'isLeader' | 'settings'>;
+  /** Asked before an eviction from a cordoned node. Returns a sentence if the cluster would lose its quorum without that node. */
+  readonly whyQuorumNeeds?: (node: string) => Promise<string | undefined>;
   /** Each takes the requests below a path from the handler chain. It checks their credentials, and tells `record` the user. */
   readonly ownRoutes?: readonly OwnRoute[];
   /** Gets the filters when the port opens, and undefined when it closes. */

@@ -44,15 +44,17 @@ async function removedBy(
   server: string,
   config: Config,
   { credentials, options }: ControlAccess,
+  force: boolean,
   say: (text: string) => void,
 ): Promise<boolean> {
   const api = originOf(new URL(server));
   const client = new NodesClient(anyOf([{ host: api.host, port: config.controlPort }, api]), credentials, options);
   let hasBegun = false;
   try {
-    for await (const step of client.remove({ node: config.nodeName, drainSeconds, refuseWithVolumes: false })) {
-      hasBegun = true;
-      say((step as RemoveNodeStep).text);
+    for await (const step of client.remove({ node: config.nodeName, drainSeconds, refuseWithVolumes: false, force })) {
+      const { text, isWaiting } = step as RemoveNodeStep;
+      hasBegun ||= !isWaiting;
+      say(text);
     }
     return true;
   } catch (error) {
@@ -70,9 +72,10 @@ async function removedBy(
 
 /**
  * Takes this node out of its cluster for good: its pods go elsewhere, a server hands over its part in the store, and the daemon
- * that runs here ends. `say` is told of each step. Throws an Error that says what stands against it.
+ * that runs here ends. With `force`, it does not wait until the node may go. `say` is told of each step. Throws an Error that
+ * says what stands against it.
  */
-export async function leave(config: Config, say: (text: string) => void): Promise<void> {
+export async function leave(config: Config, force: boolean, say: (text: string) => void): Promise<void> {
   const directory = join(config.dataDir, 'pki');
   const administrator = readPair(directory, 'admin');
   const pair = administrator ?? readPair(directory, 'kubelet');
@@ -88,7 +91,7 @@ export async function leave(config: Config, say: (text: string) => void): Promis
     );
   const access = controlAccess({ ca, ...pair });
   let isRemoved = false;
-  for (const server of servers) isRemoved ||= await removedBy(server, config, access, say);
+  for (const server of servers) isRemoved ||= await removedBy(server, config, access, force, say);
   if (!isRemoved)
     throw new Error(`no other server answers (${servers.join(', ')}), and this node cannot remove itself`);
   markRemoved(config.dataDir);

@@ -19,6 +19,7 @@ function addSubcommands(command: Command, warn: Warn, onFlags: (flags: Flags) =>
 
   addConfigOptions(command.command('leave'), warn)
     .description('Takes this node out of its cluster for good. Its pods move to other nodes, and its balsad stops.')
+    .option('--force', 'do not wait until its replicated volumes can do without this node')
     .exitOverride()
     .action((own: Flags) => {
       onFlags({ ...command.opts(), ...own, leave: true });

@@ -9,6 +9,7 @@ import { writeKubeconfig } from '../client/kubeconfig.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { type ApiAddressHolder, holdApiAddress } from '../cluster/api-address.ts';
 import { revokeFormerServers } from '../cluster/backup/former-servers.ts';
+import { quorumCheckOfEvictions } from '../cluster/control/eviction-quorum.ts';
 import { changeMembership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
 import { applyK3sObjects } from '../cluster/k3s-objects.ts';
@@ -122,6 +123,7 @@ export async function startApi(
       encrypted: { store: running.store, keys: needs['secrets-encryption'] },
     },
     plugins: needs.plugins,
+    whyQuorumNeeds: quorumCheckOfEvictions(running),
     statusForAgents: () => ({
       isLeader: state.isLeader,
       settings: {

@@ -17,7 +17,17 @@
       | selectattr('type', 'eq', 'Ready') | selectattr('status', 'eq', 'True') | list }}
     # None for a server that runs no pods.
     own_nodes: "{{ nodes | selectattr('status.nodeInfo.bootID', 'eq', balsa_boot_id.stdout) | list }}"
-    node: "{{ own_nodes[0].metadata.name }}"
+    node: "{{ own_nodes[0].metadata.name if own_nodes else own_member }}"
+    # Ansible 2.11 evaluates these also for a host that has a Node, and so has not read the status.
+    own_status: "{{ balsa_status.stdout | default('null') | from_json }}"
+    own_member: >-
+      {{ own_status.members | selectattr('id', 'eq', own_status.store.memberId) | map(attribute='name') | join
+      if own_status else '' }}
+    dry_run: "{{ balsactl }} node drain {{ node | quote }} --dry-run -o json </dev/null"
+    # A server of 0.5.0 names no obstacles, waits for none, and refuses --force.
+    has_answer: "{{ 'obstacles' in balsa_dry_run.stdout | from_json }}"
+    obstacles: "{{ (balsa_dry_run.stdout | from_json).obstacles | default([]) }}"
+    is_forced: "{{ has_answer | bool and hostvars[server].balsa_force | default(false) | bool }}"
     # A single node's pods have nowhere to go. A cordoned node is drained too: a drain that failed leaves it cordoned.
     is_drained: "{{ nodes | length > 1 and own_nodes | length == 1 }}"
   tasks:
@@ -76,11 +86,47 @@
       when: is_drained | bool
       changed_when: false
 
+    # It exits with 1 for any problem of the cluster.
+    - name: Read the name of a server that has no Node
+      ansible.builtin.shell: "{{ balsactl }} status --no-causes -o json </dev/null"
+      register: balsa_status
+      when: own_nodes | length == 0
+      changed_when: false
+      failed_when: balsa_status.rc > 1 or balsa_status.stdout == ''
+      check_mode: false
+
+    - name: Ask whether the node may go now
+      ansible.builtin.shell: "{{ dry_run }}"
+      delegate_to: "{{ server }}"
+      register: balsa_dry_run
+      changed_when: false
+      check_mode: false
+
+    - name: Show what needs the node. To insist in spite of the quorum and of volumes, add -e balsa_force=true
+      ansible.builtin.debug:
+        msg: "{{ obstacles | map(attribute='message') | list if has_answer | bool else unanswered }}"
+      when: obstacles | length > 0 or not has_answer | bool
+      vars:
+        unanswered: Not checked whether the node may go now. The server is of 0.5.0, or has not answered.
+
     - name: Drain the node
-      ansible.builtin.shell: "{{ balsactl }} node drain {{ node | quote }} --timeout 5m </dev/null"
+      ansible.builtin.shell: >-
+        {{ balsactl }} node drain {{ node | quote }} --timeout 5m {{ '--force' if is_forced | bool else '' }} </dev/null
       delegate_to: "{{ server }}"
       when: is_drained | bool
       changed_when: true
+
+    - name: Wait until the quorum can do without a server that is not drained
+      ansible.builtin.shell: "{{ dry_run }}"
+      delegate_to: "{{ server }}"
+      register: balsa_latest
+      when: not is_drained | bool and not is_forced | bool and 'Quorum' in obstacles | map(attribute='reason') | list
+      until: >-
+        balsa_latest.rc == 0
+        and 'Quorum' not in (balsa_latest.stdout | from_json).obstacles | default(obstacles) | map(attribute='reason') | list
+      retries: 30
+      delay: 5
+      changed_when: false
 
     - name: Reboot, and wait until the node is Ready
       ansible.builtin.reboot:

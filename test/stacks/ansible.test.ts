@@ -289,7 +289,7 @@ function testReboots(t: Test, lab: Lab): void {
     status: { conditions: [{ type: 'Ready', status: 'True' }], nodeInfo: { bootID: host.read('etc/boot_id').trim() } },
   });
   const setNodes = (...items: object[]) => writeFileSync(join(lab.shared, 'nodes.json'), JSON.stringify({ items }));
-  const changesOf = ({ calls }: Run): string[] => calls.filter((call) => !/\[get\]|--dry-run/.test(call));
+  const changesOf = ({ calls }: Run): string[] => calls.filter((call) => !/\[get\]|\[status\]|--dry-run/.test(call));
   const drain = (name: string): string => `s1: balsactl [node] [drain] [${name}] [--timeout] [5m]`;
 
   t.test('each node is drained and rebooted in turn, and a cordoned one stays so', async (t) => {
@@ -314,9 +314,34 @@ function testReboots(t: Test, lab: Lab): void {
     t.notOk(existsSync(join(lab.home, 'evaluated')), "a template in a Node's annotation was not evaluated");
   });
 
+  const report = (...reasons: string[]): string =>
+    `${JSON.stringify({ obstacles: reasons.map((reason) => ({ reason, message: `needed by ${reason}` })) })}\n`;
+
+  t.test('a server without a Node waits for the quorum, and the run shows that', async (t) => {
+    writeFileSync(join(lab.shared, 'reports'), report('Quorum') + report('Quorum') + report());
+    const waited = await run('reboot.yml', { flags: ['--limit', s2.address] });
+    expectSuccess(t, waited);
+    t.match(waited.output, /balsa_force=true.*needed by Quorum/s);
+    const dryRun = 's2: balsactl [node] [drain] [s2] [--dry-run] [-o] [json]';
+    t.strictSame(waited.calls.slice(-4), [dryRun, dryRun, dryRun, 's2: shutdown']);
+  });
+
+  t.test('balsa_force insists, but gives 0.5.0 no flag that it refuses', async (t) => {
+    setNodes(nodeOf('010', s1), nodeOf('a1', a1));
+    writeFileSync(join(lab.shared, 'reports'), report('ReplicatedVolume') + report('Quorum'));
+    const forced = await run('reboot.yml', { flags: ['-e', 'balsa_force=true'] });
+    expectSuccess(t, forced);
+    t.strictSame(
+      changesOf(forced).filter((call) => call.includes('[drain]')),
+      [`${drain('010')} [--force]`, drain('a1')],
+    );
+    t.equal(forced.calls.filter((call) => call.includes('[s2] [--dry-run]')).length, 1, 's2 does not wait');
+    t.match(forced.output, 'Not checked whether the node may go now');
+  });
+
   t.test('a failed drain stops the run', async (t) => {
     setNodes(nodeOf('s1', s1), nodeOf('a1', a1));
-    const failed = await run('reboot.yml', { failing: '\\[node\\] \\[drain\\]' });
+    const failed = await run('reboot.yml', { failing: '\\[--timeout\\]' });
     expectFailure(t, failed, /the reason of the failure/);
     t.strictSame(changesOf(failed), [drain('s1')]);
   });

@@ -26,7 +26,7 @@ export interface Resources {
 /** The verbs on resources, for HTTP and in-process clients alike. */
 export function createResources(
   { registry, egress, auth, admission: { chain: admission } }: ApiNeeds<'registry' | 'egress' | 'auth' | 'admission'>,
-  { options: { kubeletClient, withoutMetrics, disabledParts, logger }, later, onStop }: ApiContext,
+  { options: { kubeletClient, withoutMetrics, disabledParts, whyQuorumNeeds, logger }, later, onStop }: ApiContext,
 ): Resources {
   const { authorizer, rbac, bearers, tokens, audiences } = auth;
   const extensions = later('extensions');
@@ -46,7 +46,7 @@ export function createResources(
   const api = new ResourceApi(registry, authorizer, rbac, {
     subresources: new Map([
       ['pods/binding', podBinding],
-      ['pods/eviction', podEviction],
+      ['pods/eviction', podEviction(whyQuorumNeeds)],
       ['serviceaccounts/token', tokenRequests(tokens, audiences)],
     ]),
     virtual: new Map(

@@ -9,7 +9,7 @@ import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';
 import { badRequest, forbidden, unexplained } from '../status-errors.ts';
-import { volumeRefusalOf } from './eviction-volumes.ts';
+import { type QuorumCheck, refusalByNode } from './eviction-obstacles.ts';
 
 const evictionKind = {
   group: 'policy',
@@ -32,7 +32,7 @@ function budgetExceeded(message: string, retryAfterSeconds?: number): Error {
 }
 
 /** Takes one disruption from the pod's budget, if it has one, then deletes it. */
-async function evict(request: SubresourceCreate): Promise<object> {
+async function evict(request: SubresourceCreate, whyQuorumNeeds: QuorumCheck | undefined): Promise<object> {
   const { api, row, namespace, name, body, write } = request;
   const eviction = body as Eviction;
   if (eviction.metadata?.name !== undefined && eviction.metadata.name !== name) {
@@ -44,8 +44,8 @@ async function evict(request: SubresourceCreate): Promise<object> {
   const phase = pod.status?.phase;
   const counts =
     phase !== 'Succeeded' && phase !== 'Failed' && phase !== 'Pending' && pod.metadata?.deletionTimestamp === undefined;
-  // The budget speaks first, so a caller who overrules the volume knows that the budget allows it.
-  const refusal = counts ? volumeRefusalOf(request, pod) : undefined;
+  // The budget speaks first, so a caller who overrules the node's obstacle knows that the budget allows it.
+  const refusal = counts ? await refusalByNode(request, pod, whyQuorumNeeds) : undefined;
   if (counts) await takeDisruption(request, pod, dryRun || refusal !== undefined);
   if (refusal !== undefined) throw refusal;
   const preconditions = { ...(counts ? { uid: pod.metadata?.uid } : {}), ...options.preconditions };
@@ -164,4 +164,7 @@ async function takeDisruption({ api, namespace, write }: SubresourceCreate, pod:
   );
 }
 
-export const podEviction: CreatedSubresource = { kind: evictionKind, create: evict };
+export const podEviction = (whyQuorumNeeds: QuorumCheck | undefined): CreatedSubresource => ({
+  kind: evictionKind,
+  create: (request) => evict(request, whyQuorumNeeds),
+});

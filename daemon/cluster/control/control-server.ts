@@ -58,7 +58,7 @@ import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
 import { administrative, duplex, type Handlers, streaming, unary } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
-import { drain, obstaclesTo } from './drain.ts';
+import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
 import type { RunVolumeJob } from './fill-volume.ts';
 import { importImages, listImages, removeImage } from './images.ts';
@@ -66,6 +66,7 @@ import { importHandlers } from './imports.ts';
 import { collectKeptLogs } from './kept-logs.ts';
 import type { KubeletDialer } from './kubelet-target.ts';
 import { demoteMember, promoteMember, removeMember, transferLeader } from './members.ts';
+import { obstaclesToLeaving } from './node-obstacles.ts';
 import { type NodeRemoval, removeNode } from './node-removal.ts';
 import { applyObjects, deleteObjects, getObjects, patchObject, watchObjects, writeObject } from './objects.ts';
 import type { PeerAccess } from './peer-control.ts';
@@ -254,12 +255,12 @@ function caHandlers(options: ControlServerOptions): Handlers<AuthoritiesService>
 function nodeHandlers(options: ControlServerOptions): Handlers<NodesService> {
   return {
     remove: streaming<RemoveNodeRequest, RemoveNodeStep>(
-      ({ identity }, request) => removeNode(removalOf(options), identity, request),
+      ({ identity }, request, signal) => removeNode(removalOf(options), identity, request, signal),
       { outlivesCredential: true },
     ),
     drain: administrative('drain nodes', (request: DrainNodeRequest) => drain(removalOf(options), request)),
-    listObstacles: administrative("list a node's obstacles", async ({ node }: NodeObstaclesRequest) => ({
-      obstacles: await obstaclesTo(removalOf(options), node),
+    listObstacles: administrative("list a node's obstacles", async ({ node, departure }: NodeObstaclesRequest) => ({
+      obstacles: await obstaclesToLeaving(removalOf(options), node, departure),
     })),
     listVolumes: administrative("list a node's volumes", async ({ node }: NodeVolumesRequest) => ({
       volumes: await volumesOn(removalOf(options).client, node),

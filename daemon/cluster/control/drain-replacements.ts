@@ -70,6 +70,13 @@ async function replacementKeepsBudget(client: ApiClient, pod: Pod, lookups: Repl
   return countsReplacement && status.currentHealthy >= (status.desiredHealthy ?? 0);
 }
 
+/** Whether a drain would start the ready pod's replacement now. `allowed`: the evictions that the pod's budget allows. */
+export async function isReplacedWithinBudget(client: ApiClient, pod: Pod, allowed: number): Promise<boolean> {
+  const lookups = await lookupsFor(client, pod);
+  if (whyNotReplaceable(pod, lookups, 'NodeDrain') !== undefined) return false;
+  return allowed > 0 || replacementKeepsBudget(client, pod, lookups);
+}
+
 export class DrainReplacements {
   readonly warnings: string[] = [];
   readonly #client: ApiClient;

@@ -1,8 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DrainNodeRequest, DrainNodeResponse } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import {
+  Departure,
+  type DrainNodeRequest,
+  type DrainNodeResponse,
+} from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { drainedLabel } from '../../apimachinery/balsa/drained-label.ts';
-import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { tolerates } from '../../apimachinery/taints.ts';
@@ -12,41 +15,25 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { waitForSwitches } from '../../local-path/control-api/drain-switches.ts';
-import { replicatedVolumeCause } from '../../local-path/rules/replication/departure.ts';
-import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { DrainReplacements } from './drain-replacements.ts';
-import { obstaclesToLeaving } from './node-obstacles.ts';
+import { type Drainer, delaysCordon, describeObstacles, obstaclesToLeaving, podsToEvict } from './node-obstacles.ts';
 
 const retryMs = 1000;
 const addressHandOverMs = 2000;
 const dryRun = { dryRun: ['All'] };
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
-export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[]> {
-  const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${node}` });
-  return items.filter((pod) => !staysWithNode(pod));
-}
-
-export interface Drainer {
-  readonly client: ApiClient;
-  readonly store: ClusterStore;
-  readonly fastFailover: boolean;
-}
-
-export async function obstaclesTo({ client, store }: Drainer, node: string): Promise<string[]> {
-  return obstaclesToLeaving(client, isExternal(store) ? [] : await store.store.members(), node);
-}
-
 /** Nothing is changed before this wait ends, so a drain that fails here leaves the node in service. */
 async function waitUntilNodeMayGo(drainer: Drainer, { node, seconds }: DrainNodeRequest): Promise<void> {
-  const obstacles = await pollUntil(() => obstaclesTo(drainer, node), {
+  const ask = async () => (await obstaclesToLeaving(drainer, node, Departure.DRAIN)).filter(delaysCordon);
+  const obstacles = await pollUntil(ask, {
     intervalMs: retryMs,
     timeoutMs: seconds * 1000,
     isDone: (found) => found.length === 0,
   });
   if (obstacles.length === 0) return;
   const ways = 'Repeat the drain later or with a longer --timeout, or add --force to accept the outage';
-  throw apiError('BadRequest', `${node} was not drained: ${obstacles.join('; ')}. ${ways}`);
+  throw apiError('BadRequest', `${node} was not drained: ${describeObstacles(obstacles)}. ${ways}`);
 }
 
 /**
@@ -83,7 +70,10 @@ async function drainByReplacement(drainer: Drainer, request: DrainNodeRequest): 
 
   const replacements = new DrainReplacements(client, seconds);
   const movePod = async (pod: Pod): Promise<void> => {
-    const mayEvict = async (): Promise<boolean> => (await requestEviction(client, pod, dryRun)) === 'granted';
+    const mayEvict = async (): Promise<boolean> => {
+      const answer = await requestEviction(client, pod, dryRun);
+      return answer === 'granted' || (request.force && isHeldByNode(answer));
+    };
     if (await replacements.replace(pod, mayEvict)) return;
     if (await evict(client, pod, request)) replacements.noteEviction(pod);
   };
@@ -123,6 +113,7 @@ async function whyLeft(client: ApiClient, pod: Pod): Promise<string> {
   const answer = isStopping ? 'granted' : await requestEviction(client, pod, dryRun);
   if (answer === 'heldByBudget') return 'is held by a PodDisruptionBudget';
   if (answer === 'heldByVolume') return 'waits until its replicated volume can switch nodes: see balsactl volume list';
+  if (answer === 'heldByQuorum') return 'waits until the quorum can do without its node: see balsactl status';
   if (pod.spec.tolerations?.some((one) => tolerates(one, cordonTaint)))
     return 'tolerates the cordon, so such pods can come back to the node';
   return isStopping ? 'is still terminating' : 'needs more time to move';
@@ -154,7 +145,10 @@ async function waitForAddresses(client: ApiClient): Promise<void> {
   if (items.length > 0) await delay(addressHandOverMs);
 }
 
-type EvictionAnswer = 'granted' | 'gone' | 'heldByBudget' | 'heldByVolume';
+type EvictionAnswer = 'granted' | 'gone' | 'heldByBudget' | 'heldByVolume' | 'heldByQuorum';
+
+/** The API asks the budget first, so the budget allows the eviction of such a pod. */
+const isHeldByNode = (answer: EvictionAnswer): boolean => answer === 'heldByVolume' || answer === 'heldByQuorum';
 
 async function requestEviction(
   client: ApiClient,
@@ -169,14 +163,16 @@ async function requestEviction(
   } catch (error) {
     if (isApiError(error, 'NotFound')) return 'gone';
     if (!isApiError(error, 'TooManyRequests')) throw error;
-    return error.status.details?.causes?.[0]?.reason === replicatedVolumeCause ? 'heldByVolume' : 'heldByBudget';
+    const reason = error.status.details?.causes?.[0]?.reason;
+    if (reason === 'Quorum') return 'heldByQuorum';
+    return reason === 'ReplicatedVolume' ? 'heldByVolume' : 'heldByBudget';
   }
 }
 
 /** Returns whether the pod is stopping now. A pod that is held is asked again as long as there is time. */
 async function evict(client: ApiClient, pod: Pod, { force }: DrainNodeRequest): Promise<boolean> {
   const answer = await requestEviction(client, pod);
-  if (answer !== 'heldByVolume' || !force) return answer === 'granted';
+  if (!isHeldByNode(answer) || !force) return answer === 'granted';
 
   const { namespace, name = '', uid } = pod.metadata;
   await unlessNotFound(client.delete(pods, { namespace, name }, { preconditions: { uid } }));

@@ -1,32 +1,101 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import t from 'tap';
-import { node } from '../../apimachinery/testing/objects.ts';
-import { nodes } from '../../apimachinery/types/resources.ts';
+import { Departure } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import { node, pod } from '../../apimachinery/testing/objects.ts';
+import {
+  deployments,
+  nodes,
+  persistentvolumes,
+  poddisruptionbudgets,
+  pods,
+  replicasets,
+} from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
-import { obstaclesToLeaving } from './node-obstacles.ts';
+import { reportedVolume } from '../../local-path/rules/replication/testing/reported-volume.ts';
+import { quorumCheckOfEvictions } from './eviction-quorum.ts';
+import { obstaclesToLeaving, whyQuorumNeeds } from './node-obstacles.ts';
+
+/** The servers whose names begin with "down" are not heard from. */
+function storeOf(...names: string[]) {
+  const members = names.map((name, id) => ({ name, id, isLearner: name === 'learner' }));
+  const store = {
+    questions: 0,
+    store: { members: async () => members },
+    membership: {
+      async heardFrom(ids) {
+        store.questions++;
+        return new Set(ids.filter((id) => !names[id].startsWith('down')));
+      },
+    },
+  };
+  return store;
+}
 
 t.test('a server stays while the quorum needs it', async (t) => {
-  const listener = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  await once(listener, 'listening');
-  t.teardown(() => listener.close());
-  const { port } = listener.address() as AddressInfo;
-  const server = (name: string, isRunning = true) => ({
-    name,
-    isLearner: false,
-    // Nothing listens at the second loopback address.
-    peerUrls: [`https://127.0.0.${isRunning ? 1 : 2}:${port}`],
-  });
-  const client = new FakeClient();
-  client.seed(nodes, { ...node('silent'), status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
-  const ask = async (name: string, ...members) => (await obstaclesToLeaving(client, members, name)).join();
-  const [a, b, c, stopped] = [server('a'), server('b'), server('c'), server('stopped', false)];
+  const ask = (name: string, ...servers: string[]) => whyQuorumNeeds(storeOf(...servers), name, Departure.DRAIN);
 
-  t.equal(await ask('a', a, b, c), '');
-  t.match(await ask('a', a, b, stopped), /lose its quorum without a, because these servers are down: stopped$/);
-  t.match(await ask('a', a, b, server('silent')), /are down: silent$/);
-  t.equal(await ask('stopped', a, b, stopped), '', 'the server that is down may go');
-  t.equal(await ask('agent', a, b, stopped), '');
-  t.equal(await ask('a', a, b, c, server('d'), stopped), '', 'three of five are left');
-  t.equal(await ask('a', a, stopped), '', 'two servers never keep a quorum without one');
+  t.equal(await ask('a', 'a', 'b', 'c'), undefined);
+  t.match(await ask('a', 'a', 'b', 'down'), /lose its quorum without a, .* are down: down .*node remove down\)$/);
+  t.match(await ask('a', 'a', 'b', 'down', 'learner'), /lose its quorum/, 'a learner has no vote');
+  t.equal(await ask('down', 'a', 'b', 'down'), undefined, 'the server that is down may go');
+  t.equal(await ask('agent', 'a', 'b', 'down'), undefined);
+  t.equal(await ask('a', 'a', 'b', 'c', 'd', 'down'), undefined, 'three of five are left');
+  t.equal(await ask('a', 'a', 'down'), undefined, 'two servers never keep a quorum without one');
+
+  const four = storeOf('a', 'b', 'c', 'down');
+  t.match(await whyQuorumNeeds(four, 'a', Departure.RESTART), /lose its quorum/, 'two of four are no majority');
+  t.equal(await whyQuorumNeeds(four, 'a', Departure.REMOVAL), undefined, 'two of three are');
+});
+
+t.test('a departure waits only for what it takes away', async (t) => {
+  const departuresHeld = async (name: string, states) => {
+    const client = new FakeClient();
+    for (const one of ['a', 'b']) client.seed(nodes, node(one));
+    client.seed(persistentvolumes, reportedVolume(states));
+    const held: string[] = [];
+    for (const departure of ['RESTART', 'DRAIN', 'REMOVAL'])
+      if ((await obstaclesToLeaving({ client, store: storeOf('s') }, name, Departure[departure])).length > 0)
+        held.push(departure);
+    return held;
+  };
+  t.strictSame(await departuresHeld('a', { a: 'Current', b: 'Syncing' }), ['DRAIN', 'REMOVAL']);
+  t.strictSame(await departuresHeld('b', { a: 'Current', b: 'Current' }), []);
+  t.strictSame(await departuresHeld('b', { a: 'Unconfirmed', b: 'Current' }), ['REMOVAL']);
+});
+
+t.test('a budget is an obstacle, unless the replacement that a drain starts first keeps it', async (t) => {
+  const ask = async (limit: object, fastFailover: boolean, disruptionsAllowed = 0) => {
+    const client = new FakeClient();
+    const metadata = { namespace: 'default', name: 'web', uid: 'web', labels: { app: 'web' } };
+    const ownedBy = (kind: string) => ({
+      ...metadata,
+      ownerReferences: [{ apiVersion: 'apps/v1', kind, name: 'web', uid: 'web', controller: true }],
+    });
+    const selector = { matchLabels: metadata.labels };
+    const spec = { replicas: 1, selector, template: { metadata, spec: { containers: [] } } };
+    const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
+    client.seed(deployments, { metadata, spec: { ...spec, strategy } });
+    client.seed(replicasets, { metadata: ownedBy('Deployment'), spec });
+    const ready = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
+    client.seed(pods, { ...pod('web', { nodeName: 'a' }), metadata: ownedBy('ReplicaSet'), status: ready });
+    const status = { disruptionsAllowed, currentHealthy: 1, desiredHealthy: 1 };
+    client.seed(poddisruptionbudgets, { metadata, spec: { selector, ...limit }, status });
+    const obstacles = await obstaclesToLeaving({ client, store: storeOf('s'), fastFailover }, 'a', Departure.DRAIN);
+    return obstacles.map(({ message }) => message).join();
+  };
+  const held = 'PodDisruptionBudget default/web allows the eviction of none of these pods: default/web';
+
+  t.equal(await ask({ minAvailable: 1 }, true), '');
+  t.equal(await ask({ minAvailable: 1 }, false), held);
+  t.equal(await ask({ maxUnavailable: 0 }, true), held);
+  t.equal(await ask({ maxUnavailable: 1 }, false, 1), '');
+});
+
+t.test('simultaneous evictions share a check of the quorum, and a failed check refuses', async (t) => {
+  const store = storeOf('a', 'b', 'c');
+  const check = quorumCheckOfEvictions(store);
+  t.strictSame(await Promise.all([check('a'), check('a'), check('agent')]), [undefined, undefined, undefined]);
+  t.equal(store.questions, 1);
+
+  store.membership.heardFrom = () => Promise.reject(new Error('no leader'));
+  t.equal(await check('a'), 'the store cannot tell whether its quorum needs a: no leader');
 });

@@ -1,47 +1,121 @@
-// The answer to "may this node go now?", which a drain waits for. Disruption budgets are asked with each eviction.
-import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
-import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
+// The one answer to "may this node go now?". Drains, upgrades, removals, the playbooks and the eviction API wait for it.
+//
+// A departure is held up only by what it takes away. A restart of balsad leaves the pods and DRBD running, so it needs
+// only the quorum. A drain also takes the pods away for a while. A removal takes the node's copies for good, and leaves
+// fewer servers, which need a smaller majority.
+import { Departure, type NodeObstacle } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
+import { isPodReady } from '../../apimachinery/conditions.ts';
+import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
+import { nodes, persistentvolumes, poddisruptionbudgets, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { lookupIn } from '../../local-path/rules/replication/copy-health.ts';
-import { whyVolumeNeedsNode } from '../../local-path/rules/replication/departure.ts';
-import type { Member } from '../../store/store.ts';
-import { probeTcp } from '../../transport/tcp-probe.ts';
+import { whyVolumeNeedsNode, whyVolumeNeedsStandby } from '../../local-path/rules/replication/departure.ts';
+import { type ClusterStore, isExternal } from '../cluster-store.ts';
+import { isReplacedWithinBudget } from './drain-replacements.ts';
 
-const probeTimeoutMs = 2000;
-
-/** A server that runs no pods has no Node, and a Node turns silent only after some seconds. So its Raft port is tried too. */
-async function isRunning({ peerUrls: [url] }: Member, node: Node | null | undefined): Promise<boolean> {
-  if (url === undefined || isSilent(node)) return false;
-  const { hostname, port } = new URL(url);
-  const probe = { to: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
-  return (await probeTcp(probe, AbortSignal.timeout(probeTimeoutMs))) === 'accepted';
+export interface Drainer {
+  /** May do everything. */
+  readonly client: ApiClient;
+  readonly store: ClusterStore;
+  readonly fastFailover: boolean;
 }
 
-/** One or two servers lose their quorum with any server, so waiting cannot help them. */
-async function whyQuorumNeeds(name: string, members: readonly Member[], all: readonly Node[]): Promise<string[]> {
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const others = voters.filter((voter) => voter.name !== name);
-  if (voters.length < 3 || others.length === voters.length) return [];
-
-  const nodeNamed = lookupIn(all);
-  const running = await Promise.all(others.map((voter) => isRunning(voter, nodeNamed(voter.name))));
-  const down = others.filter((_, index) => !running[index]).map((voter) => voter.name);
-  if (others.length - down.length > voters.length / 2) return [];
-  return [`the cluster would lose its quorum without ${name}, because these servers are down: ${down.join(', ')}`];
+export async function podsToEvict(client: ApiClient, node: string): Promise<Pod[]> {
+  const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${node}` });
+  return items.filter((pod) => !staysWithNode(pod));
 }
 
-/** Returns a sentence for each thing that needs the node now. `members` is empty on an external etcd. */
-export async function obstaclesToLeaving(
-  client: ApiClient,
-  members: readonly Member[],
+/**
+ * A server counts as up if the leader hears from it after this call has begun. A Node would tell too late, and a server
+ * that runs no pods has none. One or two servers lose their quorum with any server, so waiting cannot help them.
+ */
+export async function whyQuorumNeeds(
+  store: ClusterStore,
   name: string,
-): Promise<string[]> {
+  departure: Departure,
+): Promise<string | undefined> {
+  if (isExternal(store)) return undefined;
+  const voters = (await store.store.members()).filter(({ isLearner }) => !isLearner);
+  const others = voters.filter((voter) => voter.name !== name);
+  if (voters.length < 3 || others.length === voters.length) return undefined;
+
+  const votersAfterwards = departure === Departure.REMOVAL ? others : voters;
+  const majority = Math.floor(votersAfterwards.length / 2) + 1;
+  const otherIds = others.map(({ id }) => id);
+  const up = await store.membership.heardFrom(otherIds, majority);
+  if (up.size >= majority) return undefined;
+
+  const down = others.filter(({ id }) => !up.has(id)).map((voter) => voter.name || voter.id.toString(16));
+  const [only] = down;
+  const wayOut = `if one is lost for good, run balsactl node remove ${down.length === 1 ? only : '<server>'}`;
+  return `the cluster would lose its quorum without ${name}, because these servers are down: ${down.join(', ')} (${wayOut})`;
+}
+
+async function whyVolumesNeed(client: ApiClient, name: string, departure: Departure): Promise<string[]> {
   const [{ items: all }, { items: volumes }] = await Promise.all([
     client.list(nodes),
     client.list(persistentvolumes, { skipUnreadable: true }),
   ]);
   const nodeNamed = lookupIn(all);
-  const ofVolumes = volumes.flatMap((volume) => whyVolumeNeedsNode(volume, name, nodeNamed) ?? []);
-  return [...(await whyQuorumNeeds(name, members, all)), ...ofVolumes];
+  const rules = departure === Departure.REMOVAL ? [whyVolumeNeedsNode, whyVolumeNeedsStandby] : [whyVolumeNeedsNode];
+  return volumes.flatMap((volume) => rules.flatMap((whyNeeded) => whyNeeded(volume, name, nodeNamed) ?? []));
 }
+
+/** A pod that a drain replaces before it stops takes nothing from its budget. */
+async function whyBudgetNeeds(
+  { client, fastFailover }: Drainer,
+  budget: PodDisruptionBudget,
+  leaving: readonly Pod[],
+): Promise<string | undefined> {
+  const selector = labelSelectorMatcher(budget.spec?.selector);
+  const covered = leaving.filter(
+    ({ metadata }) => metadata.namespace === budget.metadata.namespace && selector.matches(metadata.labels),
+  );
+  const allowed = budget.status?.disruptionsAllowed ?? 0;
+  if (covered.length <= allowed) return undefined;
+
+  const evicted: string[] = [];
+  for (const pod of covered)
+    if (!fastFailover || !(await isReplacedWithinBudget(client, pod, allowed))) evicted.push(keyOf(pod));
+  if (evicted.length <= allowed) return undefined;
+  return `PodDisruptionBudget ${keyOf(budget)} allows the eviction of ${allowed || 'none'} of these pods: ${evicted.join(', ')}`;
+}
+
+async function whyBudgetsNeed(drainer: Drainer, name: string): Promise<string[]> {
+  const { items: budgets } = await drainer.client.list(poddisruptionbudgets, { skipUnreadable: true });
+  if (budgets.length === 0) return [];
+
+  const onNode = await podsToEvict(drainer.client, name);
+  const serving = onNode.filter((pod) => isPodReady(pod) && pod.metadata.deletionTimestamp === undefined);
+  const messages = await Promise.all(budgets.map((budget) => whyBudgetNeeds(drainer, budget, serving)));
+  return messages.flatMap((message) => message ?? []);
+}
+
+/** Returns what needs the node now. */
+export async function obstaclesToLeaving(
+  drainer: Drainer,
+  name: string,
+  departure: Departure,
+): Promise<NodeObstacle[]> {
+  const ofQuorum = await whyQuorumNeeds(drainer.store, name, departure);
+  const obstacles = ofQuorum === undefined ? [] : [{ reason: 'Quorum', message: ofQuorum }];
+  if (departure === Departure.RESTART) return obstacles;
+
+  for (const message of await whyVolumesNeed(drainer.client, name, departure))
+    obstacles.push({ reason: 'ReplicatedVolume', message });
+  for (const message of await whyBudgetsNeed(drainer, name)) obstacles.push({ reason: 'DisruptionBudget', message });
+  return obstacles;
+}
+
+/**
+ * Whether a drain waits for the obstacle before it cordons the node. It waits for a budget only afterwards, with each
+ * eviction: an operator may free its budget only when it sees the cordon, and the other pods can move meanwhile.
+ */
+export const delaysCordon = ({ reason }: NodeObstacle): boolean => reason !== 'DisruptionBudget';
+
+export const describeObstacles = (obstacles: readonly NodeObstacle[]): string =>
+  obstacles.map(({ message }) => message).join('; ');

@@ -1,4 +1,10 @@
-import type { NodeVolume, RemoveNodeRequest, RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import {
+  Departure,
+  type NodeObstacle,
+  type NodeVolume,
+  type RemoveNodeRequest,
+  type RemoveNodeStep,
+} from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { evictionLosses } from '../../apimachinery/balsa/pod-losses.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
@@ -13,8 +19,9 @@ import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
-import { drain, podsToEvict } from './drain.ts';
+import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
+import { delaysCordon, describeObstacles, obstaclesToLeaving, podsToEvict } from './node-obstacles.ts';
 
 export interface NodeRemoval {
   /** May do everything. */
@@ -29,6 +36,7 @@ export interface NodeRemoval {
 
 /** How often a Node object is looked for that its kubelet may have made again before it was refused. */
 const checks = 5;
+const obstaclePollMs = 1000;
 
 async function nodeObject(client: ApiClient, name: string): Promise<Node | undefined> {
   try {
@@ -76,16 +84,54 @@ function strandingRefusal(
       : `Restore their backups on another node: balsactl volume restore --from-node ${name} --to <node>`;
   const text = `${name} has the only copy of these volumes: ${describeVolumes(volumes)}`;
   // A replicated volume's other copy is usually newer than its last backup.
-  const ways = new Set(volumes.map(({ volume }) => advice.get(volume) ?? rescue));
+  const wayFor = ({ volume, claim }: NodeVolume): string =>
+    claim === '' ? 'Bind a new claim to a volume that has none, if you need its data' : (advice.get(volume) ?? rescue);
+  const ways = new Set(volumes.map(wayFor));
   return apiError('BadRequest', `${text}. ${[...ways].join('. ')}. Or leave them on its disk: add --leave-volumes`);
 }
 
-/** Takes a node out of the cluster for good, dead or alive; yields what has been done. */
+const obstaclesToRemoval = (removal: NodeRemoval, name: string): Promise<NodeObstacle[]> =>
+  retryOnSlowStore(() => obstaclesToLeaving(removal, name, Departure.REMOVAL));
+
+function refuseIfNeeded(name: string, obstacles: readonly NodeObstacle[]): void {
+  const lasting = obstacles.filter(delaysCordon);
+  if (lasting.length === 0) return;
+  const insist = lasting.some(({ reason }) => reason === 'Quorum') ? '' : ', or add --force to do without its copies';
+  throw apiError(
+    'BadRequest',
+    `${name} was not removed: ${describeObstacles(lasting)}. Repeat the command later${insist}`,
+  );
+}
+
+/** Nothing is changed before this wait ends, so a caller who gives up meanwhile keeps the node. */
+async function* waitUntilNodeMayGo(
+  removal: NodeRemoval,
+  { node: name, drainSeconds }: RemoveNodeRequest,
+  signal: AbortSignal,
+): AsyncGenerator<RemoveNodeStep> {
+  const first = await obstaclesToRemoval(removal, name);
+  for (const { message } of first)
+    yield { text: `${message}; the removal waits up to ${drainSeconds} s for that`, isWaiting: true };
+
+  const last = await pollUntil((index) => (index === 0 ? first : obstaclesToRemoval(removal, name)), {
+    intervalMs: obstaclePollMs,
+    timeoutMs: drainSeconds * 1000,
+    isDone: (found) => !found.some(delaysCordon),
+    signal,
+  });
+  refuseIfNeeded(name, last);
+}
+
+const done = (text: string): RemoveNodeStep => ({ text, isWaiting: false });
+
+/** Takes a node out of the cluster for good, dead or alive; yields what has been done. `signal` ends only its first wait. */
 export async function* removeNode(
   removal: NodeRemoval,
   caller: Identity,
-  { node: name, drainSeconds, refuseWithVolumes }: RemoveNodeRequest,
+  request: RemoveNodeRequest,
+  signal: AbortSignal,
 ): AsyncGenerator<RemoveNodeStep> {
+  const { node: name, drainSeconds, refuseWithVolumes, force } = request;
   const { client, store, ownName } = removal;
   const node = await nodeObject(client, name);
   const members = await store.store.members();
@@ -100,37 +146,43 @@ export async function* removeNode(
     throw apiError('BadRequest', `${name} is the only server: the cluster would end with it`);
   if (name === ownName) throw apiError('BadRequest', `${name} cannot remove itself: ask another server with --server`);
 
+  // Nothing needs a node that is down already. A server that runs no pods has no Node to show that.
+  const waits = !force && (node === undefined || isNodeReady(node));
+  if (waits) yield* waitUntilNodeMayGo(removal, request, signal);
+
   const volumes = await retryOnSlowStore(() => volumesOn(client, name));
   const { advice, leftWithOneCopy } = await retryOnSlowStore(() => replicationAtRemovalOf(client, name));
   if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes, advice);
   if (leftWithOneCopy.length > 0)
-    yield { text: `these claims have one copy until another node has got a second: ${leftWithOneCopy.join(', ')}` };
+    yield done(`these claims have one copy until another node has got a second: ${leftWithOneCopy.join(', ')}`);
   if (volumes.length > 0)
-    yield { text: `these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}` };
+    yield done(`these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}`);
   const losses = evictionLosses(await retryOnSlowStore(() => podsToEvict(client, name)));
-  for (const text of losses) yield { text };
+  for (const text of losses) yield done(text);
   if (node !== undefined && isNodeReady(node)) {
-    // The volumes were judged above, and the end of its membership checks the quorum.
-    const request = { node: name, seconds: drainSeconds, force: true };
-    const { left, warnings } = await retryOnSlowStore(() => drain(removal, request));
-    for (const text of warnings) yield { text };
+    // The drain would ask for the larger majority of a cluster that keeps this server.
+    const forced = { node: name, seconds: drainSeconds, force: true };
+    const { left, warnings } = await retryOnSlowStore(() => drain(removal, forced));
+    for (const text of warnings) yield done(text);
     const drained = losses.length === 0 ? 'its pods have gone elsewhere' : 'its pods are evicted';
-    yield { text: left.length === 0 ? drained : `pods left behind: ${left.join(', ')}` };
+    yield done(left.length === 0 ? drained : `pods left behind: ${left.join(', ')}`);
+    // Another node may have failed during the drain.
+    if (waits) refuseIfNeeded(name, await obstaclesToRemoval(removal, name));
   }
   if (member !== undefined) {
     await retryOnSlowStore(() => handLeadOn(removal, member));
     await endMembership(removal, member);
-    yield {
-      text: isExternal(store)
+    yield done(
+      isExternal(store)
         ? 'it is no longer a server; its client certificate for etcd is yours to revoke'
         : 'it is no longer a member of the store',
-    };
+    );
   }
   await revoke(client, name);
-  yield { text: 'its certificates are refused' };
+  yield done('its certificates are refused');
   await pollUntil(async (index) => index === checks || (await nodeObject(client, name)) === undefined, {
     intervalMs: 200,
     onPending: () => unlessNotFound(retryOnSlowStore(() => client.delete(nodes, { name }))),
   });
-  yield { text: 'its Node object is deleted' };
+  yield done('its Node object is deleted');
 }

@@ -48,7 +48,7 @@ export class MembershipChanges {
 
   /** Whether the leader hears from all of these members. */
   async areUp(ids: readonly bigint[]): Promise<boolean> {
-    return (await this.#heardFrom(ids, ids.length)).size === ids.length;
+    return (await this.heardFrom(ids, ids.length)).size === ids.length;
   }
 
   async remove(id: bigint): Promise<void> {
@@ -104,15 +104,15 @@ export class MembershipChanges {
   async #checkActiveAfterRemoval(members: readonly Member[], id: bigint): Promise<void> {
     const others = members.filter((member) => !member.isLearner && member.id !== id).map((member) => member.id);
     const quorum = (others.length >> 1) + 1;
-    const up = await this.#heardFrom(others, quorum);
-    if (up.size < quorum && (await this.#heardFrom([id], 1)).size > 0) throw storeError('unhealthy_cluster');
+    const up = await this.heardFrom(others, quorum);
+    if (up.size < quorum && (await this.heardFrom([id], 1)).size > 0) throw storeError('unhealthy_cluster');
   }
 
   /**
    * Which of the members are up, or the first `enough` of them: those heard from after the question was asked. A member that died just
    * now has left traces that say otherwise.
    */
-  async #heardFrom(members: readonly bigint[], enough: number): Promise<ReadonlySet<bigint>> {
+  async heardFrom(members: readonly bigint[], enough: number): Promise<ReadonlySet<bigint>> {
     const up = new Set<bigint>();
     // The answer shows that somebody leads: its followers will be heard from now on.
     await this.#thread.ask(LeaderQuestion_Kind.SILENCE, members[0] ?? 0n);

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
 import t from 'tap';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
@@ -151,4 +152,24 @@ await t.test('a drain and a removal name the pods and files that do not come bac
     code: 0,
     stdout: /^.*default\/node-2 has no controller.*\n.*emptyDir volume work\n/,
   });
+});
+
+await t.test('a dry run and a drain name the budget that holds a pod', async (t) => {
+  await warningsOf('node uncordon node-1');
+  const selector = { matchLabels: { app: 'strict' } };
+  const template = { metadata: { labels: selector.matchLabels }, spec: { containers } };
+  await cluster.apply(object('apps/v1', 'Deployment', 'strict', { spec: { selector, template } }));
+  await cluster.apply(object('policy/v1', 'PodDisruptionBudget', 'strict', { spec: { selector, maxUnavailable: 0 } }));
+  await eventually('the budget counts its pod', async () =>
+    /"currentHealthy": 1/.test((await balsactl('get poddisruptionbudget strict -o json')).stdout),
+  );
+
+  const { obstacles } = JSON.parse((await balsactl('node drain node-1 --dry-run -o json')).stdout);
+  t.equal(obstacles.length, 1);
+  t.match(obstacles, [{ reason: 'DisruptionBudget', message: /default\/strict allows the eviction of none/ }]);
+  t.match(
+    await balsactl('node drain node-1 --timeout=0'),
+    { code: 1, stderr: /default\/strict .*the drain waits.*pods are left/s },
+    'the drain names the budget, but does not put off the cordon for it',
+  );
 });

@@ -296,6 +296,32 @@ await t.test('while one server is down, none that is up may go', async (t) => {
   const refused = await first.balsactl('member', 'remove', second.name);
   t.equal(refused.code, 1);
   t.match(refused.stderr, onEtcd ? /etcdctl member/ : /unhealthy cluster/);
+  if (onEtcd) return;
+
+  await first.apply(deployment('held', second));
+  await eventually('its pods run', async () => /held +2\/2 /.test(await first.kubectl(['get', 'deployment', 'held'])));
+  const obstacle = new RegExp(`lose its quorum without ${second.name}.*balsactl node remove ${third.name}`);
+  const [dryRun, drain, removal] = await Promise.all([
+    first.balsactl('node', 'drain', second.name, '--dry-run', '-o', 'json'),
+    first.balsactl('node', 'drain', second.name, '--timeout=0'),
+    first.balsactl('node', 'remove', second.name, '--timeout=0'),
+  ]);
+  t.match(JSON.parse(dryRun.stdout).obstacles, [{ reason: 'Quorum', message: obstacle }]);
+  t.match(drain, { code: 1, stderr: obstacle });
+  t.match(removal, { code: 1, stdout: obstacle, stderr: /was not removed/ });
+  t.notMatch(await first.kubectl(['get', 'node', second.name]), 'SchedulingDisabled');
+
+  const pod = await first.kubectl(['get', 'pods', '-l', 'app=held', '-o', 'jsonpath={.items[0].metadata.name}']);
+  const file = join(first.directory, 'eviction.json');
+  writeFileSync(file, JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod } }));
+  const evict = (query = '') =>
+    first.tryKubectl(['create', '--raw', `/api/v1/namespaces/default/pods/${pod}/eviction${query}`, '-f', file]);
+  t.match(await evict('?dryRun=All'), { code: 0 }, 'without a cordon, a pod may be evicted');
+  await first.kubectl(['cordon', second.name]);
+  t.match((await evict()).stderr, new RegExp(`TooManyRequests.*${obstacle.source}`));
+  t.match(await first.balsactl('node', 'drain', second.name, '--force'), { code: 0, stderr: /the drain goes on/ });
+  await first.kubectl(['delete', 'deployment', 'held']);
+  await first.kubectl(['uncordon', second.name]);
 });
 
 /** Whether a port of the store answers who has a certificate as `holder` had it before the tests began to remove servers. */
@@ -332,7 +358,7 @@ await t.test('a server that is dead is removed from the store', async (t) => {
 await t.test('nodes leave, until one server is the cluster', async (t) => {
   for (const node of [agent, second]) {
     const credentials = readFileSync(join(node.dataDir, 'node.kubeconfig'));
-    t.match(await node.balsad('leave'), `${node.name} has left the cluster`);
+    t.match(await node.balsad('leave', ...(node === agent ? [] : ['--force'])), `${node.name} has left the cluster`);
     t.notMatch(await first.kubectl(['get', 'nodes']), node.name);
     await t.rejects(node.start(), /this node left its cluster on .*run balsad rejoin/);
     if (node !== agent) continue;

@@ -120,6 +120,10 @@ await t.test('a drain and an eviction wait while the other copy is behind', asyn
   t.match(refused, { code: 1, stderr: new RegExp(`${obstacle}; the drain waits.*b was not drained.*--force`, 's') });
   t.equal(await field('node/b', '.spec.unschedulable'), '', 'the node is still in service');
 
+  const removal = await server.balsactl('node', 'remove', 'b', '--leave-volumes', '--timeout=0');
+  t.match(removal, { code: 1, stdout: `${obstacle}; the removal waits`, stderr: /b was not removed.*--force/ });
+  t.equal(await field('node/b', '.spec.unschedulable'), '', 'a removal changes nothing either');
+
   const { stderr } = await server.tryKubectl(['drain', 'b', '--force', '--timeout=1s']);
   t.match(stderr, new RegExp(`will retry after 5s.*${obstacle}`));
   t.equal(await field('pod/db', '.metadata.deletionTimestamp'), '');

@@ -13,9 +13,6 @@ import { isDisputed } from './transitions.ts';
 /** Annotation of a volume: the `secondCopyId` of a copy that is missing or has stayed away, and that no node can replace. */
 export const overdueAnnotation = 'balsa.io/overdue-copy';
 
-/** The reason in the `causes` of a refused eviction. */
-export const replicatedVolumeCause = 'ReplicatedVolume';
-
 export const secondCopyId = (record: Replication): string => peerOf(record, record.primary)?.id ?? 'none';
 
 export const isSecondCopyOverdue = ({ metadata }: PersistentVolume, record: Replication): boolean =>
@@ -50,12 +47,23 @@ export function whyVolumeNeedsNode(volume: PersistentVolume, node: string, nodeN
   return obstacle && `the replicated volume of claim ${namespace}/${name} cannot leave ${node}, because ${obstacle}`;
 }
 
-/** A move or a restore evicts the volume's pods itself, and a user has ordered that. */
-export function whyVolumeRefusesEviction(
+/** Returns a sentence if the node has the volume's standby, and the primary is away. A removal would take the last copy then. */
+export function whyVolumeNeedsStandby(
   volume: PersistentVolume,
   node: string,
   nodeNamed: NodeLookup,
 ): string | undefined {
-  const isOrdered = (operationOf(volume)?.step ?? 'BackUp') !== 'BackUp';
-  return isOrdered ? undefined : whyVolumeNeedsNode(volume, node, nodeNamed);
+  const record = replicationOf(volume);
+  if (record === undefined || record.primary === node || copyOn(record, node)?.state !== 'Current') return undefined;
+  if (!isNodeUp(nodeNamed(node) ?? undefined) || volume.status?.phase !== 'Bound') return undefined;
+
+  const primary = observeCopy(volume, copyOn(record, record.primary)!, nodeNamed);
+  if (isCurrent(primary) && primary.obstacle === undefined) return undefined;
+  const { namespace, name } = volume.spec.claimRef ?? {};
+  const state = describeCopy(primary, undefined, true).message;
+  return `the replicated volume of claim ${namespace}/${name} needs its copy on ${node}, because the one on ${primary.node} cannot be used (${state})`;
 }
+
+/** A move or a restore evicts the volume's pods itself, and a user has ordered that. So its evictions do not wait. */
+export const isUnderOperation = (volume: PersistentVolume): boolean =>
+  (operationOf(volume)?.step ?? 'BackUp') !== 'BackUp';
