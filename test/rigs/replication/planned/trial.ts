@@ -94,18 +94,21 @@ async function restartMs(site: Site, ledger: Ledger): Promise<number> {
   return median;
 }
 
-/** Leaves the standby in a resync that a slow link keeps going for longer than any pause may last. Returns the link's repair. */
-async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<() => void> {
+/** Leaves the standby in a resync that a slow link keeps going for longer than any pause may last. Returns the wait for its end. */
+async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<Heal> {
   const { site, standby } = cast;
   const reconnect = await partition('primary', 'standby').inject(cast);
   await ledger.nextCommit();
-  await sql(ledger.endpoint, rewriteBallast);
-  await sql(ledger.endpoint, 'checkpoint');
+  // All that the ballast makes PostgreSQL write is written now, and not later over the slow link.
+  for (const query of [rewriteBallast, 'vacuum analyze ballast', 'checkpoint']) await sql(ledger.endpoint, query);
 
-  const speedUp = limitBandwidth(site.wires, standby, '3mbit');
+  const speedUp = limitBandwidth(site.wires, standby, '5mbit');
   await reconnect();
   await standby.sh('until grep cs:SyncTarget /proc/drbd; do sleep 0.5; done', site.options.timeoutMs);
-  return speedUp;
+  const isCurrent = async () => (await ledger.record())?.copies.every(({ state }) => state === 'Current');
+  const resync = site.retry('the resync ends', isCurrent).finally(speedUp);
+  const settled = Promise.allSettled([resync]);
+  return () => settled.then(() => resync);
 }
 
 /** Brings the circumstance about, and returns what ends it. */
