@@ -3,7 +3,7 @@
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { blockingOperationOf, operationOf } from '../../rules/operation.ts';
 import { firstGeneration, generationOf, type LocalPath, localPathOf } from '../../rules/volume.ts';
-import { recordDirectory, removeRecord } from '../disk/directories.ts';
+import { isRecorded, recordDirectory, removeRecord } from '../disk/directories.ts';
 import { recordDisk, whyNotMounted } from '../disk/disks.ts';
 import { removeFence } from '../disk/fence.ts';
 import { removeIdentity, writeCopyIdentity } from '../disk/identity.ts';
@@ -81,6 +81,17 @@ export async function linkCopy(context: NodeContext, volume: PersistentVolume, f
     await recordDirectory(context.dataDir, place);
     await files.link();
   });
+}
+
+/**
+ * A shutdown and `--stop-all` find the devices by these records. A copy has none if it was kept by `--clean --keep-volumes`,
+ * and its node has joined again. A full disk must not keep the copy from being attached.
+ */
+export async function recordCopy(context: NodeContext, { volume, copy }: Findings): Promise<void> {
+  const { dataDir, logger } = context;
+  const place = placeOf(context, volume, copy.files);
+  if (await isRecorded(dataDir, place.volume)) return;
+  await recordDirectory(dataDir, place).catch((err: unknown) => logger.warn({ err }, 'cannot record a volume'));
 }
 
 /** The caller has just read the copy's fate `Delete`, and has removed its device. */

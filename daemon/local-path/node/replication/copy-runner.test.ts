@@ -9,6 +9,7 @@ import type { DeviceState } from '../../rules/replication/device-state.ts';
 import { type Copy, type Replication, replicationOf, withReplication } from '../../rules/replication/record.ts';
 import { reportOf } from '../../rules/replication/report.ts';
 import { localPathObject } from '../../rules/volume.ts';
+import { recordedDirectories } from '../disk/directories.ts';
 import { PodFreezes } from '../reading/pod-freezes.ts';
 import { canGrowDevice } from './copy-growth.ts';
 import { CopyRunner } from './copy-runner.ts';
@@ -16,6 +17,7 @@ import type { LocalCopy } from './local-copy.ts';
 import type { NodeContext } from './node-context.ts';
 import { Verifications } from './verification.ts';
 
+const dataDir = t.testdir();
 const path = '/disk/pvc-1_default_db';
 const copyOf = (node: string): Copy => ({ id: node.repeat(8), node, path, state: 'Current', decisions: 0 });
 const connected = { connection: 'Connected', peerRole: 'Secondary', peerDisk: 'UpToDate', isSuspended: false } as const;
@@ -89,6 +91,7 @@ async function startNode(ageDays = 0) {
   const worker = { phase: 'syncing', condemn: call('condemn') };
   const workers = { get: () => worker, wakeAll() {} };
   const context = {
+    dataDir,
     client: { patch },
     nodeName: 'a',
     logger: pino({ level: 'silent' }),
@@ -167,6 +170,7 @@ t.test('a copy that may lack blocks which no bitmap marks is compared whole', as
   await restarted.changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state: 'Outdated' }, copyOf('b')] });
   Object.assign(restarted.host, { device: undefined, isInconsistent: true });
   t.same(await restarted.advance(), ['attach, comparing all blocks'], 'after a restart during a resync');
+  t.same(await recordedDirectories(dataDir), [path], 'a shutdown finds each copy that has a device');
 });
 
 t.test('a switch waits for the pod', async (t) => {

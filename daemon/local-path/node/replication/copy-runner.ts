@@ -11,7 +11,7 @@ import { localPathOf } from '../../rules/volume.ts';
 import { keepSize } from '../disk/growth.ts';
 import { reserve } from '../disk/xfs-image.ts';
 import { canGrowDevice, needsGrowth, peerImageBytes } from './copy-growth.ts';
-import { canCreate, createCopy, deleteCopy, linkCopy } from './copy-lifecycle.ts';
+import { canCreate, createCopy, deleteCopy, linkCopy, recordCopy } from './copy-lifecycle.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Findings, NodeContext } from './node-context.ts';
 import { PeerExpectation } from './peer-expectation.ts';
@@ -201,6 +201,7 @@ export class CopyRunner {
       create: () => createCopy(this.#context, findings),
       saveDecisions: () => files.saveDecisions(findings.own.decisions),
       attach: async () => {
+        await recordCopy(this.#context, findings);
         // DRBD counts a resync's blocks as written before they are flushed, and goes on after a flush that fails.
         // After either, the disk may lack blocks that no bitmap marks.
         const comparesAllBlocks = hasDiskFailed(findings) || (await files.isInconsistent()) === true;
